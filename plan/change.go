@@ -167,7 +167,7 @@ type Change struct {
 	// Refusal rejects the plan; nil if nothing does.
 	Refusal *Refusal
 	// Wants are queries, by lane, that only follow from other facts. The planner reads them and repeats the diff.
-	// They may stay unanswered, so the change must have a Refusal.
+	// They may stay unanswered, so a change that needs them must have a Refusal.
 	Wants map[string][]Query
 	// DiagnosticQuery is queried when the resource still differs after its operations succeeded. The
 	// answer, as text, helps to explain why.

@@ -239,6 +239,7 @@ func (sim *simulation) step(c *State, working map[string]*work, n int) (GroupSte
 	gs.Pause = sim.pause(c, working).Seconds()
 	after := before - len(gs.Down)
 	gs.Serving = after
+	gs.Size = max(gs.Size, before) // members that leave still serve
 	if c.Together && c.Size == 2 && after == 1 && len(gs.Down) > 0 {
 		gs.Serving = 0 // the other member has no quorum
 	}

@@ -15,11 +15,12 @@ var Constraint = regexp.MustCompile(`(?i)^\s*(node\.(?:id|hostname|ip|role|platf
 // Description is what a node reports of itself.
 type Description struct {
 	Hostname  string
-	Platform  struct{ Architecture, OS string }
-	Resources struct{ NanoCPUs, MemoryBytes float64 }
+	Platform  Platform
+	Resources Resources
 	Engine    struct {
 		EngineVersion string
 		Labels        map[string]string
+		Plugins       []Plugin
 	}
 }
 

@@ -23,13 +23,15 @@ import (
 func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) steps.Call {
 	id := own.Swarm.NodeID
 	w, err := o.workload(in.Lanes)
+	all := o.plannedView(in.Lanes).nodes
+	var endangered []string
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
-		o.weigh(c, w, id, o.candidates(in.Lanes), o.leaving(in.Lanes)...)
+		endangered = o.weigh(c, w, id, o.outlook(all, in.Lanes).without(id))
 	}
 	partings := func(w workload, all nodes) []plan.Effect {
 		return append(o.partings(w, all, id, away), o.vacatedPorts(w, all, id, away)...)
 	}
-	if all := o.plannedView(in.Lanes).nodes; err == nil && all != nil {
+	if err == nil && all != nil {
 		c.Effects = append(c.Effects, partings(w, all)...)
 	} else {
 		c.Finders = append(c.Finders, workloadFinder{o, partings})
@@ -38,8 +40,8 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 		c.Notes = append(c.Notes, "the plan can't tell which services stop or have downtime: "+err.Error())
 	}
 	if own.ContainersRunning > 0 {
-		c.Finders = append(c.Finders, drainedVolumes{o}, hiddenPartings{o, id, away}, prerequisites{o, id},
-			awaitedJobs{o, id})
+		c.Finders = append(c.Finders, drainedVolumes{o}, hiddenPartings{o, id, away},
+			prerequisites{o, id, endangered}, awaitedJobs{o, id})
 	}
 	d := draining{operator: o, id: id, before: w.shortfalls(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
 	d.unfinished, d.moving = map[string]bool{}, map[string]service{}
@@ -56,43 +58,19 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	return call
 }
 
-// candidates are the other declared nodes that take tasks, as they will be after the plan.
-func (m member) candidates(lanes map[string]plan.Facts) (out nodes) {
-	all := m.plannedView(lanes).nodes
-	for _, n := range m.Nodes {
-		own, _ := m.engine(n.Name, lanes[n.Name])
-		x, listed := all.of(n, own)
-		if n.Drained || n.Address == m.Address || listed && !x.ready() && own.state() == active {
-			continue
-		}
-		out = append(out, n.applied(x))
-	}
-	return out
-}
-
-// leaving returns the ids of the nodes that a plan removes, or that are declared as drained.
-func (s *Swarm) leaving(lanes map[string]plan.Facts) (ids []string) {
-	for host, f := range lanes {
-		if n, declared := s.node(host); !declared || n.Drained {
-			if own, _ := s.engine(host, f); own.Swarm.NodeID != "" {
-				ids = append(ids, own.Swarm.NodeID)
-			}
-		}
-	}
-	return ids
-}
-
-// weigh says what the drain of a node costs. Tasks on the leaving nodes don't make up for its own.
-func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes, leaving ...string) {
+// weigh says what the drain of a node costs if only some others remain. It returns the names of the services that may
+// find no node.
+func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) (endangered []string) {
+	p := w.placeOn(remaining)
 	var tasks, killed int
-	var stuck, crowded, thinned, gaps, ended, limited, unfinished, forced, floating, unchecked []string
+	var stuck, crowded, held, thinned, gaps, ended, limited, unfinished, forced, floating, unchecked []string
 	for _, x := range w.services {
 		here, elsewhere := w.serving(x, id)
 		tasks += here
 		if here > 0 && x.Spec.FollowsLatest() {
 			floating = append(floating, x.Spec.Name)
 		}
-		updated := elsewhere == 0 && x.fits(candidates) && x.movesWithoutGap(here)
+		updated := elsewhere == 0 && p.takers(x) != nil && x.movesWithoutGap(here)
 		switch {
 		case here == 0:
 		case w.unfinished(x):
@@ -110,30 +88,30 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes,
 			limited = append(limited, x.Spec.Name)
 		}
 	}
-	reserved := w.reservations()
-	for _, x := range w.stranded(id) {
-		free := candidates.where(func(n node) bool { return !x.Spec.onePerNode() || !w.placed(x, n.ID) })
-		switch here, _ := w.serving(x, id); {
-		case x.neverRestarts(), w.unfinished(x):
-		case !x.fits(free):
-			stuck, killed = append(stuck, x.Spec.Name), killed+here
-		case x.movesWithoutGap(here): // without room, its tasks stay and the drain fails
-		case !reserved.place(x, candidates):
-			crowded, killed = append(crowded, x.Spec.Name), killed+here
-		default:
-			gaps = append(gaps, x.Spec.Name)
-		}
-	}
 	for _, x := range w.services {
 		here, elsewhere := w.serving(x, id)
-		if here == 0 || elsewhere == 0 || x.isJob() || x.neverRestarts() || w.unfinished(x) {
+		if here == 0 || x.isJob() {
 			continue
 		}
-		switch r := w.remainderOf(x, append(leaving, id), candidates, reserved); {
-		case r.staying == 0 && r.room == 0:
+		f, updated := p.fateOf(x), elsewhere == 0 && x.movesWithoutGap(here)
+		if f.stops() {
+			endangered = append(endangered, x.Spec.Name)
+		}
+		if x.neverRestarts() || w.unfinished(x) {
+			continue
+		}
+		switch lacking := fmt.Sprintf("%s (%s)", x.Spec.Name, strings.Join(f.scarce, ", ")); {
+		case f.stops() && !w.mayMove(x, id, p.takers(x), lasting):
 			stuck, killed = append(stuck, x.Spec.Name), killed+here
-		case r.room < r.moving && x.Spec.Mode.Global == nil:
-			thinned = append(thinned, x.Spec.Name)
+		case f.stops() && updated:
+			held = append(held, lacking)
+		case f.stops():
+			crowded, killed = append(crowded, lacking), killed+here
+		case f.room < f.moving && x.Spec.Mode.Global == nil:
+			thinned = append(thinned, fmt.Sprintf("%s (%d of %d)", x.Spec.Name, f.staying+f.room, f.staying+f.moving))
+		}
+		if !f.stops() && elsewhere == 0 && !updated {
+			gaps = append(gaps, x.Spec.Name)
 		}
 	}
 	if c.Risk.Tasks = tasks; tasks == 0 {
@@ -146,8 +124,10 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes,
 	}
 	note(gaps, "these services stop all their tasks before a successor runs, so they have downtime")
 	note(stuck, "no other node can run these services, so they stop")
-	note(crowded, "no other node has the CPUs and memory that these services reserve, so they stop")
-	note(thinned, "the other nodes have no room for all tasks of these services, so fewer of them run")
+	note(crowded, "these services may find no room on the other nodes, and then stop")
+	note(held, "these services may find no room on the other nodes; the drain then fails, or stops them if it may "+
+		"kill tasks")
+	note(thinned, "the other nodes may have no room for all tasks of these services, so fewer of them run")
 	note(ended, "these services have the restart condition none, so Swarm doesn't replace their tasks")
 	note(unfinished, "these services have an unfinished update, so their tasks come back with a version that may "+
 		"fail; first let it finish, or run docker service rollback")
@@ -160,6 +140,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, candidates nodes,
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.rules.mayKill
 		c.Agree = "allow_kills = true in the rollout block of the swarm"
 	}
+	return endangered
 }
 
 // movesWithoutGap reports whether an update keeps one of so many tasks running.
@@ -231,19 +212,19 @@ func (d draining) evacuate(f plan.Facts, w workload, me node, all nodes) steps.M
 	set := func(availability string) steps.Move {
 		return steps.Move{Send: d.update(me, func(spec *nodeSpec) { spec.Availability = availability })}
 	}
-	others := slices.DeleteFunc(slices.Clone(all), func(n node) bool {
-		return n.ID == d.id || !n.ready() || n.Spec.Availability != active
-	})
+	p := w.placeOn(all.without(d.id).where(func(n node) bool { return n.ready() && n.Spec.Availability != drained }))
 	var waiting string
 	for _, x := range w.stranded(d.id) {
 		here, _ := w.serving(x, d.id)
 		tasks := w.tasks[x.ID]
 		unplaced := slices.IndexFunc(tasks, task.unplaced)
 		current := func(t task) bool { return t.Spec.ForceUpdate == x.Spec.TaskTemplate.ForceUpdate }
-		switch {
-		case d.mayKill && (!x.fits(others) || unplaced >= 0):
-		case !x.fits(others):
+		switch fate := p.fateOf(x); {
+		case d.mayKill && (p.takers(x) == nil || unplaced >= 0):
+		case p.takers(x) == nil:
 			waiting = "no other node can run " + x.Spec.Name
+		case fate.stops() && !d.mayKill && !x.movesWithoutGap(here):
+			waiting = fmt.Sprintf("no other node has room for %s (%s)", x.Spec.Name, strings.Join(fate.scarce, ", "))
 		case !x.movesWithoutGap(here), d.unfinished[x.ID]:
 		case me.Spec.Availability != paused:
 			return set(paused)

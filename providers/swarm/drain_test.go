@@ -216,29 +216,14 @@ func TestDrainsDoNotCountOnEachOther(t *testing.T) {
 	x.Spec.TaskTemplate.Placement.MaxReplicas = 1
 	w := newWorkload([]service{x}, []task{first, second})
 	for want, candidates := range map[string]nodes{
-		"so they stop: web": nil, "fewer of them run: web": {{ID: "3"}}, "": {{ID: "3"}, {ID: "4"}},
+		"so they stop: web": nil, "fewer of them run: web (1 of 2)": {{ID: "3"}}, "": {{ID: "3"}, {ID: "4"}},
 	} {
 		var c plan.Change
-		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, w, "1", candidates, "2")
+		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, w, "1", candidates)
 		notes := strings.Join(c.Notes, ";")
 		noted := strings.HasSuffix(notes, want) && (want != "" || notes == "")
 		if !noted || (c.Risk.Level == plan.Kills) != (candidates == nil) {
 			t.Errorf("with %d free nodes: %+v, %q", len(candidates), c.Risk, notes)
 		}
-	}
-}
-
-func TestTasksOfTwoLeavingNodesMustMove(t *testing.T) {
-	x, first := single("web", "1")
-	_, second := single("web", "2")
-	x.Spec.TaskTemplate.Resources.Reservations.MemoryBytes = 60
-	w := newWorkload([]service{x}, []task{first, second})
-	if len(w.stranded("1")) != 0 || len(w.stranded("1", "1", "2")) != 1 {
-		t.Error("only a task on a node that stays makes up for another")
-	}
-	small := node{ID: "3"}
-	small.Description.Resources.MemoryBytes = 100
-	if r := w.remainderOf(x, []string{"1", "2"}, nodes{small}, w.reservations()); r != (remainder{moving: 2, room: 1}) {
-		t.Errorf("on a node with memory for one task: %+v", r)
 	}
 }

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"fmt"
 	"path"
 	"slices"
 
@@ -17,9 +18,19 @@ type evictions struct {
 	before, after node
 }
 
+// mayEvict adds the evictions of a node to its change. It also has the tasks read, so that the node's gate waits for
+// their successors.
+func (o operator) mayEvict(c *plan.Change, in plan.Input, before, after node) {
+	c.Finders = append(c.Finders, evictions{o, before, after})
+	host, answers := providers.First(o.Managers, func(host string) bool { return in.Lanes[host] != nil })
+	if _, err := o.workload(in.Lanes); err != nil && answers {
+		c.Wants = map[string][]plan.Query{host: askWorkload(o.API())}
+	}
+}
+
 // Effects implements plan.EffectFinder.
 func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	effects := v.find(q, lane, func(all nodes) nodes { return v.remaining(q, all) })
+	effects := v.find(q, lane, func(all nodes) nodes { return v.prospect(q, all) })
 	if effects == nil || v.Drained { // a drain names the volumes itself
 		return effects
 	}
@@ -52,18 +63,18 @@ func (e engineClient) Relabelled(q *plan.Inquiry, engine *docker.Engine, labels 
 	v := evictions{operator{e.m, view.api}, me, me}
 	v.after.Description.Engine.Labels = labels
 	return v.find(q, lane, func(all nodes) nodes {
-		others := v.remaining(q, all)
+		after := v.prospect(q, all)
 		for _, n := range v.Nodes {
-			at := slices.IndexFunc(others, n.was)
+			at := slices.IndexFunc(after, n.was)
 			if next, changed := engine.PlannedLabels(q, n.Name); changed && at >= 0 {
-				others[at].Description.Engine.Labels = next
+				after[at].Description.Engine.Labels = next
 			}
 		}
-		return others
+		return after
 	})
 }
 
-// find returns the evictions. remaining returns the nodes that may take their tasks.
+// find returns the evictions. remaining returns the nodes that keep tasks after the plan.
 func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) nodes) []plan.Effect {
 	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
 		const why = "that node no longer meets its constraints"
@@ -76,13 +87,21 @@ func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) 
 				}
 			}
 		}
+		var after placement
+		if len(evicted) > 0 {
+			after = w.placeOn(remaining(all))
+		}
 		for _, x := range evicted {
 			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: constrainFirst(x),
 				Detail: "they are on " + v.before.name() + ", and " + why, FollowsTask: true}
-			if _, elsewhere := w.serving(x, v.before.ID); elsewhere == 0 {
+			f := after.fateOf(x)
+			if f.staying == 0 {
 				e.Detail += "; it has downtime"
 			}
-			if reason := v.staysDown(q, x, w, remaining(all)); reason != "" && !x.Spec.undeclared(q) {
+			if f.room < f.moving && x.Spec.Mode.Global == nil {
+				e.Detail += fmt.Sprintf("; it may keep only %d of %d tasks", f.staying+f.room, f.staying+f.moving)
+			}
+			if reason := v.staysDown(q, x, w, after); reason != "" && !x.Spec.undeclared(q) {
 				e.Detail, e.Needs = reason, plan.AllowInUse
 			}
 			effects = append(effects, e)
@@ -116,49 +135,16 @@ func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
 }
 
 // staysDown says why the other nodes don't make up for the evicted tasks of a service; "" if they do.
-func (v evictions) staysDown(q *plan.Inquiry, x service, w workload, others nodes) string {
-	_, keepsTask := others.find(func(n node) bool { return w.placed(x, n.ID) && x.Spec.admits(n) })
+func (v evictions) staysDown(q *plan.Inquiry, x service, w workload, after placement) string {
 	switch {
-	case !x.fits(others):
-		return "no active node meets its constraints any more"
 	case x.isJob():
 		return "the job on " + v.before.name() + " ends before it is complete"
 	case x.neverRestarts() && x.Spec.Mode.Global == nil:
 		return "its restart condition is none, so Swarm doesn't replace them"
 	case w.unfinished(x) && x.Spec.Mode.Global == nil:
 		return "its update is unfinished, so Swarm replaces them with a version that may fail"
-	case keepsTask:
-		return ""
-	case !w.reservations().place(x, others):
-		return "no other node has the CPUs and memory that it reserves"
 	}
-	if reasons := v.obstacles(q, x.Spec, v.Node.Name, others); reasons != "" {
-		return "it can't start on another node: " + reasons
-	}
-	return ""
-}
-
-// remaining returns the other nodes that take tasks after the plan. Only their changes know which labels they lose.
-func (v evictions) remaining(q *plan.Inquiry, all nodes) nodes {
-	labels := map[string]map[string]string{}
-	for _, p := range q.Planned {
-		_, isNode := p.Spec.(member)
-		for _, finder := range p.Change.Finders {
-			if other, is := finder.(evictions); is && isNode {
-				labels[other.before.ID] = other.after.Spec.Labels
-			}
-		}
-	}
-	after := v.planned(all)
-	for i, n := range after {
-		if kept, changes := labels[n.ID]; changes {
-			after[i].Spec.Labels = kept
-		}
-	}
-	return after.where(func(n node) bool {
-		joins := n.ID == ""
-		return n.ID != v.before.ID && n.Spec.Availability == active && (joins || n.ready())
-	})
+	return v.homeless(q, after, x, v.Node.Name)
 }
 
 // undeclared reports whether the service is an app that the user has removed from the configuration.

@@ -205,7 +205,7 @@ func (m member) adjust(in plan.Input, own info, me node) plan.Change {
 	for _, name := range m.dropped(in) {
 		delete(after.Spec.Labels, name)
 	}
-	c.Finders = append(c.Finders, evictions{o, me, after})
+	o.mayEvict(&c, in, me, after)
 	c.Ops = append(c.Ops, o.configure(m.dropped(in)))
 	return c
 }
@@ -239,7 +239,7 @@ func (r role) compare(in plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "role", After: roleManager}},
 		Ops: []plan.Operation{o.promote()}}
 	if listed {
-		c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleManager)})
+		o.mayEvict(&c, in, me, me.withRole(roleManager))
 	} else if v.nodes != nil {
 		joined := r.m.applied(node{})
 		c.Finders = append(c.Finders, waitingData{o, joined.withRole(roleWorker), joined})

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -19,27 +20,29 @@ import (
 // It also stops the old task without checking that its host ports are free elsewhere.
 type prerequisites struct {
 	operator
-	id string
+	id    string
+	named []string // the services for which the drain's change has found no node anyway
 }
 
 // Effects implements plan.EffectFinder.
 func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, all := p.survey(q, lane)
-	leaving := p.leaving(q.Known)
-	others := p.planned(all).where(func(n node) bool {
-		return n.ID != p.id && n.Spec.Availability == active && !slices.Contains(leaving, n.ID)
-	})
-	for _, x := range w.stranded(p.id, leaving...) {
-		if reasons := p.obstacles(q, x.Spec, lane, others); reasons != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
-				Detail: "it can't start on another node, so the drain fails: " + reasons,
-				Needs:  plan.AllowInUse, Remedy: "First correct that on another node, or give the " +
-					"service a constraint that only this node meets."})
-		}
-	}
+	after := w.placeOn(p.prospect(q, all).without(p.id))
 	for _, x := range w.services {
-		if w.placed(x, p.id) && x.Spec.Mode.Global == nil {
-			effects = append(effects, p.otherImages(q, x.Spec, lane, others)...)
+		if !w.placed(x, p.id) {
+			continue
+		}
+		if x.Spec.Mode.Global == nil {
+			effects = append(effects, p.otherImages(q, x.Spec, lane, after.takers(x))...)
+		}
+		if here, _ := w.serving(x, p.id); here == 0 || x.isJob() || slices.Contains(p.named, x.Spec.Name) {
+			continue
+		}
+		if reason := p.homeless(q, after, x, lane); reason != "" {
+			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
+				Detail: reason + "; the drain then fails", Needs: plan.AllowInUse,
+				Remedy: "First correct that on another node, or give the service a constraint that only this " +
+					"node meets."})
 		}
 	}
 	return effects
@@ -51,7 +54,7 @@ func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, othe
 	image := spec.TaskTemplate.ContainerSpec.Image
 	own := s.localImage(q, image, from)
 	var hosts []string
-	for _, n := range others.where(spec.admits) {
+	for _, n := range others {
 		host, declared := s.hostOf(n)
 		if !declared || own == "" {
 			continue
@@ -68,21 +71,35 @@ func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, othe
 		Detail: "that tag is another image on " + diag.Listed(providers.SortedSet(hosts), 5), FollowsTask: true}}
 }
 
-// obstacles says why a task can start on none of the nodes that meet its constraints; "" if it may, or if none does.
-func (s *Swarm) obstacles(q *plan.Inquiry, spec ServiceSpec, from string, others nodes) string {
-	var reasons []string
-	for _, n := range others.where(spec.admits) {
-		reason := ""
-		if host, declared := s.hostOf(n); declared {
-			reason = s.obstacle(q, spec, from, host)
-		}
-		reasons = append(reasons, reason)
-	}
-	if reasons == nil || slices.Contains(reasons, "") {
+// homeless says why no task of a service may be left when those on a host stop; "" if one is sure to run.
+func (s *Swarm) homeless(q *plan.Inquiry, p placement, x service, from string) string {
+	if p.fateOf(x).staying > 0 {
 		return ""
 	}
+	var excluded, reasons []string
+	for _, n := range p.takers(x) {
+		if host, declared := s.hostOf(n); declared {
+			if reason := s.obstacle(q, x.Spec, from, host); reason != "" {
+				excluded, reasons = append(excluded, n.name()), append(reasons, reason)
+			}
+		}
+	}
 	slices.Sort(reasons)
-	return diag.Listed(reasons, 3)
+	f := p.fateOf(x, excluded...)
+	noRoom := "it may find no room on the other nodes (" + strings.Join(f.scarce, ", ") + ")"
+	switch {
+	case !slices.ContainsFunc(p.sites, func(at site) bool { return x.Spec.admits(at.node) }):
+		return "no active node meets its constraints any more"
+	case p.takers(x) == nil:
+		return "the other nodes lack its platform or its plugins"
+	case !f.stops():
+		return ""
+	case reasons == nil:
+		return noRoom
+	case len(reasons) < len(p.takers(x)):
+		return diag.Listed(reasons, 3) + ", and " + noRoom
+	}
+	return "it can't start on another node: " + diag.Listed(reasons, 3)
 }
 
 // obstacle says why a task can't move between two hosts; "" if it can, or if that is unknown.
@@ -95,16 +112,36 @@ func (s *Swarm) obstacle(q *plan.Inquiry, spec ServiceSpec, from, to string) str
 		if m.Type != "bind" || !path.IsAbs(m.Source) || strings.Contains(m.Source, "{{") {
 			continue
 		}
-		ask := steps.File{Path: m.Source}
-		f, _ := q.FactsBeyond(to, ask)
-		if have, read := ask.In(f); read && have.Error == "" && have.Kind == steps.Absent {
+		here, there := kindOf(q, from, m.Source), kindOf(q, to, m.Source)
+		switch {
+		case there == steps.Absent:
 			return to + " lacks " + m.Source
+		case here == steps.Regular && there == steps.Dir, here == steps.Dir && there == steps.Regular:
+			return fmt.Sprintf("%s is a %s on %s", m.Source, there, to)
 		}
 	}
 	if image := spec.TaskTemplate.ContainerSpec.Image; s.lacksImage(q, image, from, to) {
 		return to + " lacks the local image " + image
 	}
 	return cmp.Or(s.missingNetwork(q, spec, from, to), s.takenPort(q, spec, to))
+}
+
+// kindOf says what a path is on a host. A dangling link is absent, and what can't be read is steps.Other.
+func kindOf(q *plan.Inquiry, host, path string) steps.Kind {
+	ask := steps.File{Path: path}
+	f, _ := q.FactsBeyond(host, ask)
+	have, read := ask.In(f)
+	if !read || have.Error != "" {
+		return steps.Other
+	}
+	if have.Kind == steps.Symlink {
+		exists := steps.Output{Script: "[ -e " + steps.Quote(path) + " ]"}
+		f, _ = q.FactsBeyond(host, exists)
+		if answer, asked := exists.In(f); asked && !answer.Late && answer.Status != 0 {
+			return steps.Absent
+		}
+	}
+	return have.Kind
 }
 
 // missingNetwork describes a network of --config-from that the host to lacks. Each node needs its own.
@@ -124,7 +161,7 @@ func (s *Swarm) missingNetwork(q *plan.Inquiry, spec ServiceSpec, from, to strin
 	return ""
 }
 
-// takenPort describes a fixed host port of a service that another container publishes on a host.
+// takenPort describes a fixed host port of a service that is in use on a host, although Swarm doesn't know that.
 func (s *Swarm) takenPort(q *plan.Inquiry, spec ServiceSpec, host string) string {
 	type port struct {
 		PublicPort int
@@ -139,17 +176,18 @@ func (s *Swarm) takenPort(q *plan.Inquiry, spec ServiceSpec, host string) string
 		if p.PublishMode != "host" || p.PublishedPort == 0 {
 			continue
 		}
-		ask := s.local("/containers/json")
-		f, _ := q.FactsBeyond(host, ask)
+		ask, wanted := s.local("/containers/json"), daemon.Port{Number: p.PublishedPort, UDP: p.Protocol == "udp"}
+		f, _ := q.FactsBeyond(host, ask, wanted.Sockets())
 		containers, _ := Read[[]container](f, ask)
-		for _, c := range containers {
-			service := c.Labels[serviceLabel]
-			// Swarm knows the ports of services, and leaves the task pending. allow_kills accepts that.
-			accepted := service != "" && s.rules.mayKill
-			if !accepted && service != spec.Name && slices.Contains(c.Ports, port{p.PublishedPort, p.Protocol}) {
-				name := cmp.Or(service, strings.TrimPrefix(cmp.Or(c.Names...), "/"))
-				return fmt.Sprintf("%s uses port %d on %s", name, p.PublishedPort, host)
-			}
+		sockets, _ := wanted.Sockets().In(f)
+		c, published := providers.First(containers, func(c container) bool {
+			return slices.Contains(c.Ports, port{p.PublishedPort, p.Protocol})
+		})
+		switch {
+		case published && c.Labels[serviceLabel] == "":
+			return fmt.Sprintf("%s uses %s on %s", strings.TrimPrefix(cmp.Or(c.Names...), "/"), wanted, host)
+		case !published && p.Protocol != "sctp" && daemon.ListeningOn(sockets, wanted.Number) != nil:
+			return fmt.Sprintf("a program listens on %s on %s", wanted, host)
 		}
 	}
 	return ""

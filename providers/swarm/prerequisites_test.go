@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -45,10 +46,14 @@ func TestDrainNamesTakenPortsAndMissingNetworks(t *testing.T) {
 	} {
 		f[s.local(path).Key()] = steps.HTTPFact{Status: 200, Body: []byte(body)}
 	}
+	for _, udp := range []bool{false, true} {
+		f[daemon.Port{UDP: udp}.Sockets().Key()] = steps.OutputFact{Stdout: []byte("00000000:0035\n")}
+	}
 	for _, c := range []struct{ network, protocol, want string }{
 		{"n1", "tcp", "b lacks the config-only network vlan"},
-		{"n2", "udp", "dns uses port 53 on b"},
-		{"n2", "tcp", ""},
+		{"n2", "udp", "dns uses port 53/udp on b"},
+		{"n2", "tcp", "a program listens on port 53 on b"},
+		{"n2", "sctp", ""},
 	} {
 		var spec ServiceSpec
 		text := `{"Name": "web", "TaskTemplate": {"Networks": [{"Target": "` + c.network + `"}]}, "EndpointSpec":
@@ -75,6 +80,24 @@ func TestTagIsAnotherImageElsewhere(t *testing.T) {
 		respond(q.Known["b"], s.askImage("web"), `{"Id": "`+id+`"}`)
 		if effects := s.otherImages(q, spec, "a", nodes{other}); len(effects) != want {
 			t.Errorf("with the image %s: %+v", id, effects)
+		}
+	}
+}
+
+func TestBindSourceMustBeUsable(t *testing.T) {
+	var spec ServiceSpec
+	spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "bind", Source: "/conf"}}
+	file, exists := steps.File{Path: "/conf"}.Key(), steps.Output{Script: "[ -e " + steps.Quote("/conf") + " ]"}.Key()
+	for _, c := range []struct {
+		kind   steps.Kind
+		status int
+		want   string
+	}{{steps.Regular, 0, ""}, {steps.Dir, 0, "/conf is a directory on b"}, {steps.Symlink, 0, ""},
+		{steps.Symlink, 1, "b lacks /conf"}} {
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"a": {file: steps.FileFact{Kind: steps.Regular}},
+			"b": {file: steps.FileFact{Kind: c.kind}, exists: steps.OutputFact{Status: c.status}}}}
+		if got := new(Swarm).obstacle(q, spec, "a", "b"); got != c.want {
+			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 		}
 	}
 	w, all := r.survey(q, lane)
-	remaining := append(evictions{r.operator, r.old, next}.remaining(q, all), next)
+	remaining := append(r.prospect(q, all).without(r.old.ID), next)
 	for _, x := range w.services {
 		if x.Spec.admits(r.old) && !slices.ContainsFunc(remaining, x.Spec.admits) && !x.Spec.undeclared(q) {
 			effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowInUse,

@@ -107,6 +107,8 @@ func (ns nodes) where(match func(node) bool) nodes {
 	return slices.DeleteFunc(slices.Clone(ns), func(n node) bool { return !match(n) })
 }
 
+func (ns nodes) without(id string) nodes { return ns.where(func(n node) bool { return n.ID != id }) }
+
 // applied returns a node with the declared settings. The zero node is one that has yet to join.
 func (n Node) applied(x node) node {
 	if x.ID == "" {

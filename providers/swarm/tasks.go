@@ -76,8 +76,10 @@ type ServiceSpec struct {
 		Placement   struct {
 			Constraints []string
 			MaxReplicas int
+			Platforms   []Platform
 		}
-		Resources     struct{ Reservations reservation }
+		Resources     struct{ Reservations Resources }
+		LogDriver     struct{ Name string }
 		RestartPolicy restartPolicy
 		Networks      []struct{ Target string }
 		ContainerSpec struct {
@@ -293,14 +295,11 @@ func (w workload) forgotten(back node, all nodes) string {
 	return ""
 }
 
-// stranded returns the services that run on a node, and otherwise only on the leaving ones. Jobs don't count.
-func (w workload) stranded(id string, leaving ...string) []service {
+// stranded returns the services that run only on a node. Jobs don't count.
+func (w workload) stranded(id string) []service {
 	return slices.DeleteFunc(slices.Clone(w.services), func(x service) bool {
-		here, _ := w.serving(x, id)
-		elsewhere := slices.ContainsFunc(w.tasks[x.ID], func(t task) bool {
-			return t.serves() && t.NodeID != id && !slices.Contains(leaving, t.NodeID)
-		})
-		return here == 0 || elsewhere || x.isJob()
+		here, elsewhere := w.serving(x, id)
+		return here == 0 || elsewhere > 0 || x.isJob()
 	})
 }
 

@@ -48,6 +48,8 @@ type config struct {
 	WithoutDB, WithoutS3, Drained, Cart        bool
 	Constrained, Broken, Labelled, Moved       bool
 	OneManager                                 bool
+	// Zone has the hosts with the label zone=a.
+	Zone string
 	// Adopted are the app blocks that adopt wrote.
 	Adopted string
 }
@@ -60,6 +62,7 @@ swarm "main" {
   workers  = [{{end}}host.s2, {{if not .WithoutS3}}host.s3{{end}}]
   drained  = [{{if .Drained}}host.s2{{end}}]
   {{if .Labelled}}labels = { s2 = { disk = "ssd" } }{{end}}
+  {{with .Zone}}labels = { for name in split(" ", "{{.}}") : name => { zone = "a" } }{{end}}
   docker {
     {{with .Uploads}}daemon = { max-concurrent-uploads = {{.}} }{{end}}
     {{with .Attempts}}options = ["--max-download-attempts={{.}}"]{{end}}

@@ -35,6 +35,7 @@ var steps = map[string]func(*world){
 	"unread":   (*world).rebootWithUnreadRoot,
 	"adopted":  (*world).editAdopted,
 	"waiting":  (*world).labelForWaitingTask,
+	"crowd":    (*world).moveLabelOfRivals,
 	"detour":   (*world).moveProtectedPages,
 	"heir":     (*world).renameAdopted,
 	"parked":   (*world).rebootPausedByHand,

@@ -100,6 +100,30 @@ func (w *world) labelForWaitingTask() {
 	w.disturb("s1", "docker service rm mail squatter && docker volume rm mail && docker node update --label-rm disk s1")
 }
 
+// addRivals makes two services of others with the same host port.
+const addRivals = `for name in left right; do
+  docker service create -q --name $name --no-resolve-image --endpoint-mode dnsrr --constraint node.labels.zone==a \
+    -p mode=host,published=8098,target=80 ` + image + ` sh -c '` + serve + `' || exit
+done`
+
+// moveLabelOfRivals tries to send two services to a node that can take only one. A single one must run there when
+// apply ends.
+func (w *world) moveLabelOfRivals() {
+	if w.config.Drained || w.config.WithoutS3 {
+		return
+	}
+	edit(func(c *config) { c.Zone = "s1 s3" })(w)
+	w.on("s1", addRivals)
+	w.config.Zone = "s2"
+	w.write()
+	w.mustRefuse("right: it may find no room on the other nodes (port 8098)", "apply")
+	w.on("s1", "docker service rm right")
+	w.must("apply", "-auto-approve")
+	suite.Want(w.t, w.on("s2", "docker ps --format {{.Names}}"), `left\.1`)
+	w.disturb("s1", "docker service rm left")
+	edit(func(c *config) { c.Zone = "" })(w)
+}
+
 // moveProtectedPages tries to replace the routes of an app by one that lacks the protection of a path.
 func (w *world) moveProtectedPages() {
 	w.config.Moved = true

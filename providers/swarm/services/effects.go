@@ -238,7 +238,11 @@ func (r fewerTasks) String() string { return "the replicas of " + text(r.old, "N
 // Effects implements plan.EffectFinder.
 func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	name, tasks := text(r.old, "Name"), int(amount(r.old, replicas))
-	for _, next := range successors(q, r.old, imageOf) {
+	likely := successors(q, r.old, programOf)
+	if likely == nil {
+		likely = successors(q, r.old, imageOf)
+	}
+	for _, next := range likely {
 		if want := next.spec(); tasks > 1 && get(want, replicas) == nil && get(want, global) == nil {
 			return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of the service " + name,
 				Detail: fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name), Needs: plan.AllowDrops,
