@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -56,91 +55,6 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	call.Hint = "The node takes no new tasks until an apply succeeds there, or until undrain ends a drain. " +
 		"See docker service ps on a manager"
 	return call
-}
-
-// weigh says what the drain of a node costs if only some others remain. It returns the names of the services that may
-// find no node.
-func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) (endangered []string) {
-	p := w.placeOn(remaining)
-	var tasks, killed int
-	var stuck, crowded, held, thinned, gaps, ended, limited, unfinished, forced, floating, unchecked []string
-	for _, x := range w.services {
-		here, elsewhere := w.serving(x, id)
-		tasks += here
-		if here > 0 && x.Spec.FollowsLatest() {
-			floating = append(floating, x.Spec.Name)
-		}
-		updated := elsewhere == 0 && p.takers(x) != nil && x.movesWithoutGap(here)
-		switch {
-		case here == 0:
-		case w.unfinished(x):
-			unfinished, killed = append(unfinished, x.Spec.Name), killed+here
-		case updated:
-			if x.Spec.TaskTemplate.ContainerSpec.Healthcheck == nil {
-				unchecked = append(unchecked, x.Spec.Name)
-			}
-			if x.PreviousSpec != nil && x.Spec.Labels[OwnerLabel] == "" { // apps have their own versions
-				forced = append(forced, x.Spec.Name)
-			}
-		case x.neverRestarts():
-			ended, killed = append(ended, x.Spec.Name), killed+here
-		case x.Spec.TaskTemplate.RestartPolicy.MaxAttempts > 0:
-			limited = append(limited, x.Spec.Name)
-		}
-	}
-	for _, x := range w.services {
-		here, elsewhere := w.serving(x, id)
-		if here == 0 || x.isJob() {
-			continue
-		}
-		f, updated := p.fateOf(x), elsewhere == 0 && x.movesWithoutGap(here)
-		if f.stops() {
-			endangered = append(endangered, x.Spec.Name)
-		}
-		if x.neverRestarts() || w.unfinished(x) {
-			continue
-		}
-		switch lacking := fmt.Sprintf("%s (%s)", x.Spec.Name, strings.Join(f.scarce, ", ")); {
-		case f.stops() && !w.mayMove(x, id, p.takers(x), lasting):
-			stuck, killed = append(stuck, x.Spec.Name), killed+here
-		case f.stops() && updated:
-			held = append(held, lacking)
-		case f.stops():
-			crowded, killed = append(crowded, lacking), killed+here
-		case f.room < f.moving && x.Spec.Mode.Global == nil:
-			thinned = append(thinned, fmt.Sprintf("%s (%d of %d)", x.Spec.Name, f.staying+f.room, f.staying+f.moving))
-		}
-		if !f.stops() && elsewhere == 0 && !updated {
-			gaps = append(gaps, x.Spec.Name)
-		}
-	}
-	if c.Risk.Tasks = tasks; tasks == 0 {
-		c.Risk.Level = plan.Restart
-	}
-	note := func(services []string, text string) {
-		if len(services) > 0 {
-			c.Notes = append(c.Notes, text+": "+diag.Listed(services, 8))
-		}
-	}
-	note(gaps, "these services stop all their tasks before a successor runs, so they have downtime")
-	note(stuck, "no other node can run these services, so they stop")
-	note(crowded, "these services may find no room on the other nodes, and then stop")
-	note(held, "these services may find no room on the other nodes; the drain then fails, or stops them if it may "+
-		"kill tasks")
-	note(thinned, "the other nodes may have no room for all tasks of these services, so fewer of them run")
-	note(ended, "these services have the restart condition none, so Swarm doesn't replace their tasks")
-	note(unfinished, "these services have an unfinished update, so their tasks come back with a version that may "+
-		"fail; first let it finish, or run docker service rollback")
-	note(unchecked, "these services declare no health check, so their tasks may stop even if the new ones fail")
-	note(forced, "these services move by a forced update, so docker service rollback no longer brings back their "+
-		"previous version")
-	note(floating, "these services use the tag latest without a digest, so their new tasks may get a newer image")
-	note(limited, "the drain counts as a restart, so tasks of these services stay down if they have no attempt left")
-	if killed > 0 {
-		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.rules.mayKill
-		c.Agree = "allow_kills = true in the rollout block of the swarm"
-	}
-	return endangered
 }
 
 // movesWithoutGap reports whether an update keeps one of so many tasks running.

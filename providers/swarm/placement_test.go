@@ -57,9 +57,10 @@ func TestDrainWaitsForUnscheduledService(t *testing.T) {
 // Each service has one task on each node of its list. The nodes a and b remain.
 func TestDisplacedTasksCompeteForRoom(t *testing.T) {
 	const (
-		port   = `"EndpointSpec": {"Ports": [{"PublishMode": "host", "PublishedPort": 80}]}`
-		onA    = `"Placement": {"Constraints": ["node.id==a"]}`
-		gpu    = `"Resources": {"Reservations": {"GenericResources": [{"DiscreteResourceSpec": {"Kind": "gpu", "Value": 2}}]}}`
+		port = `"EndpointSpec": {"Ports": [{"PublishMode": "host", "PublishedPort": 80}]}`
+		onA  = `"Placement": {"Constraints": ["node.id==a"]}`
+		gpu  = `"Resources": {"Reservations": {"GenericResources":
+			[{"DiscreteResourceSpec": {"Kind": "gpu", "Value": 2}}]}}`
 		global = `"Mode": {"Replicated": null, "Global": {}}, `
 	)
 	memory := func(n int) string { return fmt.Sprintf(`"Resources": {"Reservations": {"MemoryBytes": %d}}`, n) }

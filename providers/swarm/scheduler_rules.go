@@ -84,7 +84,8 @@ func (s ServiceSpec) suits(n node) bool {
 	platforms, engine := s.TaskTemplate.Placement.Platforms, n.Description.Engine
 	runs := platforms == nil || slices.ContainsFunc(platforms, n.Description.Platform.runs)
 	lacks := func(p Plugin) bool {
-		return !slices.Contains(engine.Plugins, p) && !slices.Contains(engine.Plugins, Plugin{p.Type, p.Name + ":latest"})
+		latest := Plugin{p.Type, p.Name + ":latest"}
+		return !slices.Contains(engine.Plugins, p) && !slices.Contains(engine.Plugins, latest)
 	}
 	return n.ID == "" || runs && (engine.Plugins == nil || !slices.ContainsFunc(s.plugins(), lacks))
 }

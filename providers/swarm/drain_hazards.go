@@ -1,0 +1,144 @@
+package swarm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// hazard is something that a drain may do to a service.
+type hazard int
+
+const (
+	gap hazard = iota
+	noNode
+	noRoom
+	heldBack
+	thinnedOut
+	notReplaced
+	badVersion
+	unchecked
+	rollbackLost
+	newerImage
+	lastAttempt
+)
+
+// hazards has the note that lists the services, and whether their tasks end for good.
+var hazards = []struct {
+	note  string
+	kills bool
+}{
+	gap:    {"these services stop all their tasks before a successor runs, so they have downtime", false},
+	noNode: {"no other node can run these services, so they stop", true},
+	noRoom: {"these services may find no room on the other nodes, and then stop", true},
+	heldBack: {"these services may find no room on the other nodes; the drain then fails, or stops them if it may " +
+		"kill tasks", false},
+	thinnedOut:  {"the other nodes may have no room for all tasks of these services, so fewer of them run", false},
+	notReplaced: {"these services have the restart condition none, so Swarm doesn't replace their tasks", true},
+	badVersion: {"these services have an unfinished update, so their tasks come back with a version that may " +
+		"fail; first let it finish, or run docker service rollback", true},
+	unchecked: {"these services declare no health check, so their tasks may stop even if the new ones fail", false},
+	rollbackLost: {"these services move by a forced update, so docker service rollback no longer brings back their " +
+		"previous version", false},
+	newerImage: {"these services use the tag latest without a digest, so their new tasks may get a newer image", false},
+	lastAttempt: {"the drain counts as a restart, so tasks of these services stay down if they have no attempt left",
+		false},
+}
+
+// weigh says what the drain of a node costs if only some others remain. It returns the names of the services that may
+// find no node.
+func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) (endangered []string) {
+	p := w.placeOn(remaining)
+	var tasks, killed int
+	affected := map[hazard][]string{}
+	for _, x := range w.services {
+		here, _ := w.serving(x, id)
+		if tasks += here; here == 0 {
+			continue
+		}
+		f := p.fateOf(x)
+		if f.stops() {
+			endangered = append(endangered, x.Spec.Name)
+		}
+		found := append(w.restartHazards(x, id, p), w.roomHazards(x, id, p, f)...)
+		for _, h := range found {
+			affected[h] = append(affected[h], x.Spec.Name+h.detail(f))
+		}
+		if slices.ContainsFunc(found, func(h hazard) bool { return hazards[h].kills }) {
+			killed += here
+		}
+	}
+	for h, row := range hazards {
+		if services := affected[hazard(h)]; services != nil {
+			c.Notes = append(c.Notes, row.note+": "+diag.Listed(services, 8))
+		}
+	}
+	if c.Risk.Tasks = tasks; tasks == 0 {
+		c.Risk.Level = plan.Restart
+	}
+	if killed > 0 {
+		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.rules.mayKill
+		c.Agree = "allow_kills = true in the rollout block of the swarm"
+	}
+	return endangered
+}
+
+// detail follows the name of a service in the note.
+func (h hazard) detail(f fate) string {
+	switch h {
+	case noRoom, heldBack:
+		return " (" + strings.Join(f.scarce, ", ") + ")"
+	case thinnedOut:
+		return fmt.Sprintf(" (%d of %d)", f.staying+f.room, f.staying+f.moving)
+	}
+	return ""
+}
+
+// restartHazards are those of replacing the tasks that a service has on a node, wherever the new ones run.
+func (w workload) restartHazards(x service, id string, p placement) (found []hazard) {
+	if x.Spec.FollowsLatest() {
+		found = append(found, newerImage)
+	}
+	switch here, elsewhere := w.serving(x, id); {
+	case w.unfinished(x):
+		found = append(found, badVersion)
+	case elsewhere == 0 && p.takers(x) != nil && x.movesWithoutGap(here):
+		if x.Spec.TaskTemplate.ContainerSpec.Healthcheck == nil {
+			found = append(found, unchecked)
+		}
+		if x.PreviousSpec != nil && x.Spec.Labels[OwnerLabel] == "" { // apps have their own versions
+			found = append(found, rollbackLost)
+		}
+	case x.neverRestarts():
+		found = append(found, notReplaced)
+	case x.Spec.TaskTemplate.RestartPolicy.MaxAttempts > 0:
+		found = append(found, lastAttempt)
+	}
+	return found
+}
+
+// roomHazards are those of finding other nodes for these tasks.
+func (w workload) roomHazards(x service, id string, p placement, f fate) (found []hazard) {
+	here, elsewhere := w.serving(x, id)
+	updated := elsewhere == 0 && x.movesWithoutGap(here)
+	switch {
+	case x.isJob(), x.neverRestarts(), w.unfinished(x):
+		return nil
+	case f.stops() && !w.mayMove(x, id, p.takers(x), lasting):
+		return []hazard{noNode}
+	case f.stops() && updated:
+		return []hazard{heldBack}
+	case f.stops():
+		return []hazard{noRoom}
+	}
+	if elsewhere == 0 && !updated {
+		found = append(found, gap)
+	}
+	if f.room < f.moving && x.Spec.Mode.Global == nil {
+		found = append(found, thinnedOut)
+	}
+	return found
+}
