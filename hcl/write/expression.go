@@ -68,15 +68,20 @@ func (w *writer) value(v cty.Value, p place) string {
 		return list("{", parts, "}")
 	case t.IsTupleType() || t.IsListType() || t.IsSetType():
 		var parts []string
+		previous := ""
 		for it := v.ElementIterator(); it.Next(); {
 			_, x := it.Element()
-			inner := p
+			inner, word := p, ""
 			inner.texts = false
-			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && secretOption(x.AsString()) {
-				parts = append(parts, "var."+w.secret(x.AsString(), inner, false))
-				continue
+			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() {
+				word = x.AsString()
 			}
-			parts = append(parts, w.value(x, inner))
+			if secretOption(word) || secretArgument(previous, word) {
+				parts = append(parts, "var."+w.secret(word, inner, false))
+			} else {
+				parts = append(parts, w.value(x, inner))
+			}
+			previous = word
 		}
 		return list("[", parts, "]")
 	}
@@ -96,6 +101,13 @@ func secretMember(p place, name, value string) bool {
 func secretOption(word string) bool {
 	name, value, _ := strings.Cut(word, "=")
 	return strings.HasPrefix(name, "-") && providers.LikelySecret(name, value)
+}
+
+// takesSecret matches options such as --requirepass and --db-password, whose value may be the next word.
+var takesSecret = regexp.MustCompile(`(?i)^-[\w.-]*(requirepass|masterauth|[.-]pass|passw(or)?d|secret|token)$`)
+
+func secretArgument(option, word string) bool {
+	return takesSecret.MatchString(option) && !strings.HasPrefix(word, "-") && providers.LikelySecret("password", word)
 }
 
 var urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)

@@ -64,7 +64,7 @@ func TestFiles(t *testing.T) {
 		"traefik.frontend.auth.basic": cty.StringVal("ann:plain"), "SecretName": cty.StringVal("db"),
 		"o": cty.StringVal("username=ann,password=rye")}), "")
 	again.Body.SetList("list", []string{"--users=ann:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/", "echo $1$2",
-		"--db-password=barley", "--token-file=/etc/token"}, "")
+		"--db-password=barley", "--token-file=/etc/token", "--requirepass", "oats", "--no-password", "--tls"}, "")
 	again.Body.Set("hosts", providers.HostsNamed([]string{"m1"}), "")
 	var key providers.Body
 	key.Set("key", secret("-----BEGIN\nKEY-----\n%{x}\n"), "a1:/etc/key")
