@@ -58,7 +58,8 @@ func Select(f *backupfile.File, d *plan.Desired, targets []string) (copies map[s
 		})
 		if len(gone) > 0 {
 			ds = append(ds, diag.Warnf(diag.Range{}, "Former members must stay off", "%s no longer has these "+
-				"members: %s. The restore doesn't stop them. Make sure that they never run again with their old data.",
+				"members: %s. The restore doesn't stop them. Unless an apply has demoted or removed them, make sure "+
+				"that they never run again with their old data.",
 				e.Name, strings.Join(gone, ", "))...)
 		}
 	}

@@ -151,7 +151,8 @@ func (o operator) unlock(others bool) steps.Call {
 		}
 		return *o.toEngine("/swarm/unlock", told), ""
 	}, watch...)
-	c.Hint = "Set unlock_key, or run docker swarm unlock on the host"
+	c.Hint = "Set unlock_key, or run docker swarm unlock on the host. If the key was rotated while the manager " +
+		"was down, give that command the earlier key"
 	return c
 }
 

@@ -388,11 +388,13 @@ func isList(body string) bool { return strings.HasPrefix(body, "[") && strings.H
 
 // refusal describes an answer that isn't a success.
 func refusal(q steps.Ask, f steps.HTTPFact) string {
+	// The API of a socket has no login. Docker answers 401 to a wrong unlock key.
+	onSocket := slices.ContainsFunc(q.API.Servers, func(s steps.Server) bool { return s.Socket.Path != "" })
 	switch {
 	case f.Status == http.StatusForbidden && q.IfForbidden != "":
 		said := cmp.Or(excerpt(f.Body), http.StatusText(f.Status))
 		return fmt.Sprintf("the API answered 403: %s. %s", strings.TrimSuffix(said, "."), q.IfForbidden)
-	case f.Status != http.StatusUnauthorized:
+	case f.Status != http.StatusUnauthorized || onSocket:
 		return fmt.Sprintf("the API answered %d: %s", f.Status, cmp.Or(excerpt(f.Body), http.StatusText(f.Status)))
 	case q.API.Authorization.IsSet():
 		return "the API rejects the credentials (401)"

@@ -61,7 +61,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Effects = a.effects(in, s, v, want)
 		c.Finders = append(a.unnamedVolumes(s, v), a.secondWriters(in, s, v, want)...)
 		c.Finders = append(c.Finders, a.swarm.ExistingVolumes(in.Facts, v.update(s, want)),
-			a.listeners(in.Facts, v, want))
+			a.listeners(in.Facts, s, v, want))
 		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want}, a.swarm.DivertedRoutes(v.update(s, want)))
 		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -143,7 +144,7 @@ type listeners struct {
 	ports []daemon.Port
 	// inHostNetwork: Docker doesn't reserve the ports, so a task starts although they are taken.
 	inHostNetwork bool
-	// runs: the service has tasks, which stop before the new ones fail.
+	// runs: the service or its predecessor has tasks, which stop before the new ones fail.
 	runs bool
 }
 
@@ -158,12 +159,12 @@ func hostPorts(spec object) (ports []daemon.Port) {
 }
 
 // listeners leaves out the ports of services, including the app's own: Swarm avoids their nodes.
-func (a App) listeners(f plan.Facts, v view, want object) (l listeners) {
+func (a App) listeners(f plan.Facts, s app.State, v view, want object) (l listeners) {
 	if hostPorts(want) == nil {
 		return l
 	}
 	l.inHostNetwork = has(want, networks, "Target", hostNetwork)
-	l.runs = len(v.change().Nodes) > 0
+	l.runs = len(v.change().Nodes) > 0 || a.exclusive && s.Replacing
 	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
 	l.ports = providers.Filter(hostPorts(want), func(p daemon.Port) bool {
 		return !slices.ContainsFunc(services, func(x service) bool { return slices.Contains(hostPorts(x.Spec), p) })

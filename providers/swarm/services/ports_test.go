@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/steps"
@@ -91,6 +92,7 @@ func TestProgramHasAHostPort(t *testing.T) {
 	}
 	for body, want := range map[string]string{
 		port:                            "",
+		port + "overlap = false":        "breaks port 8081 on s1",
 		port + inHost:                   "breaks port 8081 on s1",
 		fmt.Sprintf(udp, 53) + inHost:   "breaks port 53/udp on s1",
 		fmt.Sprintf(udp, 8081) + inHost: "",
@@ -100,7 +102,7 @@ func TestProgramHasAHostPort(t *testing.T) {
 		v, _ := a.view(f, a.everything())
 		a.swarm.Nodes = []swarm.Node{{Name: "s1", Address: eligible(a.spec(), v.nodes)[0].Address()}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"s1": sockets}}
-		effects := a.listeners(f, v, a.spec()).Effects(q, "")
+		effects := a.listeners(f, app.State{Replacing: true}, v, a.spec()).Effects(q, "")
 		if got := needed(effects); got != want || body == port && len(effects) != 1 {
 			t.Errorf("%s: %+v", body, effects)
 		}
