@@ -161,23 +161,6 @@ func (s ServiceSpec) pinTo(n node) string {
 		s.Name, n.Description.Hostname)
 }
 
-// planned returns the nodes as they will be after the plan, with those that it adds.
-func (s *Swarm) planned(all nodes) nodes {
-	out := slices.Clone(all)
-	for _, n := range s.Nodes {
-		at := slices.IndexFunc(out, func(x node) bool { return n.was(x) && x.ready() })
-		if at < 0 {
-			at = slices.IndexFunc(out, func(x node) bool { return n.was(x) || x.Spec.Labels[hostLabel] == n.Name })
-		}
-		if at < 0 {
-			out = append(out, n.applied(node{}))
-		} else {
-			out[at] = n.applied(out[at])
-		}
-	}
-	return out
-}
-
 // absence says for how long a node takes no tasks.
 type absence int
 
@@ -258,8 +241,12 @@ func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
 		return effects
 	}
 	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
-	after := s.planned(all)
-	for _, holder := range u.holders(all) {
+	return append(effects, u.partings(all, s.planned(all))...)
+}
+
+// partings returns the data on nodes that the new tasks may not return to.
+func (u Update) partings(before, after nodes) (effects []plan.Effect) {
+	for _, holder := range u.holders(before) {
 		for _, m := range u.From.data() {
 			if why, remedy := u.parts(m, holder, after); why != "" {
 				effects = append(effects, u.From.leftBehind(m, holder, why, remedy))

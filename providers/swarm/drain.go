@@ -25,7 +25,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	all := o.plannedView(in.Lanes).nodes
 	var endangered []string
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
-		endangered = o.weigh(c, w, id, o.outlook(all, in.Lanes).without(id))
+		endangered = o.weigh(c, w, id, o.outlook(changes{nodes: o.Nodes}, all, in.Lanes).without(id))
 	}
 	partings := func(w workload, all nodes) []plan.Effect {
 		return append(o.partings(w, all, id, away), o.vacatedPorts(w, all, id, away)...)
@@ -52,7 +52,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	}
 	call := o.call("drain the node", d.next, append(askWorkload(o.api), d.own())...)
 	call.Timeout, call.Mutex = o.rules.drainTimeout, o.Swarm.Name+".drain"
-	call.Hint = "The node takes no new tasks until an apply succeeds there, or until undrain ends a drain. " +
+	call.Hint = "The node may take no new tasks until an apply succeeds there, or until undrain ends a drain. " +
 		"See docker service ps on a manager"
 	return call
 }

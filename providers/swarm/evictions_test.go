@@ -72,3 +72,30 @@ func TestDemotionNamesUsersOfTheSocket(t *testing.T) {
 		}
 	}
 }
+
+func TestLabelMovesToAHostThatTheRunLeavesOut(tt *testing.T) {
+	t := newTrial(tt)
+	on := func(host string) string { return swarmOf("m1", "w1 w2", "labels = { "+host+" = { db = 1 } }") }
+	t.apply(on("w1"))
+	t.serve("db", "w1").constraints = []string{"node.labels.db==1"}
+	t.refuses("no active node meets its constraints", on("w2"), plan.Options{Limit: []string{"w1"}})
+	t.apply(on("w2"))
+}
+
+func TestUpdateDoesNotCountOnADrainOutsideTheRun(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "a", Address: "10.0.0.1"}, {Name: "b", Address: "10.0.0.2", Drained: true}}}
+	var all nodes
+	decode(t, &all, `[{"ID": "a", "Spec": {"Availability": "active"}, "Status": {"Addr": "10.0.0.1"}},
+		{"ID": "b", "Spec": {"Availability": "active"}, "Status": {"Addr": "10.0.0.2"}}]`)
+	spec := ServiceSpec{Name: "db"}
+	spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "rows"}}
+	e := existingVolumes{s, Update{From: spec, To: &spec, Nodes: []string{"a"}, Tasks: 1, Replaces: true}, all}
+	drain := plan.Planned{Resource: &plan.Resource{Spec: member{s, s.Nodes[1]}}}
+	for want, planned := range map[string][]plan.Planned{
+		"": {drain}, "leaves behind the volume rows of the service db: data-loss": nil,
+	} {
+		if got := summary(e.unforeseen(s.reached(&plan.Inquiry{Planned: planned}, all))); got != want {
+			t.Errorf("with %d changes: %q", len(planned), got)
+		}
+	}
+}

@@ -6,46 +6,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // All tasks that a plan displaces compete for the nodes that remain. Swarm places them one by one, in no fixed order,
 // and never moves one to make room for another. So a service can only count on the room that its rivals can't take.
-
-// outlook returns the nodes that keep their tasks after a plan, with those that it adds or brings back.
-func (s *Swarm) outlook(all nodes, lanes map[string]plan.Facts) nodes {
-	read, waking := map[string]bool{}, map[string]bool{}
-	for host, f := range lanes {
-		own, _ := s.engine(host, f)
-		read[own.Swarm.NodeID], waking[host] = true, f != nil && own.state() != active
-	}
-	return s.planned(all).where(func(n node) bool {
-		host, declared := s.hostOf(n)
-		leaves := read[n.ID] && !declared
-		return n.Spec.Availability != drained && !leaves && (n.ID == "" || n.ready() || declared && waking[host])
-	})
-}
-
-// prospect is outlook for finders. Only the changes of nodes know which labels these lose.
-func (s *Swarm) prospect(q *plan.Inquiry, all nodes) nodes {
-	labels := map[string]map[string]string{}
-	for _, p := range q.Planned {
-		_, isNode := p.Spec.(member)
-		for _, finder := range p.Change.Finders {
-			if other, is := finder.(evictions); is && isNode {
-				labels[other.before.ID] = other.after.Spec.Labels
-			}
-		}
-	}
-	after := s.outlook(all, q.Known)
-	for i, n := range after {
-		if kept, changes := labels[n.ID]; changes {
-			after[i].Spec.Labels = kept
-		}
-	}
-	return after
-}
 
 // placement is a swarm in which only some nodes keep their tasks.
 type placement struct {

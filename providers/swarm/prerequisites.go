@@ -40,7 +40,7 @@ func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		}
 		if reason := p.homeless(q, after, x, lane); reason != "" {
 			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
-				Detail: reason + "; the drain then fails", Needs: plan.AllowInUse,
+				Detail: reason + "; the drain then fails or stops it", Needs: plan.AllowInUse,
 				Remedy: "First correct that on another node, or give the service a constraint that only this " +
 					"node meets."})
 		}

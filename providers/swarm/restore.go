@@ -256,9 +256,12 @@ func (r revertedNodes) strands(x service, w workload, restored nodes) bool {
 // revertedTo names the settings of the node that differ in a backup.
 func (n node) revertedTo(then census.Node) (effects []plan.Effect) {
 	compare := func(setting, now, then string) {
+		which := "the present "
+		if now == "unset" {
+			which = "the absence of the "
+		}
 		if now != then {
-			effects = append(effects, plan.Effect{Kind: plan.Drops,
-				Object: "the present " + setting + " of the node " + n.name(),
+			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: which + setting + " of the node " + n.name(),
 				Detail: "it goes back from " + now + " to " + then})
 		}
 	}

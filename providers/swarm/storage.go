@@ -133,7 +133,7 @@ type existingVolumes struct {
 
 // Effects implements plan.EffectFinder.
 func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	u, after := e.update, e.swarm.planned(e.nodes)
+	u, after := e.update, e.swarm.reached(q, e.nodes)
 	for i, n := range e.nodes {
 		host, declared := e.swarm.hostOf(n)
 		if declared && u.To.admits(after[i]) {
@@ -157,7 +157,16 @@ func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 			}
 		}
 	}
-	return append(effects, e.idle(q, after)...)
+	return slices.Concat(effects, e.idle(q, after), e.unforeseen(after))
+}
+
+// unforeseen returns what LeftBehind misses, because the run doesn't change all nodes as declared.
+func (e existingVolumes) unforeseen(after nodes) []plan.Effect {
+	found := e.update.partings(e.nodes, after)
+	if found == nil {
+		return nil
+	}
+	return plan.Unannounced(e.update.partings(e.nodes, e.swarm.planned(e.nodes)), found)
 }
 
 // ignored returns the effects of the new and changed mounts whose volumes a host has with other options.

@@ -110,7 +110,7 @@ type secondWriters struct {
 
 // Effects implements plan.EffectFinder.
 func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	after := w.swarm.planned(w.nodes)
+	after := w.swarm.reached(q, w.nodes)
 	for i, n := range w.nodes {
 		for _, m := range w.update.arrivals(n, after[i]) {
 			if writers := w.writers(q, n, m); writers != nil {

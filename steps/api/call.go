@@ -30,6 +30,7 @@ type task struct {
 	deadline, retried, doneSince time.Time
 
 	waiting, last string // the latest progress message
+	lacked        string // the latest state that wasn't empty; a service that keeps crashing has none in between
 	told          time.Time
 	send          *steps.Ask // the request of this turn
 	problem       error      // why the latest request had no result; the failure, unless a turn is done
@@ -316,7 +317,7 @@ func (b *Batch) expire(open []*task, f plan.Facts) (releases []attempt) {
 			continue
 		}
 		t.err = cmp.Or(t.problem, fmt.Errorf("waited %s for %s; last state: %s%s",
-			t.Timeout, t.waiting, cmp.Or(t.last, "nothing"), sentence(t.Hint)))
+			t.Timeout, t.waiting, cmp.Or(t.lacked, "nothing"), sentence(t.Hint)))
 		if m.Try != nil && !slices.ContainsFunc(releases, func(a attempt) bool { return a.Key() == m.Try.Key() }) {
 			releases = append(releases, attempt{t, *m.Try})
 		}
@@ -326,6 +327,7 @@ func (b *Batch) expire(open []*task, f plan.Facts) (releases []attempt) {
 
 // tell reports what a task waits for: when that changes, and every 10 s.
 func (b *Batch) tell(t *task, waiting, last string) {
+	t.lacked = cmp.Or(last, t.lacked)
 	if waiting != t.waiting || last != t.last || time.Since(t.told) >= 10*time.Second {
 		b.On(plan.Progress{Step: t.at.Step, Op: t.at.Op, Waiting: waiting, Last: last})
 		t.waiting, t.last, t.told = waiting, last, time.Now()

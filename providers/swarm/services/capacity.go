@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
@@ -91,11 +92,24 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	case s.Exists && !s.Replaces && s.Wanted <= s.Instances:
 	default:
 		c.Impossible = a.unplaceable(in, v, want, s.Wanted, startsFirst && s.Running > 0)
-		if c.Impossible != "" && slices.Contains(in.Earlier, a.swarm.Ready) {
+		swarmChanges := slices.Contains(in.Earlier, a.swarm.Ready)
+		if c.Impossible != "" && swarmChanges {
 			c.Impossible, c.Unchecked = "", "they don't fit now, but this plan changes the swarm first"
+		} else if rival := a.sharesPort(in, v, want); rival != "" && swarmChanges {
+			c.Unchecked = "this plan changes the swarm first, which may move " + rival + " with the same host port"
 		}
 	}
 	return c
+}
+
+// sharesPort returns another service that has one of the host ports of a spec; "" for none.
+func (a App) sharesPort(in plan.Input, v view, want object) string {
+	services, _ := a.neighbours(in)
+	wanted := func(p daemon.Port) bool { return slices.Contains(hostPorts(want), p) }
+	other, _ := providers.First(services, func(x service) bool {
+		return x.ID != v.ID && slices.ContainsFunc(hostPorts(x.Spec), wanted)
+	})
+	return other.name()
 }
 
 // twin returns the service whose name differs from the app's at most in case; "" for none.

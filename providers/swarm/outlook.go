@@ -1,0 +1,94 @@
+package swarm
+
+import (
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// A diff only knows how the other nodes are declared. But a run leaves out the hosts that are drained for maintenance,
+// unreachable or beyond its limit, and some commands change no node. Finders know what it really changes.
+
+// planned returns the nodes as they are declared, followed by those that have yet to join.
+func (s *Swarm) planned(all nodes) nodes { return all.with(s.Nodes) }
+
+func (ns nodes) with(declared []Node) nodes {
+	out := slices.Clone(ns)
+	for _, n := range declared {
+		at := slices.IndexFunc(out, func(x node) bool { return n.was(x) && x.ready() })
+		if at < 0 {
+			at = slices.IndexFunc(out, func(x node) bool { return n.was(x) || x.Spec.Labels[hostLabel] == n.Name })
+		}
+		if at < 0 {
+			out = append(out, n.applied(node{}))
+		} else {
+			out[at] = n.applied(out[at])
+		}
+	}
+	return out
+}
+
+// changes are what a run does to the nodes of a swarm.
+type changes struct {
+	nodes []Node // that get their declared settings
+	// labels has those that remain, by the id of a node. Only its own change knows which it loses.
+	labels map[string]map[string]string
+}
+
+func (s *Swarm) changesIn(q *plan.Inquiry) changes {
+	return q.Once("changes of "+s.Name, func() any {
+		c, hosts := changes{labels: map[string]map[string]string{}}, map[string]bool{}
+		for _, p := range q.Planned {
+			m, isNode := p.Spec.(member)
+			if isNode && m.Swarm == s {
+				hosts[m.Node.Name] = true
+			}
+			for _, finder := range p.Change.Finders {
+				if v, is := finder.(evictions); is && v.Swarm == s {
+					if hosts[v.Node.Name] = true; isNode {
+						c.labels[v.before.ID] = v.after.Spec.Labels
+					}
+				}
+			}
+		}
+		c.nodes = providers.Filter(s.Nodes, func(n Node) bool { return hosts[n.Name] })
+		return c
+	}).(changes)
+}
+
+// reached is like planned, with only the changes that a run makes.
+func (s *Swarm) reached(q *plan.Inquiry, all nodes) nodes { return s.changesIn(q).madeTo(all) }
+
+func (c changes) madeTo(all nodes) nodes {
+	after := all.with(c.nodes)
+	for i, n := range after {
+		if kept, relabelled := c.labels[n.ID]; relabelled {
+			after[i].Spec.Labels = kept
+		}
+	}
+	return after
+}
+
+// outlook returns the nodes that keep their tasks after some changes, with those that join or come back.
+func (s *Swarm) outlook(c changes, all nodes, lanes map[string]plan.Facts) nodes {
+	read, waking := map[string]bool{}, map[string]bool{}
+	for host, f := range lanes {
+		own, _ := s.engine(host, f)
+		read[own.Swarm.NodeID] = true
+	}
+	for _, n := range c.nodes {
+		own, _ := s.engine(n.Name, lanes[n.Name])
+		waking[n.Name] = lanes[n.Name] != nil && own.state() != active
+	}
+	return c.madeTo(all).where(func(n node) bool {
+		host, declared := s.hostOf(n)
+		runs := n.ID == "" || n.ready() || waking[host]
+		return runs && n.Spec.Availability != drained && (declared || !read[n.ID])
+	})
+}
+
+// prospect is the outlook of a run.
+func (s *Swarm) prospect(q *plan.Inquiry, all nodes) nodes {
+	return s.outlook(s.changesIn(q), all, q.Known)
+}
