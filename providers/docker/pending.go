@@ -88,14 +88,14 @@ func labelsOf(settings setting.List) map[string]string {
 // LabelUser is a Client that places tasks by the labels of the engine.
 type LabelUser interface {
 	// Relabelled returns the effects of new labels.
-	Relabelled(q *plan.Inquiry, e *Engine, labels map[string]string) []plan.Effect
+	Relabelled(q *plan.Inquiry, labels map[string]string) []plan.Effect
 }
 
 func (e *Engine) labelEffects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	labels, changed := e.PlannedLabels(q, lane)
 	for _, name := range slices.Sorted(maps.Keys(e.clients[lane])) {
 		if user, is := e.clients[lane][name].(LabelUser); is && changed {
-			effects = append(effects, user.Relabelled(q, e, labels)...)
+			effects = append(effects, user.Relabelled(q, labels)...)
 		}
 	}
 	return effects

@@ -66,11 +66,12 @@ func (d dissolution) stopped(q *plan.Inquiry, w workload, all nodes) (effects []
 	staying := all.where(func(n node) bool {
 		return n.ready() && n.Spec.Availability == active && !q.Ends(plan.Ident{Kind: nodeClaim, ID: n.ID})
 	})
+	after := w.placeOn(staying)
 	for _, x := range w.services {
-		if w.placed(x, d.own.Swarm.NodeID) && !x.fits(staying) {
+		if w.placed(x, d.own.Swarm.NodeID) && after.fateOf(x).stops() {
 			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "the service " + x.Spec.Name,
-				Detail: "no active node that stays in the swarm meets its constraints", Needs: plan.AllowInUse,
-				Remedy: "Change the constraints of " + x.Spec.Name + " first.", FollowsTask: true})
+				Detail: "no node that stays in the swarm meets its constraints and has room", Needs: plan.AllowInUse,
+				Remedy: constrainFirst(x), FollowsTask: true})
 		}
 	}
 	return effects

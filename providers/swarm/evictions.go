@@ -8,7 +8,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/docker"
 )
 
 // evictions finds the tasks that Swarm stops because their node gets other labels or another role, and their data
@@ -30,7 +29,7 @@ func (o operator) mayEvict(c *plan.Change, in plan.Input, before, after node) {
 
 // Effects implements plan.EffectFinder.
 func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	effects := v.find(q, lane, func(all nodes) nodes { return v.prospect(q, all) })
+	effects := v.find(q, lane)
 	if effects == nil || v.Drained { // a drain names the volumes itself
 		return effects
 	}
@@ -52,7 +51,7 @@ func (v evictions) excludes(x service) bool {
 func constrainFirst(x service) string { return "Change the constraints of " + x.Spec.Name + " first." }
 
 // Relabelled implements docker.LabelUser.
-func (e engineClient) Relabelled(q *plan.Inquiry, engine *docker.Engine, labels map[string]string) []plan.Effect {
+func (e engineClient) Relabelled(q *plan.Inquiry, labels map[string]string) []plan.Effect {
 	lane := e.m.Node.Name
 	own, _ := e.m.engine(lane, q.Known[lane])
 	view := e.m.view(q.Known)
@@ -62,20 +61,11 @@ func (e engineClient) Relabelled(q *plan.Inquiry, engine *docker.Engine, labels 
 	}
 	v := evictions{operator{e.m, view.api}, me, me}
 	v.after.Description.Engine.Labels = labels
-	return v.find(q, lane, func(all nodes) nodes {
-		after := v.prospect(q, all)
-		for _, n := range v.Nodes {
-			at := slices.IndexFunc(after, n.was)
-			if next, changed := engine.PlannedLabels(q, n.Name); changed && at >= 0 {
-				after[at].Description.Engine.Labels = next
-			}
-		}
-		return after
-	})
+	return v.find(q, lane)
 }
 
-// find returns the evictions. remaining returns the nodes that keep tasks after the plan.
-func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) nodes) []plan.Effect {
+// find returns the evictions.
+func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
 	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
 		const why = "that node no longer meets its constraints"
 		evicted := v.evicted(q, lane, w)
@@ -89,7 +79,7 @@ func (v evictions) find(q *plan.Inquiry, lane string, remaining func(all nodes) 
 		}
 		var after placement
 		if len(evicted) > 0 {
-			after = w.placeOn(remaining(all))
+			after = w.placeOn(v.prospect(q, all))
 		}
 		for _, x := range evicted {
 			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: constrainFirst(x),

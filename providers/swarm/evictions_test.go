@@ -99,3 +99,20 @@ func TestUpdateDoesNotCountOnADrainOutsideTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdateNeedsANodeAfterTheRun(t *testing.T) {
+	s := &Swarm{Nodes: []Node{{Name: "b", Address: "10.0.0.2", Drained: true}}}
+	var all nodes
+	decode(t, &all, `[{"ID": "b", "Spec": {"Availability": "active"},
+		"Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
+	spec := ServiceSpec{Name: "db"}
+	finder := lostNodes{s, Update{From: spec, To: &spec, Nodes: []string{"a"}, Tasks: 1, Replaces: true}, all}
+	drain := plan.Planned{Resource: &plan.Resource{Spec: member{s, s.Nodes[0]}}}
+	for want, planned := range map[string][]plan.Planned{
+		"": nil, "breaks the update of the service db: in-use": {drain},
+	} {
+		if got := summary(finder.Effects(&plan.Inquiry{Planned: planned}, "")); got != want {
+			t.Errorf("with %d changes: %q", len(planned), got)
+		}
+	}
+}

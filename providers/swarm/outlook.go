@@ -34,6 +34,8 @@ type changes struct {
 	nodes []Node // that get their declared settings
 	// labels has those that remain, by the id of a node. Only its own change knows which it loses.
 	labels map[string]map[string]string
+	// engineLabels has the new ones, by host.
+	engineLabels map[string]map[string]string
 }
 
 func (s *Swarm) changesIn(q *plan.Inquiry) changes {
@@ -53,8 +55,22 @@ func (s *Swarm) changesIn(q *plan.Inquiry) changes {
 			}
 		}
 		c.nodes = providers.Filter(s.Nodes, func(n Node) bool { return hosts[n.Name] })
+		c.engineLabels = s.newEngineLabels(q)
 		return c
 	}).(changes)
+}
+
+func (s *Swarm) newEngineLabels(q *plan.Inquiry) map[string]map[string]string {
+	if s.engines == nil {
+		return nil
+	}
+	byHost := map[string]map[string]string{}
+	for _, n := range s.Nodes {
+		if labels, changed := s.engines.PlannedLabels(q, n.Name); changed {
+			byHost[n.Name] = labels
+		}
+	}
+	return byHost
 }
 
 // reached is like planned, with only the changes that a run makes.
@@ -65,6 +81,9 @@ func (c changes) madeTo(all nodes) nodes {
 	for i, n := range after {
 		if kept, relabelled := c.labels[n.ID]; relabelled {
 			after[i].Spec.Labels = kept
+		}
+		if next, relabelled := c.engineLabels[n.name()]; relabelled {
+			after[i].Description.Engine.Labels = next
 		}
 	}
 	return after
@@ -91,4 +110,29 @@ func (s *Swarm) outlook(c changes, all nodes, lanes map[string]plan.Facts) nodes
 // prospect is the outlook of a run.
 func (s *Swarm) prospect(q *plan.Inquiry, all nodes) nodes {
 	return s.outlook(s.changesIn(q), all, q.Known)
+}
+
+// LostNodes returns the finder of an update whose tasks have no node once the run has changed the swarm. The facts must
+// have the list of nodes.
+func (s *Swarm) LostNodes(f plan.Facts, u Update) plan.EffectFinder {
+	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	return lostNodes{s, u, all}
+}
+
+type lostNodes struct {
+	swarm  *Swarm
+	update Update
+	nodes  nodes
+}
+
+// Effects implements plan.EffectFinder.
+func (l lostNodes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
+	u := l.update
+	takes := func(n node) bool { return n.Spec.Availability == active && u.To.admits(n) }
+	if !u.Replaces || u.Tasks == 0 || len(u.Nodes) == 0 || slices.ContainsFunc(l.swarm.prospect(q, l.nodes), takes) {
+		return nil
+	}
+	return []plan.Effect{{Kind: plan.Breaks, Object: "the update of the service " + u.From.Name, Needs: plan.AllowInUse,
+		Detail: "after this run's changes of the swarm, no active node meets its constraints",
+		Remedy: "Change them, or the labels of the nodes."}}
 }

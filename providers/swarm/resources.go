@@ -27,6 +27,7 @@ func (s *Swarm) managersReady() string { return s.Name + ".managers.ready" }
 
 // describe adds the resources and groups of the swarm to an expansion.
 func (s *Swarm) describe(in *providers.Instance, x *providers.Expansion, e *docker.Engine, policy rolling.Policy) {
+	s.engines = e
 	inAPI := func(name string, spec plan.Spec, needs string, barriers ...string) *plan.Resource {
 		r := in.Resource(name, s.Managers[0], spec)
 		r.Via, r.Needs, r.In = s.Managers[1:], []string{needs}, barriers

@@ -19,6 +19,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -43,7 +44,8 @@ type Swarm struct {
 	// BaseImage is for the apps without an image, "" for none.
 	BaseImage string
 
-	socket  steps.Socket // without a host
+	socket  steps.Socket   // without a host
+	engines *docker.Engine // nil after Restore
 	objects []object
 	others  []*Swarm // the further blocks of the configuration, which may reach the same swarm
 	rules   rules

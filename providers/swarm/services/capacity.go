@@ -58,6 +58,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		want, missing = v.Spec, ""
 	}
 	c.Least, c.Accepted = min(s.Running, s.Wanted), s.Wanted == 0 || a.acceptsGaps
+	swarmChanges := slices.Contains(in.Earlier, a.swarm.Ready)
 	if s.Unread == "" {
 		c.Effects = a.effects(in, s, v, want)
 		c.Finders = append(a.unnamedVolumes(s, v), a.secondWriters(in, s, v, want)...)
@@ -65,6 +66,9 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 			a.listeners(in.Facts, s, v, want))
 		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want}, a.swarm.DivertedRoutes(v.update(s, want)))
 		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
+		if swarmChanges {
+			c.Finders = append(c.Finders, a.swarm.LostNodes(in.Facts, v.update(s, want)))
+		}
 	}
 	c.NoHealthCheck = !hasHealthCheck(want)
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"
@@ -92,7 +96,6 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	case s.Exists && !s.Replaces && s.Wanted <= s.Instances:
 	default:
 		c.Impossible = a.unplaceable(in, v, want, s.Wanted, startsFirst && s.Running > 0)
-		swarmChanges := slices.Contains(in.Earlier, a.swarm.Ready)
 		if c.Impossible != "" && swarmChanges {
 			c.Impossible, c.Unchecked = "", "they don't fit now, but this plan changes the swarm first"
 		} else if rival := a.sharesPort(in, v, want); rival != "" && swarmChanges {

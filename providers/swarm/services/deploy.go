@@ -117,8 +117,20 @@ func (c change) finished(v view) steps.Move {
 	if c.Exists && c.Running == 0 && !v.restartsAlways() && completed > 0 && completed >= v.wanted() {
 		return steps.Move{Done: true}
 	}
+	if v.hasDoubles() {
+		return steps.Move{State: "Swarm has started too many tasks", Try: c.update(v, as[object](v.Spec))}
+	}
 	return v.converged()
 }
+
+// hasDoubles reports whether an update has left more tasks than wanted. If an old task crashes during a start-first
+// update, its slot gets two successors. Swarm ends one at the next change of the service, but may overlook that of the
+// update's own end (Supervisor.Update in manager/orchestrator/update of SwarmKit).
+func (v view) hasDoubles() bool {
+	return v.UpdateStatus.State == "completed" && get(v.Spec, global) == nil && v.count(shouldRun) > v.wanted()
+}
+
+func shouldRun(t task) bool { return t.DesiredState == "running" || t.DesiredState == "ready" }
 
 func isComplete(t task) bool { return t.Status.State == "complete" }
 

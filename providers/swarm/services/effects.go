@@ -84,7 +84,7 @@ func (v view) origin() string {
 func (v view) change() swarm.Update {
 	u := swarm.Update{From: as[swarm.ServiceSpec](v.Spec)}
 	for _, t := range v.tasks {
-		if t.NodeID != "" && (t.DesiredState == "running" || t.DesiredState == "ready") {
+		if t.NodeID != "" && shouldRun(t) {
 			u.Nodes = append(u.Nodes, t.NodeID)
 		}
 	}

@@ -381,6 +381,22 @@ func TestTolerantUpdateIsWatchedWithoutAHistory(t *testing.T) {
 	}
 }
 
+func TestUpdateEndsWithoutDoubledTasks(t *testing.T) {
+	e := captured(t)
+	a := declare(t, plain)
+	v, err := a.fetch(e.ask)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.tasks = append(v.tasks, task{DesiredState: "ready"})
+	for state, reminds := range map[string]bool{"completed": true, "updating": false, "paused": false} {
+		v.UpdateStatus.State = state
+		if m := (change{App: a}).finished(v); (m.Try != nil) != reminds || reminds && m.Done {
+			t.Errorf("%s: %+v", state, m)
+		}
+	}
+}
+
 func TestNameThatDiffersOnlyInCase(t *testing.T) {
 	s := captured(t).state(declare(t, `name = "Plain"`), plan.Input{})
 	if !strings.Contains(s.Impossible, "has the service plain") {
