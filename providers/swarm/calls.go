@@ -190,6 +190,14 @@ func (o operator) configure(drop []string) steps.Call {
 	})
 }
 
+// reopen gives the node only its availability. Its own change sets the labels, and records them in the ledger.
+func (o operator) reopen() steps.Call {
+	o.Labels = nil
+	c := o.configure(nil)
+	c.What = "set the availability of the node"
+	return c
+}
+
 func (o operator) setRole(me node, role string) steps.Move {
 	if me.Spec.Role == role {
 		return steps.Move{State: "the node is changing its role"}

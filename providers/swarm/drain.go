@@ -202,14 +202,14 @@ func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	own, _ := m.engine(m.Node.Name, in.Facts)
 	v := m.view(in.Lanes)
 	me, listed := v.nodes.of(m.Node, own)
-	if !listed {
+	if !listed || me.Spec.Availability == m.availability() {
 		return e
 	}
-	for _, d := range m.differences(me, nil) { // the gate sets these
-		e.Notes = append(e.Notes, fmt.Sprintf("the node returns to service as declared: its %s goes from %q to %q",
-			d.Field, d.Before, d.After))
-		e.Returned = []plan.EffectFinder{evictions{operator{m, v.api}, me, m.applied(me).withRole(me.Spec.Role)}}
-	}
+	after := me
+	after.Spec.Availability = m.availability() // the gate sets it
+	e.Notes = append(e.Notes, fmt.Sprintf("the node returns to service as declared: its availability goes "+
+		"from %q to %q", me.Spec.Availability, after.Spec.Availability))
+	e.Returned = []plan.EffectFinder{evictions{operator{m, v.api}, me, after}}
 	return e
 }
 
@@ -271,7 +271,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 			State: fmt.Sprintf("the engine is %s, and the managers list the node as %s", own.state(), me.Status.State)}
 	})
 	c := plan.Change{Action: plan.Wait, Why: []string{"the node has changed"},
-		Ops: []plan.Operation{ready, o.configure(nil)}}
+		Ops: []plan.Operation{ready, o.reopen()}}
 	w, err := o.workload(in.Lanes)
 	disturbs := err == nil // other plans don't read the tasks
 	own, _ := o.engine(o.Node.Name, in.Lanes[o.Node.Name])

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func TestDrainObeysRestartPolicy(t *testing.T) {
@@ -225,5 +226,18 @@ func TestDrainsDoNotCountOnEachOther(t *testing.T) {
 		if !noted || (c.Risk.Level == plan.Kills) != (candidates == nil) {
 			t.Errorf("with %d free nodes: %+v, %q", len(candidates), c.Risk, notes)
 		}
+	}
+}
+
+// A label that maintenance sets is in no ledger, so it would stay when it is no longer declared.
+func TestReturnToServiceLeavesTheLabelsAlone(t *testing.T) {
+	o := operator{member: member{new(Swarm), Node{Name: "w1", Labels: map[string]string{"db": "yes"}}}}
+	f := plan.Facts{}
+	respond(f, o.info(), `{"Swarm": {"NodeID": "1"}}`)
+	respond(f, o.nodes(), `[{"ID": "1", "Spec": {"Availability": "drain", "Labels": {"rack": "a"}}}]`)
+	m := o.reopen().Next(f, steps.Turn{})
+	const want = `{"Labels":{"clusterform.host":"w1","rack":"a"},"Role":"","Availability":"active"}`
+	if m.Try == nil || m.Try.Body != want {
+		t.Errorf("the request is %+v", m.Try)
 	}
 }

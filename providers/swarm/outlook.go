@@ -1,10 +1,10 @@
 package swarm
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
 )
 
 // A diff only knows how the other nodes are declared. But a run leaves out the hosts that are drained for maintenance,
@@ -32,32 +32,40 @@ func (ns nodes) with(declared []Node) nodes {
 // changes are what a run does to the nodes of a swarm.
 type changes struct {
 	nodes []Node // that get their declared settings
-	// labels has those that remain, by the id of a node. Only its own change knows which it loses.
-	labels map[string]map[string]string
-	// engineLabels has the new ones, by host.
-	engineLabels map[string]map[string]string
+	// edits are by the id of a node. Only its own change knows which labels it loses.
+	edits        map[string][]evictions
+	engineLabels map[string]map[string]string // the new ones, by host
 }
 
 func (s *Swarm) changesIn(q *plan.Inquiry) changes {
 	return q.Once("changes of "+s.Name, func() any {
-		c, hosts := changes{labels: map[string]map[string]string{}}, map[string]bool{}
+		c := changes{edits: map[string][]evictions{}, engineLabels: s.newEngineLabels(q)}
 		for _, p := range q.Planned {
-			m, isNode := p.Spec.(member)
-			if isNode && m.Swarm == s {
-				hosts[m.Node.Name] = true
+			if m, isNode := p.Spec.(member); isNode && m.Swarm == s {
+				c.nodes = append(c.nodes, m.Node)
 			}
 			for _, finder := range p.Change.Finders {
-				if v, is := finder.(evictions); is && v.Swarm == s {
-					if hosts[v.Node.Name] = true; isNode {
-						c.labels[v.before.ID] = v.after.Spec.Labels
-					}
+				if v, is := finder.(evictions); is {
+					c.edits[v.before.ID] = append(c.edits[v.before.ID], v)
 				}
 			}
 		}
-		c.nodes = providers.Filter(s.Nodes, func(n Node) bool { return hosts[n.Name] })
-		c.engineLabels = s.newEngineLabels(q)
 		return c
 	}).(changes)
+}
+
+// edit changes those settings of a node that differ between before and after.
+func (v evictions) edit(spec *nodeSpec) {
+	was, will := v.before.Spec, v.after.Spec
+	if !maps.Equal(was.Labels, will.Labels) {
+		spec.Labels = will.Labels
+	}
+	if was.Role != will.Role {
+		spec.Role = will.Role
+	}
+	if was.Availability != will.Availability {
+		spec.Availability = will.Availability
+	}
 }
 
 func (s *Swarm) newEngineLabels(q *plan.Inquiry) map[string]map[string]string {
@@ -79,8 +87,8 @@ func (s *Swarm) reached(q *plan.Inquiry, all nodes) nodes { return s.changesIn(q
 func (c changes) madeTo(all nodes) nodes {
 	after := all.with(c.nodes)
 	for i, n := range after {
-		if kept, relabelled := c.labels[n.ID]; relabelled {
-			after[i].Spec.Labels = kept
+		for _, v := range c.edits[n.ID] {
+			v.edit(&after[i].Spec)
 		}
 		if next, relabelled := c.engineLabels[n.name()]; relabelled {
 			after[i].Description.Engine.Labels = next
