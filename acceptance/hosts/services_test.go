@@ -114,11 +114,14 @@ func TestAcceptanceServices(t *testing.T) {
 // while a container shuts down.
 const firstStarted = "cut -d ' ' -f 22 /proc/1/stat"
 
+// isUp fails while a host shuts down. It may still answer then, and with other output than before.
+const isUp = "systemctl is-system-running --wait | grep -qxE 'running|degraded'"
+
 // awaitBoot waits until a host has rebooted and answers.
 func awaitBoot(t *testing.T, s *lab.State, before string) {
 	t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		now, err := harness.On(t.Context(), s, "h1", firstStarted+" && { systemctl is-system-running --wait >/dev/null 2>&1 || :; }")
+		now, err := harness.On(t.Context(), s, "h1", isUp+" && "+firstStarted)
 		if err == nil && strings.TrimSpace(now) != before {
 			return
 		}
