@@ -241,3 +241,12 @@ func TestReturnToServiceLeavesTheLabelsAlone(t *testing.T) {
 		t.Errorf("the request is %+v", m.Try)
 	}
 }
+
+func TestGateDoesNotWaitForAHostOutsideTheSwarm(t *testing.T) {
+	g := gate{member{new(Swarm), Node{Name: "w1"}}, "node"}
+	for changed, want := range map[string]plan.Action{"node": plan.Wait, "maintenance": plan.None} {
+		if c := g.Diff(plan.Input{Changed: []string{changed}}); c.Action != want {
+			t.Errorf("after a change of %s: %+v", changed, c)
+		}
+	}
+}

@@ -137,8 +137,11 @@ func (d waitingData) attracts(w workload, x service) bool {
 // mayHold reports whether another host has the files of a mount, or can't be asked.
 func (d waitingData) mayHold(q *plan.Inquiry, n node, x service, m mount) bool {
 	host, declared := d.hostOf(n)
-	if !declared || !n.ready() {
-		return host != d.Node.Name
+	switch {
+	case host == d.Node.Name: // its old node, which has the same disk
+		return false
+	case !declared || !n.ready():
+		return true
 	}
 	var holds bool
 	silent := q.Unanswered(func() { holds = d.hasFiles(q, host, x.Spec.Name, m) })

@@ -96,13 +96,14 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 			minimum.SwarmWithSudo.Guard(last, part)
 		}
 	}
+	node := last.Key()
 	last.In, last.Triggers, triggers = ready, triggers, append(slices.Clone(triggers), last.Key())
 	if n.Manager {
 		last.Needs = append(last.Needs, s.forgotten())
 		last = d.Add("role", role{m}, last.Key())
 		last.In, triggers = ready, append(triggers, last.Key())
 	}
-	g := d.Add("gate", gate{m})
+	g := d.Add("gate", gate{m, node})
 	g.Gate, g.Return, g.Triggers, g.In = true, true, triggers, ready
 	return d.Resources()
 }
