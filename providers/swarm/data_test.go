@@ -213,7 +213,8 @@ func TestTwoWritersStartInOneRun(t *testing.T) {
 	}
 	for volume, want := range map[string]int{"orders": 1, "other": 0} {
 		finders := []plan.EffectFinder{starting("one", "orders"), starting("two", volume)}
-		q := &plan.Inquiry{Planned: []plan.Planned{{Resource: new(plan.Resource), Change: plan.Change{Finders: finders}}}}
+		both := plan.Planned{Resource: new(plan.Resource), Change: plan.Change{Finders: finders}}
+		q := &plan.Inquiry{Planned: []plan.Planned{both}}
 		if effects := finders[0].Effects(q, ""); len(effects) != want {
 			t.Errorf("beside the volume %s: %+v", volume, effects)
 		}

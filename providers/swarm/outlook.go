@@ -119,28 +119,3 @@ func (s *Swarm) outlook(c changes, all nodes, lanes map[string]plan.Facts) nodes
 func (s *Swarm) prospect(q *plan.Inquiry, all nodes) nodes {
 	return s.outlook(s.changesIn(q), all, q.Known)
 }
-
-// LostNodes returns the finder of an update whose tasks have no node once the run has changed the swarm. The facts must
-// have the list of nodes.
-func (s *Swarm) LostNodes(f plan.Facts, u Update) plan.EffectFinder {
-	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
-	return lostNodes{s, u, all}
-}
-
-type lostNodes struct {
-	swarm  *Swarm
-	update Update
-	nodes  nodes
-}
-
-// Effects implements plan.EffectFinder.
-func (l lostNodes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
-	u := l.update
-	takes := func(n node) bool { return n.Spec.Availability == active && u.To.admits(n) }
-	if !u.Replaces || u.Tasks == 0 || len(u.Nodes) == 0 || slices.ContainsFunc(l.swarm.prospect(q, l.nodes), takes) {
-		return nil
-	}
-	return []plan.Effect{{Kind: plan.Breaks, Object: "the update of the service " + u.From.Name, Needs: plan.AllowInUse,
-		Detail: "after this run's changes of the swarm, no active node meets its constraints",
-		Remedy: "Change them, or the labels of the nodes."}}
-}

@@ -82,7 +82,7 @@ func (s ServiceSpec) suits(n node) bool {
 		return false
 	}
 	platforms, engine := s.TaskTemplate.Placement.Platforms, n.Description.Engine
-	runs := platforms == nil || slices.ContainsFunc(platforms, n.Description.Platform.runs)
+	runs := len(platforms) == 0 || slices.ContainsFunc(platforms, n.Description.Platform.runs)
 	lacks := func(p Plugin) bool {
 		latest := Plugin{p.Type, p.Name + ":latest"}
 		return !slices.Contains(engine.Plugins, p) && !slices.Contains(engine.Plugins, latest)
