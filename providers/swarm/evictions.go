@@ -79,7 +79,7 @@ func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
 		}
 		var after placement
 		if len(evicted) > 0 {
-			after = w.placeOn(v.prospect(q, all))
+			after = v.withJobs(q, lane, w).placeOn(v.prospect(q, all))
 		}
 		for _, x := range evicted {
 			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: constrainFirst(x),

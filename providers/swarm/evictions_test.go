@@ -116,3 +116,24 @@ func TestUpdateNeedsANodeAfterTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestRunningJobTakesRoom(t *testing.T) {
+	const reserves = `"Resources": {"Reservations": {"MemoryBytes": 60}}`
+	before := node{ID: "2", Spec: nodeSpec{Labels: map[string]string{"db": "yes"}}}
+	v := evictions{operator{member: member{new(Swarm), Node{Name: "w1"}}}, before, node{ID: "2"}}
+	for state, needs := range map[string]string{"running": plan.AllowInUse, "complete": ""} {
+		f := plan.Facts{}
+		respond(f, v.nodes(), `[{"ID": "1", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready"},
+			"Description": {"Resources": {"MemoryBytes": 100}}}]`)
+		respond(f, Get(v.api, "/services"), `[{"ID": "job", "Spec": {"TaskTemplate": {`+reserves+`}}},
+			{"ID": "db", "Spec": {"Mode": {"Replicated": {"Replicas": 1}},
+			"TaskTemplate": {`+reserves+`, "Placement": {"Constraints": ["node.labels.db==yes"]}}}}]`)
+		respond(f, askTasks(v.api), `[{"ServiceID": "db", "NodeID": "2"}]`)
+		respond(f, Get(v.api, "/tasks"+filter("node", "2")), `[]`)
+		respond(f, Get(v.api, "/tasks"+filter("desired-state", "complete")),
+			`[{"ServiceID": "job", "NodeID": "1", "DesiredState": "complete", "Status": {"State": "`+state+`"}}]`)
+		if got := v.find(inquiryWith(f), "w1"); len(got) != 1 || got[0].Needs != needs {
+			t.Errorf("beside a job that is %s: %+v", state, got)
+		}
+	}
+}

@@ -7,20 +7,32 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// jobTasks returns the unfinished tasks that services in a job mode have on a node. A workload lacks them.
-func (o operator) jobTasks(q *plan.Inquiry, lane, id string) []task {
-	ask := Get(o.api, "/tasks"+filter("node", id))
+// jobTasks returns the unfinished tasks of services in a job mode that match a filter. A workload lacks them.
+func (o operator) jobTasks(q *plan.Inquiry, lane, matching string) []task {
+	ask := Get(o.api, "/tasks"+matching)
 	f, _ := q.Facts(lane, ask)
 	tasks, _ := Read[[]task](f, ask) // workloadFinder reports managers that don't answer
 	return providers.Filter(tasks, func(t task) bool { return t.DesiredState == "complete" && !t.ended() })
 }
 
-// runningJobs returns the services of these tasks.
+// withJobs adds these tasks to a workload, because they take room like any other.
+func (o operator) withJobs(q *plan.Inquiry, lane string, w workload) workload {
+	if !slices.ContainsFunc(w.services, service.isJob) {
+		return w
+	}
+	all := newWorkload(w.services, o.jobTasks(q, lane, filter("desired-state", "complete")))
+	for id, tasks := range w.tasks {
+		all.tasks[id] = append(all.tasks[id], tasks...)
+	}
+	return all
+}
+
+// runningJobs returns the jobs that have unfinished tasks on a node.
 func (o operator) runningJobs(q *plan.Inquiry, lane string, w workload, id string) []service {
 	if id == "" || !slices.ContainsFunc(w.services, service.isJob) {
 		return nil
 	}
-	tasks := o.jobTasks(q, lane, id)
+	tasks := o.jobTasks(q, lane, filter("node", id))
 	return providers.Filter(w.services, func(x service) bool {
 		return slices.ContainsFunc(tasks, func(t task) bool { return t.ServiceID == x.ID })
 	})
@@ -36,7 +48,7 @@ type awaitedJobs struct {
 func (a awaitedJobs) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, _ := a.survey(q, lane)
 	var names []string
-	for _, t := range a.jobTasks(q, lane, a.id) {
+	for _, t := range a.jobTasks(q, lane, filter("node", a.id)) {
 		if x, exists := providers.First(w.services, func(x service) bool { return x.ID == t.ServiceID }); exists {
 			names = append(names, "the job "+x.Spec.Name)
 		} else { // docker service rm doesn't stop the tasks of a job (Docker 20.10)

@@ -27,7 +27,7 @@ type prerequisites struct {
 // Effects implements plan.EffectFinder.
 func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, all := p.survey(q, lane)
-	after := w.placeOn(p.prospect(q, all).without(p.id))
+	after := p.withJobs(q, lane, w).placeOn(p.prospect(q, all).without(p.id))
 	for _, x := range w.services {
 		if !w.placed(x, p.id) {
 			continue
@@ -40,7 +40,7 @@ func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		}
 		if reason := p.homeless(q, after, x, lane); reason != "" {
 			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
-				Detail: reason + "; the drain then fails or stops it", Needs: plan.AllowInUse,
+				Detail: reason + "; either the drain fails, or the service stops", Needs: plan.AllowInUse,
 				Remedy: "First correct that on another node, or give the service a constraint that only this " +
 					"node meets."})
 		}

@@ -106,8 +106,14 @@ const addRivals = `for name in left right; do
     -p mode=host,published=8098,target=80 ` + image + ` sh -c '` + serve + `' || exit
 done`
 
-// moveLabelOfRivals tries to send two services to a node that can take only one. A single one must run there when
-// apply ends.
+// addRivalJob starts a job of others that has the same port on s2 until its container is stopped.
+const addRivalJob = `set -e
+docker service create -dq --name batch --mode replicated-job --restart-condition none --no-resolve-image \
+  --endpoint-mode dnsrr --constraint node.hostname==s2 -p mode=host,published=8098,target=80 ` + image + ` httpd -f
+timeout 120 sh -c 'until docker service ps batch | grep -q Running; do sleep 1; done'`
+
+// moveLabelOfRivals tries to send two services to a node that can take only one, and then one to a node on which a job
+// has its port. Without rivals, it must run there when apply ends.
 func (w *world) moveLabelOfRivals() {
 	if w.config.Drained || w.config.WithoutS3 {
 		return
@@ -118,6 +124,11 @@ func (w *world) moveLabelOfRivals() {
 	w.write()
 	w.mustRefuse("right: it may find no room on the other nodes (port 8098)", "apply")
 	w.on("s1", "docker service rm right")
+	w.on("s1", addRivalJob)
+	w.mustRefuse("left: it may find no room on the other nodes (port 8098)", "apply")
+	w.on("s2", "docker kill $(docker ps -qf name=batch)")
+	suite.Until(w.t, w.lab, "s1", "docker service ps batch | grep Failed")
+	w.on("s1", "docker service rm batch")
 	w.must("apply", "-auto-approve")
 	suite.Want(w.t, w.on("s2", "docker ps --format {{.Names}}"), `left\.1`)
 	w.disturb("s1", "docker service rm left")
