@@ -126,7 +126,7 @@ func (d draining) evacuate(f plan.Facts, w workload, me node, all nodes) steps.M
 	set := func(availability string) steps.Move {
 		return steps.Move{Send: d.update(me, func(spec *nodeSpec) { spec.Availability = availability })}
 	}
-	p := w.placeOn(all.without(d.id).where(func(n node) bool { return n.ready() && n.Spec.Availability != drained }))
+	p := w.placeOn(all.without(d.id).inService())
 	var waiting string
 	for _, x := range w.stranded(d.id) {
 		here, _ := w.serving(x, d.id)

@@ -59,7 +59,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		me, _ := all.of(o.Node, own)
 		state := now.forgotten(me, all)
 		if disturbs {
-			state = cmp.Or(state, now.missingOn(me, w), now.regressed(before))
+			state = cmp.Or(state, now.missingOn(me, w), now.regressed(before), now.unscheduled(w.movable(all)))
 		}
 		return state == "", state
 	}

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,15 +101,17 @@ func (l modelLane) call(ctx context.Context, c steps.Call) error {
 		defer lock.(*sync.Mutex).Unlock()
 	}
 	var turn steps.Turn
+	var last string
 	for idle, seen := 0, 0; ; idle++ {
 		turn.Expired = idle > 1000
 		r, _ := l.Read(ctx, c.Watch)
 		move := c.Next(r.Facts, turn)
+		last = cmp.Or(move.Last(), last)
 		switch {
 		case move.Done:
 			return nil
 		case move.Fail != "" || turn.Expired:
-			return fmt.Errorf("%s: %s%s", c.What, move.Fail, move.Last())
+			return fmt.Errorf("%s: %s%s", c.What, move.Fail, last)
 		}
 		err := l.m.do(func() {
 			if move.Try != nil {

@@ -66,6 +66,15 @@ type modelService struct {
 	tasks              []string // ids of nodes; "" for a task without one
 	mounts             []mount
 	forced             uint64
+	lacksPlugin        bool // no node takes a new task, for a reason that the API doesn't show
+}
+
+func (x *modelService) admits(n *modelNode) bool {
+	met := []string{"node.hostname==" + n.host}
+	for name, value := range n.spec.Labels {
+		met = append(met, "node.labels."+name+"=="+value)
+	}
+	return !slices.ContainsFunc(x.constraints, func(c string) bool { return !slices.Contains(met, c) })
 }
 
 func address(host string) string { return fmt.Sprintf("10.0.%d.%s", host[0], host[1:]) }
@@ -116,8 +125,7 @@ func (m *model) schedule(x *modelService, move func(*modelNode) bool) {
 		}
 		x.tasks[i] = ""
 		for _, n := range m.nodes {
-			fits := !slices.ContainsFunc(x.constraints, func(c string) bool { return c != "node.hostname=="+n.host })
-			if m.up(n) && n.spec.Availability == active && fits &&
+			if m.up(n) && n.spec.Availability == active && x.admits(n) && !x.lacksPlugin &&
 				(x.tasks[i] == "" || !slices.Contains(x.tasks, n.id)) {
 				x.tasks[i] = n.id
 			}
@@ -335,6 +343,9 @@ func (m *model) toManager(q steps.Ask, u *url.URL, body fields) (did, refusal st
 	case n.spec.Role != old.Role:
 		return map[string]string{roleManager: "promote ", roleWorker: "demote "}[n.spec.Role] + n.host, ""
 	case n.spec.Availability == old.Availability:
+		for _, x := range m.services {
+			m.schedule(x, func(n *modelNode) bool { return !x.admits(n) })
+		}
 		return "label " + n.host, ""
 	case n.spec.Availability == drained:
 		m.stops(n)

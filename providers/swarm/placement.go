@@ -168,6 +168,13 @@ func (u usage) scarce(demands []demand, tasks int) (resources []string) {
 	return resources
 }
 
+// movable returns the services that lose tasks on these nodes, and that a placement expects to keep running. Swarm may
+// still find no node for them, because it has rules that a placement lacks.
+func (w workload) movable(all nodes) []service {
+	p := w.placeOn(all.inService())
+	return providers.Filter(w.services, func(x service) bool { return p.moving[x.ID] > 0 && !p.fateOf(x).stops() })
+}
+
 // unscheduled describes one of the services that is down because no node takes its task; "" for none.
 func (w workload) unscheduled(services []service) string {
 	for _, x := range services {

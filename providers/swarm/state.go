@@ -107,6 +107,11 @@ func (ns nodes) where(match func(node) bool) nodes {
 	return slices.DeleteFunc(slices.Clone(ns), func(n node) bool { return !match(n) })
 }
 
+// inService returns the nodes that keep their tasks.
+func (ns nodes) inService() nodes {
+	return ns.where(func(n node) bool { return n.ready() && n.Spec.Availability != drained })
+}
+
 func (ns nodes) without(id string) nodes { return ns.where(func(n node) bool { return n.ID != id }) }
 
 // applied returns a node with the declared settings. The zero node is one that has yet to join.
