@@ -47,6 +47,7 @@ func (w *writer) value(v cty.Value, p place) string {
 	case v.IsNull():
 		return "null"
 	case t == cty.String && urlPassword.MatchString(v.AsString()),
+		t == cty.String && secretCommand(v.AsString()),
 		t == cty.String && providers.HoldsLogin(p.within[len(p.within)-1], v.AsString()):
 		return "var." + w.secret(v.AsString(), p, false)
 	case t == cty.String:
@@ -108,6 +109,18 @@ var takesSecret = regexp.MustCompile(`(?i)^-[\w.-]*(requirepass|masterauth|[.-]p
 
 func secretArgument(option, word string) bool {
 	return takesSecret.MatchString(option) && !strings.HasPrefix(word, "-") && providers.LikelySecret("password", word)
+}
+
+// secretCommand reports whether a line of shell passes a secret in an option. A variable only refers to one.
+func secretCommand(line string) bool {
+	words := strings.Fields(strings.NewReplacer(`"`, "", "'", "").Replace(line))
+	for i := 1; i < len(words); i++ {
+		isVariable := strings.HasPrefix(words[i], "$") || strings.Contains(words[i], "=$")
+		if !isVariable && (secretOption(words[i]) || secretArgument(words[i-1], words[i])) {
+			return true
+		}
+	}
+	return false
 }
 
 var urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
