@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -233,6 +234,9 @@ func moveWithNames(t *testing.T, l *kubetest.Cluster, next string) {
 	if named := strings.Count(planned, "leads to any pod"); next == "kubernetes.main" && named != 2 {
 		t.Errorf("api and db may have several pods, but the plan names %d apps:\n%s", named, planned)
 	}
+	if next == "kubernetes.main" { // on a busy node, node ports open late
+		suite.On(t, l.S, "w1", "pkill -STOP -x kube-proxy")
+	}
 	out, code := suite.FollowApply(t, l.Dir, func(e suite.Event, run *os.Process) {
 		if strings.Contains(e.Hook.Operation, "the names to be in force") {
 			_ = run.Kill() // the exit status tells
@@ -240,6 +244,10 @@ func moveWithNames(t *testing.T, l *kubetest.Cluster, next string) {
 	})
 	if code != -1 {
 		t.Fatalf("the run wasn't killed:\n%s", out)
+	}
+	if next == "kubernetes.main" {
+		suite.Until(t, l.S, "edge", `grep "mesos: the proxy can't connect.*refused" `+table.StatusPath)
+		suite.On(t, l.S, "w1", "pkill -CONT -x kube-proxy")
 	}
 	l.Apply()
 	c.await(t, "new", "/old", "/new")

@@ -72,6 +72,6 @@ type Endpoint struct {
 	Check string `json:"check,omitempty"`
 	// CheckPort is another port of the same host, on which a label wants the proxy to run Check; 0 for none.
 	CheckPort int `json:"check_port,omitempty"`
-	// Published is the IP:PORT for callers that don't reach Address, "" if they do.
+	// Published is the node port as IP:PORT, for callers that may not reach Address; "" if there is none.
 	Published string `json:"published,omitempty"`
 }

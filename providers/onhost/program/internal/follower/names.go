@@ -144,7 +144,7 @@ func (f *follower) impliedNames() map[string]table.Name {
 	return out
 }
 
-// shiftNames puts the declared names in force. One that has ready tasks keeps them until its next apps have some.
+// shiftNames puts the declared names in force. One that has ready tasks keeps them until its next apps can serve.
 func (f *follower) shiftNames(implied map[string]table.Name) (status table.NamesStatus) {
 	n, inForce := &f.names, map[string]table.Name{}
 	status.Table, status.Coming = n.declared.digest, n.coming.digest
@@ -157,6 +157,9 @@ func (f *follower) shiftNames(implied map[string]table.Name) (status table.Names
 		if before.Target() != next.Target() && f.answering(before, true) != nil {
 			if b, lacks := f.lacking(next); lacks {
 				status.Waiting = fmt.Sprintf("%s: %s has no ready task", key, b)
+				next = before
+			} else if err := f.closedNodePort(next); err != nil {
+				status.Waiting = fmt.Sprintf("%s: %v", key, err)
 				next = before
 			} else {
 				f.leave(before.Backends)
@@ -187,6 +190,31 @@ func (f *follower) lacking(n table.Name) (table.Backend, bool) {
 		}
 	}
 	return table.Backend{}, false
+}
+
+// nodePortPatience ends the wait for node ports: an app may not listen, or a firewall may only admit its callers.
+const nodePortPatience = 20 * time.Second
+
+// closedNodePort fails if a node with a ready task of a name accepts no connection for it yet. kube-proxy opens node
+// ports some time after their pod is ready, and refuses connections until then.
+func (f *follower) closedNodePort(n table.Name) (closed error) {
+	if time.Since(f.names.declared.readAt) > nodePortPatience {
+		return nil
+	}
+	for _, b := range n.Backends {
+		byNode := map[netip.Addr][]string{}
+		for _, e := range f.app(b).Endpoints {
+			if at, err := netip.ParseAddrPort(e.Published); err == nil && e.Ready && b.Share > 0 {
+				byNode[at.Addr()] = append(byNode[at.Addr()], e.Published)
+			}
+		}
+		for node, ports := range byNode {
+			if err := f.dials.reach(slices.Compact(ports)); err != nil {
+				closed = fmt.Errorf("the proxy can't connect to %s on %s: %w", b, node, err)
+			}
+		}
+	}
+	return closed
 }
 
 // entry prefers ready tasks. Without any, it has those that run, as Mesos-DNS always does: the members of a cluster

@@ -169,6 +169,22 @@ func TestNameFollowsAMove(t *testing.T) {
 	}
 }
 
+func TestNameWaitsForANodePort(t *testing.T) {
+	r := newNamesRig(t, func(*table.DNS) {})
+	moved := running("db", true, "127.0.2.1")
+	nodePort := fmt.Sprint("127.0.2.1:", r.freePort())
+	moved.Endpoints[0].Published = nodePort
+	r.platforms["new"].set(moved)
+	r.put(table.NamesFile, named(to("new", "db", 100)))
+	r.until("the obstacle", func() bool { return strings.Contains(r.status().Names.Waiting, "refused") })
+	r.resolves(db, "127.0.1.1")
+
+	listener, err := net.Listen("tcp", nodePort)
+	r.must(err)
+	defer listener.Close()
+	r.resolves(db, "127.0.2.1")
+}
+
 // Its callers may be waiting for it in the same run, before the final table is written.
 func TestNameOfAnAppThatStopsFirst(t *testing.T) {
 	r := newNamesRig(t, func(*table.DNS) {})

@@ -190,10 +190,11 @@ func (s *source) endpoints(index int, p port, parts []object, toPods bool) (out 
 			}
 			host, number := e.Addresses[0], part.Ports[target].Port
 			var published string
-			if node := s.addresses[e.NodeName]; p.NodePort != 0 && toPods {
+			if node := s.addresses[e.NodeName]; p.NodePort != 0 {
 				published = net.JoinHostPort(node, strconv.Itoa(p.NodePort))
-			} else if p.NodePort != 0 {
-				host, number = node, p.NodePort
+				if !toPods {
+					host, number = node, p.NodePort
+				}
 			}
 			address := net.JoinHostPort(host, strconv.Itoa(number))
 			if _, seen := at[address]; !seen {

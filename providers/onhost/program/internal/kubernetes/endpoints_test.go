@@ -56,7 +56,8 @@ func TestRead(t *testing.T) {
 	}
 	const want = "[{web map[] 2 [{dns 0 false} {http 0 false}] " +
 		"[{1 10.1.0.1:81 false  0 } {1 10.1.0.2:81 true  0 } {1 10.2.0.1:81 false  0 }]} " +
-		"{other/web map[] 0 [{http 0 false}] [{0 192.168.0.1:30080 true  0 } {0 192.168.0.2:30080 false  0 }]}]"
+		"{other/web map[] 0 [{http 0 false}] " +
+		"[{0 192.168.0.1:30080 true  0 192.168.0.1:30080} {0 192.168.0.2:30080 false  0 192.168.0.2:30080}]}]"
 	apps, err := s.Read(t.Context())
 	var got []string
 	for _, a := range apps {
