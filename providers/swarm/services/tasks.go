@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -163,7 +164,13 @@ func (a App) FailedCheck(ask app.Ask, in app.Instance) []byte {
 	q := swarm.Get(a.swarm.Engines(hosts...), "/containers/"+v.tasks[at].Status.ContainerStatus.ContainerID+"/json")
 	f, _ := ask(q)
 	c, _ := swarm.Read[checkedContainer](f, q)
-	log := c.State.Health.Log
+	return c.failedCheck()
+}
+
+// failedCheck ignores failures without output. A check that runs while Swarm stops the container is killed with it,
+// and would hide the check that says why.
+func (c checkedContainer) failedCheck() []byte {
+	log := providers.Filter(c.State.Health.Log, func(r checkResult) bool { return r.ExitCode == 0 || r.Output != "" })
 	if len(log) == 0 || log[len(log)-1].ExitCode == 0 {
 		return nil
 	}
