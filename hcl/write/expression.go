@@ -47,7 +47,7 @@ func (w *writer) value(v cty.Value, p place) string {
 	case v.IsNull():
 		return "null"
 	case t == cty.String && urlPassword.MatchString(v.AsString()),
-		t == cty.String && secretCommand(v.AsString()),
+		t == cty.String && secretInShell(v.AsString()),
 		t == cty.String && providers.HoldsLogin(p.within[len(p.within)-1], v.AsString()):
 		return "var." + w.secret(v.AsString(), p, false)
 	case t == cty.String:
@@ -59,7 +59,7 @@ func (w *writer) value(v cty.Value, p place) string {
 			inner := p
 			inner.within = append(slices.Clone(p.within), k.AsString())
 			text := ""
-			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() && secretMember(p, k.AsString(), x.AsString()) {
+			if secretMember(p, k.AsString(), plainText(x)) {
 				text = "var." + w.secret(x.AsString(), inner, false)
 			} else {
 				text = w.value(x, inner)
@@ -69,61 +69,29 @@ func (w *writer) value(v cty.Value, p place) string {
 		return list("{", parts, "}")
 	case t.IsTupleType() || t.IsListType() || t.IsSetType():
 		var parts []string
-		previous := ""
+		c := w.entrypoint
 		for it := v.ElementIterator(); it.Next(); {
 			_, x := it.Element()
-			inner, word := p, ""
+			inner, word := p, plainText(x)
 			inner.texts = false
-			if !x.IsMarked() && x.Type() == cty.String && !x.IsNull() {
-				word = x.AsString()
-			}
-			if secretOption(word) || secretArgument(previous, word) {
+			if isSecret := c.read(word); isSecret {
 				parts = append(parts, "var."+w.secret(word, inner, false))
 			} else {
 				parts = append(parts, w.value(x, inner))
 			}
-			previous = word
 		}
 		return list("[", parts, "]")
 	}
 	return string(hclwrite.TokensForValue(v).Bytes())
 }
 
-// secretMember reports whether a text in an object looks like a secret. The fields of an API, such as SecretName, only
-// refer to secrets, so their names don't count.
-func secretMember(p place, name, value string) bool {
-	if !p.texts && !strings.EqualFold(name, "password") {
-		name = ""
+// plainText returns the text of a string that isn't sensitive, and "" for any other value.
+func plainText(v cty.Value) string {
+	if v.IsMarked() || v.Type() != cty.String || v.IsNull() {
+		return ""
 	}
-	return providers.LikelySecret(name, value)
+	return v.AsString()
 }
-
-// secretOption reports whether a word sets an option, or a property of Java, that looks like a secret.
-func secretOption(word string) bool {
-	name, value, _ := strings.Cut(word, "=")
-	return strings.HasPrefix(name, "-") && providers.LikelySecret(name, value)
-}
-
-// takesSecret matches options such as --requirepass and --db-password, whose value may be the next word.
-var takesSecret = regexp.MustCompile(`(?i)^-[\w.-]*(requirepass|masterauth|[.-]pass|passw(or)?d|secret|token)$`)
-
-func secretArgument(option, word string) bool {
-	return takesSecret.MatchString(option) && !strings.HasPrefix(word, "-") && providers.LikelySecret("password", word)
-}
-
-// secretCommand reports whether a line of shell passes a secret in an option. A variable only refers to one.
-func secretCommand(line string) bool {
-	words := strings.Fields(strings.NewReplacer(`"`, "", "'", "").Replace(line))
-	for i := 1; i < len(words); i++ {
-		isVariable := strings.HasPrefix(words[i], "$") || strings.Contains(words[i], "=$")
-		if !isVariable && (secretOption(words[i]) || secretArgument(words[i-1], words[i])) {
-			return true
-		}
-	}
-	return false
-}
-
-var urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
 
 var plain = regexp.MustCompile(`^(0|[1-9][0-9]{0,14}|true|false)$`)
 

@@ -152,6 +152,8 @@ type writer struct {
 	files     []File
 	// inline says that each value is written in its block, even a long one or a default.
 	inline bool
+
+	entrypoint command // of the top-level block that is being written; its lists may be the arguments
 }
 
 // variable is one for a secret.
@@ -164,6 +166,10 @@ type variable struct {
 func (w *writer) block(b *strings.Builder, s *providers.Schema, x providers.NestedBlock, within []string) {
 	if s == nil {
 		panic("write: no schema for " + x.Type)
+	}
+	if len(within) == 0 {
+		w.entrypoint = command{}
+		w.entrypoint.addEntrypoint(x.Body)
 	}
 	b.WriteString(x.Type)
 	for _, l := range x.Labels {

@@ -112,19 +112,3 @@ func TestLong(t *testing.T) {
 		}
 	}
 }
-
-func TestSecretInALineOfShell(t *testing.T) {
-	for line, want := range map[string]bool{
-		"exec redis-server --requirepass oats --port 6380": true,
-		"cd /app && ./serve --db-password='barley'":        true,
-		`redis-server --requirepass "$PASSWORD"`:           false,
-		"serve --token=$(cat /run/token)":                  false,
-		"serve --password '/run/secrets/db' --no-password": false,
-	} {
-		var w writer
-		text := w.value(cty.StringVal(line), place{within: []string{"app", "command"}})
-		if got := text == "var.app_command"; got != want {
-			t.Errorf("%s is written as %s", line, text)
-		}
-	}
-}

@@ -29,11 +29,12 @@ func (a *app) adoptCommand() *cobra.Command {
 		Long: `Reads hosts that somebody set up by hand or with another tool, and writes a
 configuration that declares what is on them: ZooKeeper, Mesos with its settings,
 credentials, access rules, certificates, networks, roles, quotas and reservations, and
-Marathon with its apps. It changes nothing on the hosts.
+Marathon with its apps, or a swarm with its services. It changes nothing on the hosts.
 
 Then it shows the plan of the new configuration. If the plan is empty, apply only
 records that clusterform owns what is there. Secrets go to a file of their own,
-secrets.auto.cfvars.hcl, that only you can read.
+secrets.auto.cfvars.hcl, that only you can read. adopt can miss a password in a
+command, so read the other files before you commit them.
 
 Hosts come from -host, or with -from from an Ansible inventory (INI or YAML), an
 ssh_config file, or the ZooKeeper of the cluster.`,
