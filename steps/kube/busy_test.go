@@ -57,17 +57,22 @@ func busyServer() http.HandlerFunc {
 	}
 }
 
+// authorityOf returns the certificate of a server as a kubeconfig has it.
+func authorityOf(server *httptest.Server) string {
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	return base64.StdEncoding.EncodeToString(authority)
+}
+
 func TestBusyServer(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the plugin is a shell script")
 	}
 	server := httptest.NewTLSServer(busyServer())
 	defer server.Close()
-	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	config := fmt.Sprintf(`{clusters: [{name: a, cluster: {server: %q, certificate-authority-data: %q}}],
 users: [{name: a, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin,
   interactiveMode: Never}}}],
-contexts: [{name: a, context: {cluster: a, user: a}}]}`, server.URL, base64.StdEncoding.EncodeToString(authority))
+contexts: [{name: a, context: {cluster: a, user: a}}]}`, server.URL, authorityOf(server))
 	dir := t.TempDir()
 	for name, text := range map[string]string{"config": config, "plugin": plugin} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {

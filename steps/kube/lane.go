@@ -176,7 +176,7 @@ func (l *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 		return nil, nil
 	}
 	if b.Ledger != nil {
-		if err := l.store(ctx, b.Ledger); err != nil && !(len(b.Steps) == 0 && l.destroyed(ctx)) {
+		if err := l.record(ctx, b); err != nil {
 			return nil, fmt.Errorf("the ledger can't be written: %w", err)
 		}
 	}

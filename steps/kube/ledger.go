@@ -28,6 +28,8 @@ const (
 	// no clocks are compared.
 	renewal, expiry = 2 * time.Second, 15 * time.Second
 	microTime       = "2006-01-02T15:04:05.000000Z07:00"
+	// outageLimit is how long a write of the ledger waits for an API server that is overloaded or restarts.
+	outageLimit = time.Minute
 )
 
 // LedgerName returns the name of the ledger and the lock of a configuration.
@@ -60,7 +62,26 @@ func unpack(stored Object) []byte {
 	return ledger
 }
 
-// store writes the ledger, or deletes an empty one.
+// record stores the ledger of a batch, and tries again while the API server is unavailable.
+func (l *lane) record(ctx context.Context, b plan.Batch) error {
+	deadline := time.Now().Add(outageLimit)
+	for {
+		err := l.store(ctx, b.Ledger)
+		if err == nil || len(b.Steps) == 0 && l.destroyed(ctx) {
+			return nil
+		}
+		if _, unavailable := errors.AsType[api.NoLeader](err); !unavailable || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(renewal / 4):
+		}
+	}
+}
+
+// store writes the ledger, or deletes an empty one. It fails with a NoLeader if another attempt may succeed.
 func (l *lane) store(ctx context.Context, ledger []byte) error {
 	ref := l.ledger()
 	in := Objects{Path: "/api/v1/namespaces/" + ref.Namespace + "/secrets", Namespaced: true}
@@ -77,7 +98,10 @@ func (l *lane) store(ctx context.Context, ledger []byte) error {
 	if err := l.lease.confirm(ctx); err != nil {
 		return err
 	}
-	if f := l.ask(ctx, *q); Refusal(f) != "" && (len(ledger) > 0 || f.Status != http.StatusNotFound) {
+	switch f := l.ask(ctx, *q); {
+	case f.Error != "" || f.Status >= http.StatusInternalServerError:
+		return api.NoLeader(Refusal(f))
+	case Refusal(f) != "" && (len(ledger) > 0 || f.Status != http.StatusNotFound):
 		return errors.New(Refusal(f))
 	}
 	return nil
