@@ -13,19 +13,24 @@ var (
 	urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
 	// passwordVariable matches the environment variables from which well-known programs read a password.
 	passwordVariable = exactly(`(REDISCLI|VALKEYCLI|NEO4J|\w*BASIC)_AUTH|SSHPASS`)
+	// connectionPassword captures the password in a connection string for ODBC or ADO.NET.
+	connectionPassword = regexp.MustCompile(`(?i)(?:^|;) *pwd *= *([^;]*)`)
+	// mysqlPassword captures the password in a connection string for Go's MySQL driver.
+	mysqlPassword = regexp.MustCompile(`:(\S+)@tcp\(`)
 	// assignment matches a word that sets an option, a property of Java or an environment variable.
 	assignment = regexp.MustCompile(`^(-|\w+=\S+$)`)
 	// takesSecret matches options such as --requirepass and --db-password, whose value may be the next word.
 	takesSecret = regexp.MustCompile(`(?i)^-[\w.-]*(requirepass|(master|basic)[_-]?auth|([._-]|store|key)pass|` +
-		`passw(or)?d|secret|token|(api|secret|master|access)[_-]?key)$`)
+		`passw(or)?d|pwd|secret|token|(api|secret|master|access)[_-]?key)$`)
 )
 
-// embeddedPasswords capture a password inside a word: in an HTTP header, in JSON, in a DSN for MySQL, and in a
+// embeddedPasswords capture a password inside a word: in an HTTP header, in JSON, in connection strings, and in a
 // line of Redis' configuration.
 var embeddedPasswords = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)^(?:[\w-]+=)?[\w-]*(?:authorization|token|api-?key): *(?:(?:basic|bearer|token) +)?(.*)`),
 	regexp.MustCompile(`(?i)(?:password|secret|token)\\?" *: *\\?"([^"\\]*)`),
-	regexp.MustCompile(`:(\S+)@tcp\(`),
+	mysqlPassword,
+	connectionPassword,
 	regexp.MustCompile(`(?m)^\s*(?:requirepass|masterauth|sentinel auth-pass \S+) +(\S+)`),
 }
 
@@ -43,9 +48,14 @@ var clients = []client{
 
 func exactly(pattern string) *regexp.Regexp { return regexp.MustCompile("^(" + pattern + ")$") }
 
-// secretValue is providers.LikelySecret with more names. That function also decides the texts of deltas, on which
-// stored baselines depend.
+// secretValue is providers.LikelySecret with more names, and with connection strings. That function also decides the
+// texts of deltas, on which stored baselines depend.
 func secretValue(name, value string) bool {
+	for _, pattern := range []*regexp.Regexp{connectionPassword, mysqlPassword} {
+		if match := pattern.FindStringSubmatch(value); match != nil && providers.LikelySecret("password", match[1]) {
+			return true
+		}
+	}
 	if passwordVariable.MatchString(name) {
 		name = "password"
 	}

@@ -35,6 +35,8 @@ func TestShellWithASecretBecomesAVariable(t *testing.T) {
 		`curl -d '{"user":"ann","password":"oats"}' http://localhost/`,
 		"wget --header='X-Api-Key: oats' http://localhost/",
 		"serve --master-key oats",
+		"serve --pwd=oats",
+		`dotnet shop.dll "Server=db;Uid=ann;Pwd=oats;"`,
 		"serve --basic_auth=ann:oats",
 		"serve --dsn 'ann:oats@tcp(db:3306)/shop'",
 		"REDISCLI_AUTH=oats redis-cli ping",
@@ -60,12 +62,26 @@ func TestShellWithoutASecretStays(t *testing.T) {
 		"export TOKEN; PASSWORD_FILE=/run/secrets/db MODE=fast serve",
 		"mysqladmin -p$PASSWORD ping && mkdir -p data",
 		`curl --user-agent probe -H "Authorization: Bearer $TOKEN" http://localhost/`,
+		`PWD=/app serve --pwd /app "Uid=ann;Pwd=$PASSWORD;"`,
 		`ls my\ files`,
 		"Ann's app (no password)",
 	} {
 		var w writer
 		if text := w.value(cty.StringVal(line), inCommand); text != quoted(line) {
 			t.Errorf("%s is written as %s", line, text)
+		}
+	}
+}
+
+func TestConnectionStringsInTheEnvironment(t *testing.T) {
+	for value, want := range map[string]bool{
+		"Server=db; UID=ann; PWD=oats": true,
+		"ann:oats@tcp(db:3306)/shop":   true,
+		"Server=db;Uid=ann;Pwd=;":      false,
+		"ann@tcp(db:3306)/shop":        false,
+	} {
+		if got := secretMember(place{texts: true}, "DATABASE", value); got != want {
+			t.Errorf("%s: secret is %v, want %v", value, got, want)
 		}
 	}
 }
