@@ -113,7 +113,9 @@ func afterAdopting(dir string, p *planner.Plan, ds diag.List) string {
 	switch {
 	case p != nil && len(p.OtherOwners) > 0:
 		return fmt.Sprintf("Don't apply %q yet: it declares resources of another configuration (%s). Keep using "+
-			"that one, or set its name in the clusterform block of %[1]s/main.cf.hcl and run: clusterform plan %[1]s",
+			"that one. If its files are lost, set its name in the clusterform block of %[1]s/main.cf.hcl. Under that "+
+			"name, apply removes its apps, jobs and other resources that adopt left out. Declare them until this "+
+			"shows no removal: clusterform plan %[1]s",
 			dir, strings.Join(p.OtherOwners, ", "))
 	case ds.HasErrors() || !p.Empty():
 		return fmt.Sprintf("apply would make the changes above. Read them and the comments in %s/main.cf.hcl, "+
