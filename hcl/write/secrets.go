@@ -10,13 +10,9 @@ import (
 )
 
 var (
-	urlPassword = regexp.MustCompile(`://[^/@\s]*:[^/@\s]+@`)
+	urlPassword = regexp.MustCompile(`://[^/\s]*:[^/@\s]+@`)
 	// passwordVariable matches the environment variables from which well-known programs read a password.
 	passwordVariable = exactly(`(REDISCLI|VALKEYCLI|NEO4J|\w*BASIC)_AUTH|SSHPASS`)
-	// connectionPassword captures the password in a connection string for ODBC or ADO.NET.
-	connectionPassword = regexp.MustCompile(`(?i)(?:^|;) *pwd *= *([^;]*)`)
-	// mysqlPassword captures the password in a connection string for Go's MySQL driver.
-	mysqlPassword = regexp.MustCompile(`:(\S+)@tcp\(`)
 	// assignment matches a word that sets an option, a property of Java or an environment variable.
 	assignment = regexp.MustCompile(`^(-|\w+=\S+$)`)
 	// takesSecret matches options such as --requirepass and --db-password, whose value may be the next word.
@@ -24,13 +20,26 @@ var (
 		`passw(or)?d|pwd|secret|token|(api|secret|master|access)[_-]?key)$`)
 )
 
-// embeddedPasswords capture a password inside a word: in an HTTP header, in JSON, in connection strings, and in a
-// line of Redis' configuration.
+// connectionPasswords capture the password in a connection string.
+var connectionPasswords = []*regexp.Regexp{
+	// ODBC, ADO.NET and Azure. Without the space, "password" is an assignment.
+	regexp.MustCompile(`(?i)(?:^|;) *(?:pwd|password |accountkey|sharedaccesskey) *= *([^;]*)`),
+	// Go's MySQL driver, with and without a protocol.
+	regexp.MustCompile(`:(\S+)@(?:tcp[46]?|unix)\(`),
+	regexp.MustCompile(`:(\S*[^\s:/])@[(/]`),
+	// Oracle's JDBC drivers.
+	regexp.MustCompile(`jdbc:oracle:\w+:[^/@\s]+/([^@\s]+)@`),
+	// A URL whose password has an unescaped slash. Unlike a port, it has a letter before the slash.
+	regexp.MustCompile(`://[^/:\s\[]*:(\d*[a-zA-Z+][^@\s]*)@`),
+	// A URL with a token as its user.
+	regexp.MustCompile(`https?://([\w-]{20,})@`),
+}
+
+// embeddedPasswords capture a password inside a word: in an HTTP header, in JSON, and in a line of Redis'
+// configuration.
 var embeddedPasswords = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)^(?:[\w-]+=)?[\w-]*(?:authorization|token|api-?key): *(?:(?:basic|bearer|token) +)?(.*)`),
 	regexp.MustCompile(`(?i)(?:password|secret|token)\\?" *: *\\?"([^"\\]*)`),
-	mysqlPassword,
-	connectionPassword,
 	regexp.MustCompile(`(?m)^\s*(?:requirepass|masterauth|sentinel auth-pass \S+) +(\S+)`),
 }
 
@@ -51,15 +60,17 @@ func exactly(pattern string) *regexp.Regexp { return regexp.MustCompile("^(" + p
 // secretValue is providers.LikelySecret with more names, and with connection strings. That function also decides the
 // texts of deltas, on which stored baselines depend.
 func secretValue(name, value string) bool {
-	for _, pattern := range []*regexp.Regexp{connectionPassword, mysqlPassword} {
-		if match := pattern.FindStringSubmatch(value); match != nil && providers.LikelySecret("password", match[1]) {
-			return true
-		}
-	}
 	if passwordVariable.MatchString(name) {
 		name = "password"
 	}
-	return providers.LikelySecret(name, value)
+	return providers.LikelySecret(name, value) || hasConnectionPassword(value)
+}
+
+func hasConnectionPassword(text string) bool {
+	return slices.ContainsFunc(connectionPasswords, func(pattern *regexp.Regexp) bool {
+		match := pattern.FindStringSubmatch(text)
+		return match != nil && providers.LikelySecret("password", match[1])
+	})
 }
 
 // secretMember reports whether a text in an object looks like a secret. The fields of an API, such as SecretName, only
@@ -80,6 +91,7 @@ type command struct {
 func (c *command) read(word string) (isSecret bool) {
 	name, value, _ := strings.Cut(word, "=")
 	isSecret = assignment.MatchString(word) && secretValue(name, value) ||
+		hasConnectionPassword(word) ||
 		providers.LikelySecret("password", c.passwordIn(word))
 	c.previous = word
 	c.addProgram(word)

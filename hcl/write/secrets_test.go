@@ -73,15 +73,40 @@ func TestShellWithoutASecretStays(t *testing.T) {
 	}
 }
 
-func TestConnectionStringsInTheEnvironment(t *testing.T) {
-	for value, want := range map[string]bool{
-		"Server=db; UID=ann; PWD=oats": true,
-		"ann:oats@tcp(db:3306)/shop":   true,
-		"Server=db;Uid=ann;Pwd=;":      false,
-		"ann@tcp(db:3306)/shop":        false,
+func TestConnectionStrings(t *testing.T) {
+	for text, want := range map[string]bool{
+		"Server=db; UID=ann; PWD=oats":                true,
+		"Server=db; Password = oats":                  true,
+		"AccountName=ann;AccountKey=oats==":           true,
+		"Endpoint=sb://bus/;SharedAccessKey=oats=":    true,
+		"ann:oats@tcp(db:3306)/shop":                  true,
+		"ann:oats@unix(/run/db.sock)/shop":            true,
+		"ann:oats@(db:3306)/":                         true,
+		"ann:oats@/shop":                              true,
+		"jdbc:oracle:thin:ann/oats@db:1521:shop":      true,
+		"smtp://ann@example.org:oats@mail:587":        true,
+		"postgres://ann:rolled/oats@db/shop":          true,
+		"https://oats0123456789abcdef@forge/shop.git": true,
+
+		"Server=db;Uid=ann;Pwd=;":                  false,
+		"ann@tcp(db:3306)/shop":                    false,
+		"jdbc:oracle:thin:@//db:1521/shop":         false,
+		"jdbc:oracle:thin:/@(DESCRIPTION=)":        false,
+		"http://web:8080/users/ann@example.org":    false,
+		"http://[fd00:a::1]/users/ann@example.org": false,
+		"https://ann@forge:8443/shop.git":          false,
+		"registry:5000/shop:v1@sha256:0123abcd":    false,
 	} {
-		if got := secretMember(place{texts: true}, "DATABASE", value); got != want {
-			t.Errorf("%s: secret is %v, want %v", value, got, want)
+		for where, value := range map[string]cty.Value{
+			"the environment": cty.ObjectVal(map[string]cty.Value{"DATABASE": cty.StringVal(text)}),
+			"arguments":       cty.TupleVal([]cty.Value{cty.StringVal("serve"), cty.StringVal(text)}),
+			"a shell command": cty.StringVal("serve --db '" + text + "'"),
+		} {
+			var w writer
+			written := w.value(value, place{within: inCommand.within, texts: true})
+			if hidden := !strings.Contains(written, text); hidden != want {
+				t.Errorf("%s in %s is written as %s", text, where, written)
+			}
 		}
 	}
 }
