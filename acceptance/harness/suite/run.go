@@ -148,7 +148,7 @@ func Adopt(t *testing.T, s *lab.State, name string) harness.Dir {
 	}
 	d := harness.Dir{Binary: Binary, Path: t.TempDir()}
 	r := Must(t, d, 0, "adopt", "-from="+s.SSHConfig, name)
-	Want(t, r.Stdout, "Nothing to do", "apply takes ownership of")
+	Want(t, r.Stdout, "Nothing to do", "apply takes ownership of", "can only guess what is a password")
 	d.Path = filepath.Join(d.Path, name)
 	Must(t, d, 0, "fmt", "-check")
 	Must(t, d, 0, "plan", "-detailed-exitcode")

@@ -33,8 +33,8 @@ Marathon with its apps, or a swarm with its services. It changes nothing on the 
 
 Then it shows the plan of the new configuration. If the plan is empty, apply only
 records that clusterform owns what is there. Secrets go to a file of their own,
-secrets.auto.cfvars.hcl, that only you can read. adopt can miss a password in a
-command, so read the other files before you commit them.
+secrets.auto.cfvars.hcl, that only you can read. adopt can miss a password,
+so read the other files before you commit them.
 
 Hosts come from -host, or with -from from an Ansible inventory (INI or YAML), an
 ssh_config file, or the ZooKeeper of the cluster.`,
@@ -104,6 +104,7 @@ func (a *app) adopt(ctx context.Context, f hostFlags, from inventory.Sources, di
 		v.Say("Left out " + left + ".")
 	}
 	p, more := s.Plan(ctx, plan.Options{}, view.PlanOptions{})
+	v.Say("adopt can only guess what is a password. Look for missed ones before you commit the files.")
 	v.Say(afterAdopting(dir, p, more))
 	return exitCode(append(ds, more...))
 }
@@ -113,9 +114,8 @@ func afterAdopting(dir string, p *planner.Plan, ds diag.List) string {
 	switch {
 	case p != nil && len(p.OtherOwners) > 0:
 		return fmt.Sprintf("Don't apply %q yet: it declares resources of another configuration (%s). Keep using "+
-			"that one. If its files are lost, set its name in the clusterform block of %[1]s/main.cf.hcl. Under that "+
-			"name, apply removes its apps, jobs and other resources that adopt left out. Declare them until this "+
-			"shows no removal: clusterform plan %[1]s",
+			"that one. If its files are lost, adopt again into a directory with its name. Read that plan: "+
+			"apply then removes its resources that the new files don't declare.",
 			dir, strings.Join(p.OtherOwners, ", "))
 	case ds.HasErrors() || !p.Empty():
 		return fmt.Sprintf("apply would make the changes above. Read them and the comments in %s/main.cf.hcl, "+

@@ -12,7 +12,7 @@ func TestAdoptingOwnedHostsDoesNotSuggestApply(t *testing.T) {
 	if strings.Contains(got, "clusterform apply") || !strings.Contains(got, "(prod)") {
 		t.Error(got)
 	}
-	if !strings.Contains(got, "removes its apps") {
+	if !strings.Contains(got, "removes its resources") {
 		t.Errorf("the advice doesn't say what the other name removes: %s", got)
 	}
 }
