@@ -32,12 +32,20 @@ import (
 const beat = 5 * time.Second
 
 // lockScript takes the lock, as commands of the session's own shell, ahead of a
-// message; cf_lk says what came of it.
+// message; cf_lk says what came of it. Another run's unlockScript may remove the directory at any moment, so
+// cf_open tries again. Without "command", a failed exec would end the shell.
 const lockScript = `if :; then {
 cf_lk=held cf_ld=%[1]s cf_lh=%[2]s
+cf_open() {
+  for cf_li in 1 2 3 4 5; do
+    if mkdir -p -- "$cf_ld" && command exec 9>>"$cf_ld/lock"; then return 0; fi
+  done 2>/dev/null
+  return 1
+}
 cf_take() {
   umask 077
-  mkdir -p -- "$cf_ld" && : >>"$cf_ld/lock" || { cf_lk=error; return; }
+  cf_open || { cf_lk=error; return; }
+  [ "$cf_lf" = 1 ] || exec 9>&-
   [ "$cf_lf" = 1 ] || mkdir -- "$cf_ld/lock.d" 2>/dev/null || {
     cf_lo=; read -r cf_lo 2>/dev/null <"$cf_ld/lock.d/by"
     if cf_runs $cf_lo; then return; fi
@@ -57,7 +65,6 @@ if :; then
 %[4]s
 cf_take
 if [ "$cf_lk$cf_lf" = taken1 ]; then
-  exec 9>>"$cf_ld/lock"
   if flock -n 9 && [ "$cf_ld/lock" -ef /proc/$$/fd/9 ]; then :; else cf_lk=held; exec 9>&-; fi
 elif [ "$cf_lk" = taken ]; then
   read -r cf_ls </proc/$$/stat; cf_ls=${cf_ls##*') '}; set -- $cf_ls; printf '%%s\n' "$$ ${20}" >"$cf_ld/lock.d/by"
@@ -109,14 +116,21 @@ printf '%s\n' "$n"
 l=; { read -r l <DIR/said/on; } 2>/dev/null; printf '%s\n' "$l"
 cat DIR/lock 2>/dev/null || :`
 
+// unlockScript gives the lock back. On a host without a ledger it removes the lock's files, and must not touch them
+// afterwards: they may be another run's by then.
 const unlockScript = `if :; then
 if [ "${cf_lk-}" = taken ]; then
   trap - EXIT
   kill $cf_hb; wait $cf_hb
-  [ -e "$cf_ld/ledger.json" ] || { rm -f -- "$cf_ld/lock"; rm -rf -- "$cf_ld/lock.d"; rmdir -- "$cf_ld" && rmdir -- "${cf_ld%/*}"; }
-  if [ -e "$cf_ld/lock" ]; then : >"$cf_ld/lock"; fi
-  if [ -n "${cf_lm-}" ]; then touch -c -d "$cf_lm" -- "$cf_ld/lock"; fi
-  rm -rf -- "$cf_ld/lock.d"
+  if [ -e "$cf_ld/ledger.json" ]; then
+    if [ -e "$cf_ld/lock" ]; then true >"$cf_ld/lock"; fi
+    if [ -n "${cf_lm-}" ]; then touch -c -d "$cf_lm" -- "$cf_ld/lock"; fi
+    rm -rf -- "$cf_ld/lock.d"
+  else
+    rm -f -- "$cf_ld/lock"
+    rm -rf -- "$cf_ld/lock.d"
+    rmdir -- "$cf_ld" && rmdir -- "${cf_ld%/*}"
+  fi
   exec 9>&-
   cf_lk=
 fi

@@ -344,16 +344,24 @@ func TestLockWithNothingToDo(t *testing.T) {
 // it is.
 func TestLockInEveryShell(t *testing.T) {
 	t.Parallel()
-	for _, shell := range []string{"dash", "bash", "bash --posix", "busybox sh"} {
+	for _, shell := range lockShells {
 		t.Run(shell, func(t *testing.T) { t.Parallel(); lockIn(t, shell) })
 	}
 }
 
-func lockIn(t *testing.T, shell string) {
+var lockShells = []string{"dash", "bash", "bash --posix", "busybox sh"}
+
+func shellArguments(t *testing.T, shell string) []string {
+	t.Helper()
 	args := strings.Fields(shell)
 	if _, err := exec.LookPath(args[0]); err != nil {
 		t.Skipf("%s is not installed", args[0])
 	}
+	return args
+}
+
+func lockIn(t *testing.T, shell string) {
+	args := shellArguments(t, shell)
 	dir := filepath.Join(t.TempDir(), "state", "name")
 	h := &lane{all: &Lanes{paths: steps.Paths{Dir: dir}}}
 	before := fmt.Sprintf(lockScript, steps.Quote(dir), steps.Quote(`{"who":"it's me"}`), "0.4", lockTime)
