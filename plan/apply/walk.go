@@ -438,8 +438,9 @@ func (w *walker) flush(ctx context.Context) {
 	settled = settled && len(errs) == 0
 	errs = append(errs, fleet.Each(stays, write)...)
 	for _, e := range errs {
+		why := strings.TrimSuffix(e.Err.Error(), ".")
 		w.ds = append(w.ds, diag.Diagnostic{Severity: diag.Warning, Summary: "Ledger could not be written",
 			Host: e.Lane, Subject: w.p.Desired.HostSource[e.Lane].Ptr(),
-			Detail: fmt.Sprintf("On host %s: %v. The changes are in place; the next run writes it.", e.Lane, e.Err)})
+			Detail: fmt.Sprintf("On host %s: %s. The changes are in place; the next run writes it.", e.Lane, why)})
 	}
 }

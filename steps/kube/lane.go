@@ -10,6 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -146,6 +149,9 @@ var (
 )
 
 func (l *lane) unreachable(err error) error {
+	if _, told := errors.AsType[*plan.UnreachableError](err); told {
+		return err
+	}
 	return &plan.UnreachableError{Lane: l.name, API: true, Reason: err.Error() + ".", Err: err}
 }
 
@@ -191,10 +197,32 @@ func (l *lane) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
 		}
 		return l.route.Send(ctx, signed)
 	})
+	if err == nil && undecided(f) {
+		return steps.HTTPFact{Error: Refusal(f), Taken: true}, nil
+	}
 	if f.Error == "" && err == nil && !f.Succeeded() {
 		f.Body = []byte(Refusal(f))
 	}
 	return f, err
+}
+
+// stalls begin the messages of a 500 after which etcd may still store the write.
+// Source: api/v3rpc/rpctypes/error.go of etcd, and the status codes of gRPC.
+var stalls = []string{
+	"etcdserver: request timed out",
+	"etcdserver: leader changed",
+	"etcdserver: no leader",
+	"rpc error: code = Unavailable",
+	"rpc error: code = DeadlineExceeded",
+}
+
+// undecided reports whether an answer leaves open, like a lost one, whether a write was stored.
+func undecided(f steps.HTTPFact) bool {
+	if f.Status != http.StatusInternalServerError {
+		return f.Status == http.StatusGatewayTimeout
+	}
+	why := Refusal(f)
+	return slices.ContainsFunc(stalls, func(stall string) bool { return strings.HasPrefix(why, stall) })
 }
 
 // Stream implements api.Caller.

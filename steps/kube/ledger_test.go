@@ -15,8 +15,8 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
-// overdueLane returns a lane that must renew its lease before it writes.
-func overdueLane(t *testing.T, handler http.HandlerFunc) plan.Lane {
+// servedLane returns the lane of a cluster whose API server is the handler.
+func servedLane(t *testing.T, name string, handler http.HandlerFunc) *lane {
 	t.Helper()
 	server := httptest.NewTLSServer(handler)
 	t.Cleanup(server.Close)
@@ -27,13 +27,19 @@ users: [{name: a, user: {token: oats}}], contexts: [{name: a, context: {cluster:
 	if err := os.WriteFile(access.Kubeconfig, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	all := New(&plan.Desired{APIs: map[string]any{"k": access}}, new(secret.Set), nil)
+	all := New(&plan.Desired{APIs: map[string]any{name: access}}, new(secret.Set), nil)
 	t.Cleanup(all.Close)
-	opened, err := all.Open("k")
+	opened, err := all.Open(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := opened.(*lane)
+	return opened.(*lane)
+}
+
+// overdueLane returns a lane that must renew its lease before it writes.
+func overdueLane(t *testing.T, handler http.HandlerFunc) plan.Lane {
+	t.Helper()
+	l := servedLane(t, "k", handler)
 	l.lease = &lease{lane: l, path: "/leases/a", stop: func() {}}
 	return l
 }
