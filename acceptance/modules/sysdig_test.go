@@ -3,6 +3,7 @@
 package modules
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -61,7 +62,7 @@ module "sysdig" {
 // machine that builds the driver. Without KVM, that build takes most of the time.
 func TestAcceptanceSysdig(t *testing.T) {
 	if !harness.Long() {
-		t.Skip("it takes 15 minutes without KVM, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
+		t.Skip("it can take half an hour without KVM, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
 	}
 	suite.InTurn(t)
 	deb, version := anyMesos(t)
@@ -79,7 +80,15 @@ func TestAcceptanceSysdig(t *testing.T) {
 		"main.cf.hcl":  fmt.Sprintf(sysdigHCL, deb, version),
 	})
 	d.Env = []string{"CLUSTERFORM_VAR_secret=sesame$HOME&'(;=*"}
-	if r := suite.Must(t, d, 0, "apply", "-auto-approve"); strings.Contains(r.Stdout+r.Stderr, "sesame") {
+	// Without KVM, this apply can take longer than suite.Must allows.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	applied := d.Run(ctx, "apply", "-auto-approve")
+	if applied.Code != 0 {
+		t.Fatalf("want exit status 0: %s", applied)
+	}
+	t.Logf("the first apply took %v", applied.Elapsed.Round(time.Second))
+	if strings.Contains(applied.Stdout+applied.Stderr, "sesame") {
 		t.Error("apply shows the secret")
 	}
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
