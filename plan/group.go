@@ -15,9 +15,11 @@ type Group struct {
 	Source diag.Range
 	// Serving reads from a member's facts whether it serves now.
 	Serving func(Facts) bool
-	// Ask returns the queries that Serving needs. With it, the walk checks all members again
-	// before each batch but the first, since a member outside the current batch may have gone
-	// down. May be nil.
+	// Fault says why the peers of a member don't count it, or why it doesn't do its job although it serves by its own
+	// word; "" if nothing speaks against it. lanes has the facts of the member, and those of Shared. May be nil.
+	Fault func(lane string, lanes map[string]Facts) string
+	// Ask returns the queries of a member that Serving and Fault need. With it, the walk checks the members again
+	// before each batch but the first, and those that it has changed once more before it ends. May be nil.
 	Ask func(lane string) []Query
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
 	// masters know about agents. A plan that disturbs no member doesn't read them.
@@ -45,6 +47,17 @@ type Group struct {
 	Budget *int
 	// Pause is how long the rollout pauses between two batches.
 	Pause time.Duration
+}
+
+// Serves reports whether a member serves by its own word, and nothing speaks against it. fault is what Fault says.
+func (g *Group) Serves(lane string, lanes map[string]Facts) (serves bool, fault string) {
+	if g.Serving == nil || lanes[lane] == nil {
+		return false, ""
+	}
+	if g.Fault != nil {
+		fault = g.Fault(lane, lanes)
+	}
+	return fault == "" && g.Serving(lanes[lane]), fault
 }
 
 // Decision is what the rules of a group make of the state of its members.
@@ -78,6 +91,8 @@ type Impact struct {
 	// Works: it does its work although it doesn't count as serving, because a killed run didn't
 	// finish its step. A failed change goes back to that state.
 	Works bool
+	// StaysOut: somebody else has taken it out of service, so its change hasn't failed if it doesn't serve afterwards.
+	StaysOut bool
 }
 
 // ImpactsOf returns the impacts on the members that change.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -34,45 +35,59 @@ func (w *walker) outdated(b *rollout.Batch) bool {
 // renew reads the facts that the diffs of these batches use. A batch that needs a busy lane
 // comes later.
 func (w *walker) renew(ctx context.Context, batches []*rollout.Batch) {
-	r := &renewal{reads: map[string][]plan.Query{}, facts: map[string]plan.Facts{}, errs: map[string]error{}}
-	seen := map[string]bool{}
+	r := &renewal{reads: map[string][]plan.Query{}}
 	for _, b := range batches {
 		qs := w.queriesOf(b)
-		if slices.ContainsFunc(slices.Collect(maps.Keys(qs)), func(lane string) bool { return w.s.Busy[lane] }) {
+		if !w.idle(qs) {
 			continue
 		}
 		r.items = append(r.items, b.Nodes...)
 		for lane, list := range qs {
-			for _, q := range list {
-				if at := plan.Key(plan.Addr(q.Key()), lane); !seen[at] {
-					seen[at] = true
-					r.reads[lane] = append(r.reads[lane], q)
-				}
-			}
+			r.reads[lane] = append(r.reads[lane], list...)
 		}
 	}
 	if len(r.items) == 0 {
 		return
 	}
-	for lane := range r.reads {
+	w.readAll(ctx, r.reads, 0, func(facts map[string]plan.Facts, errs map[string]error) {
+		r.facts, r.errs = facts, errs
+		w.renewed(ctx, r)
+	})
+}
+
+func (w *walker) idle(reads map[string][]plan.Query) bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(reads)), func(lane string) bool { return w.s.Busy[lane] })
+}
+
+// readAll reads idle lanes at the same time, after a delay. then runs in the walker's goroutine.
+func (w *walker) readAll(ctx context.Context, reads map[string][]plan.Query, delay time.Duration,
+	then func(map[string]plan.Facts, map[string]error)) {
+	for lane := range reads {
 		w.s.Busy[lane] = true
 	}
 	w.running++
 	go func() {
+		fleet.Sleep(ctx, delay, nil)
 		var mu sync.Mutex
-		errs := fleet.Each(r.reads, func(lane string, qs []plan.Query) error {
-			got, err := fleet.ReadOne(ctx, w.all, lane, qs)
+		facts, errs := map[string]plan.Facts{}, map[string]error{}
+		failed := fleet.Each(reads, func(lane string, qs []plan.Query) error {
+			got, err := fleet.ReadOne(ctx, w.all, lane, fleet.Distinct(slices.Clone(qs)))
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
-				r.facts[lane] = got.Facts
+				facts[lane] = got.Facts
 			}
 			return err
 		})
-		for _, e := range errs {
-			r.errs[e.Lane] = e.Err
+		for _, e := range failed {
+			errs[e.Lane] = e.Err
 		}
-		w.results <- batchResult{renewal: r}
+		w.results <- batchResult{then: func() {
+			for lane := range reads {
+				w.s.Busy[lane] = false
+			}
+			then(facts, errs)
+		}}
 	}()
 }
 
@@ -105,9 +120,6 @@ func (w *walker) answers(lane string) bool {
 // renewed decides the items of members that were read again. If that fails, the member is given
 // up.
 func (w *walker) renewed(ctx context.Context, r *renewal) {
-	for lane := range r.reads {
-		w.s.Busy[lane] = false
-	}
 	defer w.keepBlindFacts(r, maps.Clone(w.p.Read.Facts))
 	for lane, f := range r.facts {
 		w.p.Read.Facts[lane] = fleet.Merged(w.p.Read.Facts[lane], f)

@@ -28,13 +28,15 @@ type restore struct {
 	items  []*planner.Item          // of the way back; nil while the member is being read
 	steps  []*planner.Item          // those of items that have operations
 	stays  []string                 // why the rest of what was changed can't be restored
-	serves bool                     // the member was asked after that, and is in service
 }
 
 // worked notes that this run has changed a member.
 func (w *walker) worked(it *planner.Item) {
-	if it.Group != "" && !it.Gate && !it.Removal {
-		k := plan.MemberKey(it.Group, it.Lane)
+	if it.Gate || it.Removal {
+		return
+	}
+	for _, group := range it.Groups() {
+		k := plan.MemberKey(group, it.Lane)
 		w.disturbed[k] = w.disturbed[k] || it.Disturbs()
 	}
 }
@@ -164,13 +166,9 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 	w.restored[plan.MemberKey(it.Group, it.Lane)] = true
 	w.emit(plan.Event{Type: plan.PuttingBack, Lane: it.Lane, Key: it.Key(), Addr: it.Addr,
 		Line: fmt.Sprintf("restoring %s to its last working configuration: %s", it.Lane, diag.Listed(changes, 6))})
-	g := w.p.Rules(it.Group)
 	w.onLane(it.Lane, func(l plan.Lane) batchResult {
 		out := carryOut(ctx, l, b, r.steps, func(plan.Progress) {})
-		if out.restore = r; out.err == nil && g.Ask != nil && g.Serving != nil {
-			got, err := l.Read(ctx, g.Ask(it.Lane))
-			r.serves = err == nil && g.Serving(got.Facts)
-		}
+		out.restore = r
 		return out
 	})
 }
@@ -208,29 +206,42 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 			w.books[lane].returned(it, past)
 		}
 	}
-	text := lane + " was restored to its last working configuration and runs again"
-	switch changed := w.changed(group); {
-	case err != nil:
-		text = fmt.Sprintf("%s could not be restored to its last working configuration (%s): "+
-			"check it before you change anything else.", lane, strings.TrimSuffix(err.Error(), "."))
-	case !r.serves && w.out(group, lane):
-		text += ". It stays out of service until a run succeeds there."
-	case w.s.Group(group).ToleratesFailures():
-		text += "."
-	case len(changed) > 0:
-		text += "; what was changed on " + strings.Join(changed, ", ") + " stays."
-	default:
-		text += "; the other members of " + group + " were not changed."
+	if err != nil {
+		w.tellRestore(r, fmt.Sprintf("%s could not be restored to its last working configuration (%s): "+
+			"check it before you change anything else.", lane, strings.TrimSuffix(err.Error(), ".")))
+		return
 	}
-	if err == nil && r.serves && w.out(group, lane) { // a drained manager still serves its group
-		text += " If this run drained " + lane + ", it stays drained until a run succeeds there."
+	w.res.PutBack = append(w.res.PutBack, lane)
+	m := member{group, lane}
+	l := &look{tries: map[member]int{}, then: func(seen map[member]verdict) {
+		w.tellRestore(r, lane+" was restored to its last working configuration and runs again."+w.standing(m, seen[m]))
+	}}
+	if w.s.Group(group).Watched {
+		l.tries[m] = 1
 	}
-	if err == nil {
-		w.res.PutBack = append(w.res.PutBack, lane)
+	w.ask(ctx, l)
+}
+
+// standing says whether a restored member is in service; "" if nothing speaks against that.
+func (w *walker) standing(m member, v verdict) string {
+	switch out := w.out(m.group, m.lane); {
+	case v.fault != "" && out:
+		return " It stays out of service until a run succeeds there: " + v.fault + "."
+	case v.fault != "":
+		return " But it doesn't serve: " + v.fault + "."
+	case !out:
+		return ""
+	case v.serves || v.err != nil || w.p.Rules(m.group).Fault != nil:
+		// A drained manager still votes, and a drain that failed may have left the member in service.
+		return " If this run drained " + m.lane + ", it stays drained until a run succeeds there."
 	}
+	return " It stays out of service until a run succeeds there."
+}
+
+func (w *walker) tellRestore(r *restore, text string) {
 	text = strings.Join(append([]string{text}, r.stays...), " ")
 	w.account(r.diag, text)
-	w.emit(plan.Event{Type: plan.PutBack, Lane: lane, Line: text})
+	w.emit(plan.Event{Type: plan.PutBack, Lane: r.failed.Lane, Line: text})
 }
 
 // out reports whether a member stays out of service, because the gate that should return it
@@ -241,16 +252,35 @@ func (w *walker) out(group, lane string) bool {
 	})
 }
 
-// changed returns the members of a group that this run changed and doesn't restore.
-func (w *walker) changed(group string) []string {
-	var out []string
-	for _, m := range w.s.Group(group).Members {
-		k := plan.MemberKey(group, m.Lane)
-		if _, worked := w.disturbed[k]; worked && !w.restored[k] {
-			out = append(out, m.Lane)
+// tellWhatStays adds to the last failure of each group what became of its other members.
+func (w *walker) tellWhatStays() {
+	if o := w.p.Options; o.Rollback || o.Destroy || o.Maintenance != "" {
+		return
+	}
+	final := slices.ContainsFunc(w.p.Items, func(it *planner.Item) bool { return it.Change.Final })
+	for _, c := range w.s.Groups {
+		last, others := -1, 0
+		var changed []string
+		for _, m := range c.Members {
+			if at, failed := w.failures[member{c.Name, m.Lane}]; failed {
+				last = max(last, at)
+				continue
+			}
+			others++
+			if _, worked := w.disturbed[plan.MemberKey(c.Name, m.Lane)]; worked {
+				changed = append(changed, m.Lane)
+			}
+		}
+		switch stays := "The change stays on " + diag.Listed(changed, 10) + "."; {
+		case last < 0 || others == 0:
+		case len(changed) == 0:
+			w.account(last, "The other members of "+c.Name+" were not changed.")
+		case final:
+			w.account(last, stays)
+		default:
+			w.account(last, stays+" To undo it, run clusterform apply -rollback.")
 		}
 	}
-	return out
 }
 
 // account adds to the diagnostic of a failure what became of its member.

@@ -17,10 +17,12 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 	var failed *planner.Item
 	var reverts []*revert
 	at := 0
+	did := func(n int) bool { return r.did(n) || r.err != nil && w.begun(r, n) }
 	for i, n := range r.b.Nodes {
 		it := w.p.Node(n)
 		out := r.outcome(i)
 		w.books[it.Lane].history.end(it, outcomeOf(out, r.err != nil))
+		cut := r.err != nil && ctx.Err() != nil
 		switch {
 		case out.Skipped:
 			// After Stop, the item counts as not started. After a failure in the batch, the
@@ -32,11 +34,16 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			}
 			w.succeeded(n, out, r.facts)
 			continue
-		case !w.s.Todo(n) && !r.did(n):
+		case cut && w.made(r, i):
+			w.countDone(n, out) // its ledger entry stays an intent, since nothing was verified
+			continue
+		case !w.s.Todo(n) && !did(n):
 			continue // skipped because of an earlier item
+		case !w.s.Todo(n) && r.err != nil && !cut:
+			w.countFailed(it, out, interrupted) // an earlier item has reported the lost lane
+			continue
 		}
-		cut := r.err != nil && ctx.Err() != nil
-		w.failed(n, out, cut, r.did)
+		w.failed(n, out, cut, did)
 		if cut {
 			continue
 		}
@@ -59,23 +66,47 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 // those that did says ran anyway. cut: the run was aborted.
 func (w *walker) failed(n int, out plan.Outcome, cut bool, did func(int) bool) {
 	it := w.p.Node(n)
-	e := plan.Event{Type: plan.ApplyError, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
-		Elapsed: out.Elapsed, Line: out.Err.Error()}
 	var skipped []int
 	if w.s.Todo(n) { // false if an earlier item failed its verification
 		skipped = slices.DeleteFunc(w.s.Finish(n, false), did)
 	}
-	w.res.Failed++
-	if cut {
-		e.Line = "interrupted: the next plan shows what was done"
-	}
-	w.emit(e)
-	w.skip(skipped, it.Key())
 	if cut {
 		w.cut++
+		w.countFailed(it, out, interrupted)
+		w.skip(skipped, it.Key())
 		return
 	}
-	w.ds = append(w.ds, failure(it, out, len(skipped), w.tell()))
+	w.countFailed(it, out, out.Err.Error())
+	w.skip(skipped, it.Key())
+	w.report(it, failure(it, out, len(skipped), w.tell()))
+}
+
+const interrupted = "interrupted: the next plan shows what was done"
+
+// report adds the diagnostic of an item that failed.
+func (w *walker) report(it *planner.Item, d diag.Diagnostic) {
+	for _, group := range it.Groups() {
+		w.failures[member{group, it.Lane}] = len(w.ds)
+	}
+	w.ds = append(w.ds, d)
+}
+
+func (w *walker) countFailed(it *planner.Item, out plan.Outcome, why string) {
+	w.res.Failed++
+	w.emit(plan.Event{Type: plan.ApplyError, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
+		Elapsed: out.Elapsed, Line: why})
+}
+
+// begun reports whether the lane of a batch has begun a node.
+func (w *walker) begun(r batchResult, n int) bool {
+	i := slices.Index(r.b.Nodes, n)
+	_, heard := w.progress[n]
+	return heard && i >= 0 && !r.outcome(i).Skipped
+}
+
+// made reports whether all operations of an item succeeded before its lane was lost.
+func (w *walker) made(r batchResult, i int) bool {
+	return w.progress[r.b.Nodes[i]].Done && i < len(r.outcomes) && r.outcomes[i].Err == nil
 }
 
 // outcome returns how an item of the batch ended, including lane errors and verification.
@@ -118,6 +149,12 @@ func (w *walker) succeeded(n int, out plan.Outcome, after plan.Facts) {
 		w.books[it.Lane].left(it, w.lanes[it.Lane].States(it.Change.Ops, after))
 	}
 	w.worked(it)
+	w.pass(it, after)
+	w.countDone(n, out)
+}
+
+func (w *walker) countDone(n int, out plan.Outcome) {
+	it := w.p.Node(n)
 	if w.s.Todo(n) { // false if an earlier item failed its verification
 		w.s.Finish(n, true)
 	}

@@ -428,8 +428,9 @@ func TestMemberGoesBackToTheBeginOfItsStep(t *testing.T) {
 // The message about a restored member says which others have changed.
 func TestPutBackTellsOfTheOthers(t *testing.T) {
 	for lane, want := range map[string]string{
-		"m1": "m1 was restored to its last working configuration and runs again; the other members of g were not changed.",
-		"m3": "m3 was restored to its last working configuration and runs again; what was changed on m1, m2 stays.",
+		"m1": "m1 was restored to its last working configuration and runs again.\nThe other members of g were not changed.",
+		"m3": "m3 was restored to its last working configuration and runs again.\n" +
+			"The change stays on m1, m2. To undo it, run clusterform apply -rollback.",
 	} {
 		d, lanes := Quorum(4, "1", OneByOne)
 		w := NewWorld(lanes...)

@@ -6,6 +6,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,7 +76,8 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 	res.Plan = again
 	w := &walker{p: newRun(again, o.Holder), lanes: locked, o: o, s: again.Schedule(), books: map[string]*book{},
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
-		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true}
+		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
+		passed: map[member]*planner.Item{}, failures: map[member]int{}, progress: map[int]plan.Progress{}}
 	w.unnoted = touched
 	removed := w.p.removedHosts()
 	for _, n := range touched {
@@ -123,10 +125,12 @@ type walker struct {
 	stopped bool
 	cut     int // changes under way when the run was aborted
 	pauses  []pause
-	rested  map[int]bool // barriers whose pause is over
-	unnoted []string     // lanes whose ledgers may have changed since they were written
-	noting  int          // ledgers that are being written by themselves
-	looking map[int]bool // barriers before which the members are looked at
+	rested  map[int]bool            // barriers whose pause is over
+	unnoted []string                // lanes whose ledgers may have changed since they were written
+	noting  int                     // ledgers that are being written by themselves
+	looking map[int]bool            // barriers before which the members are looked at
+	queue   []func() (started bool) // looks and restores that wait for their lanes
+	closing bool                    // the last look was begun
 	all     plan.Lanes
 	current bool            // the facts of the plan were read just now
 	decided map[int]bool    // items that were decided anew just now
@@ -135,6 +139,11 @@ type walker struct {
 	// By group and lane: disturbed has the members that this run changed, true for those that it
 	// took down. restored are those whose way back was begun.
 	disturbed, restored map[string]bool
+	// passed has the item with which a changed member was seen to work. failures has the index of the diagnostic of
+	// each member that failed.
+	passed   map[member]*planner.Item
+	failures map[member]int
+	progress map[int]plan.Progress // by node: the last that its lane sent
 }
 
 // batchResult is what a lane's goroutine sends back: progress while it runs,
@@ -149,8 +158,6 @@ type batchResult struct {
 	facts    plan.Facts // of the lane, after the batch
 	restore  *restore   // set if a failed member was read or restored: no batch of the plan
 	noted    bool       // only the ledger was written: no batch of the plan
-	look     *look      // set if members were checked: no batch of the plan
-	renewal  *renewal   // set if members were read again before their batches
 	then     func()     // continues other work than a batch of the plan, in the walker's goroutine
 }
 
@@ -180,10 +187,6 @@ func (w *walker) run(ctx context.Context) diag.List {
 			switch {
 			case r.then != nil:
 				r.then()
-			case r.look != nil:
-				w.looked(r.look)
-			case r.renewal != nil:
-				w.renewed(ctx, r.renewal)
 			case r.noted:
 				w.noting--
 				if r.err != nil {
@@ -207,7 +210,8 @@ func (w *walker) run(ctx context.Context) diag.List {
 		}
 	}
 	w.flush(ctx)
-	if left := w.s.Remaining(); left > 0 || w.cut > 0 || w.res.Failed > 0 && w.stopping() {
+	w.tellWhatStays()
+	if left := w.s.Remaining(); left > 0 || w.cut > 0 || w.res.Stopped || w.res.Failed > 0 && w.stopping() {
 		w.res.Skipped += left
 		w.res.Stopped = true
 		if ctx.Err() != nil {
@@ -234,9 +238,11 @@ func (w *walker) stopping() bool {
 // dispatch hands every idle lane what it may do now.
 func (w *walker) dispatch(ctx context.Context) {
 	if w.stopping() || ctx.Err() != nil {
+		w.startQueued()
 		return
 	}
 	w.between(ctx)
+	w.startQueued()
 	most := plan.Options{Parallelism: w.o.Parallelism}.Workers()
 	var old []*rollout.Batch
 	for _, lane := range w.s.Ready() {
@@ -256,11 +262,21 @@ func (w *walker) dispatch(ctx context.Context) {
 	}
 	w.current, w.decided = false, nil
 	w.renew(ctx, old)
-	if w.running == 0 && len(w.pauses) == 0 && w.refused() {
+	switch {
+	case w.running > 0 || len(w.pauses) > 0:
+		w.note(ctx, most)
+	case w.refused():
 		w.dispatch(ctx)
-		return
+	case !w.closing:
+		w.closing = true
+		w.lookLast(ctx)
+		w.startQueued()
 	}
-	w.note(ctx, most)
+}
+
+// startQueued also runs after a stop: the queued work finishes what was begun.
+func (w *walker) startQueued() {
+	w.queue = slices.DeleteFunc(w.queue, func(start func() bool) bool { return start() })
 }
 
 // begin sends a batch to its lane.
@@ -288,9 +304,6 @@ func (w *walker) begin(ctx context.Context, b *rollout.Batch) {
 // it, but may come much later, and if the run ends before that, the next run wouldn't know that
 // the work was done.
 func (w *walker) note(ctx context.Context, most int) {
-	if w.running == 0 && len(w.pauses) == 0 {
-		return // what comes next writes all ledgers
-	}
 	var busy []string
 	for len(w.unnoted) > 0 && w.running < most {
 		lane := w.unnoted[0]
@@ -397,6 +410,7 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 	if p.Step < 0 || p.Step >= len(b.Nodes) {
 		return
 	}
+	w.progress[b.Nodes[p.Step]] = p
 	it := w.p.Node(b.Nodes[p.Step])
 	e := plan.Event{Type: plan.ApplyLine, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
 		OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line, Warning: p.Warning}

@@ -118,7 +118,9 @@ func (p *Plan) groupMembers() map[string]*members {
 	for _, ms := range groups {
 		for lane, m := range ms.lane {
 			_, lost := p.Read.Errs[lane]
-			m.Serving = !lost && !p.Read.Drained[lane] && m.Facts != nil && ms.Serving != nil && ms.Serving(m.Facts)
+			if !lost && !p.Read.Drained[lane] && m.Facts != nil {
+				m.Serving, _ = ms.Serves(lane, p.Read.Facts)
+			}
 			m.Leaving = m.away || len(m.nodes) > 0 && !m.stays
 			m.lost = lost && !m.away
 		}
@@ -196,7 +198,7 @@ func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 			changing = append(changing, lane)
 		}
 		g.Add(&rollout.Member{Lane: lane, Serving: m.Serving, Disruptive: m.Disruptive, Leaving: m.Leaving,
-			Lost: m.lost, Items: m.nodes, Expect: effect.Takes, Restarts: effect.Restarts})
+			Lost: m.lost, Items: m.nodes, Expect: effect.Takes, Restarts: effect.Restarts, StaysOut: effect.StaysOut})
 	}
 	if len(changing) == 0 {
 		return g, nil

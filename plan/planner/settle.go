@@ -62,7 +62,8 @@ func (p *Plan) readMembers(g *plan.Group) []plan.Member {
 		}
 		seen[r.Lane] = true
 		if _, lost := p.Read.Errs[r.Lane]; !lost {
-			out = append(out, plan.Member{Lane: r.Lane, Facts: f, Serving: g.Serving(f)})
+			serves, _ := g.Serves(r.Lane, p.Read.Facts)
+			out = append(out, plan.Member{Lane: r.Lane, Facts: f, Serving: serves})
 		}
 	}
 	return out

@@ -38,6 +38,17 @@ func (s *Schedule) fail(n int) []int {
 	return f.skipped
 }
 
+// FailMember records that a member has failed after all its items were done, and returns what that stops: the rest of
+// the rollout, if no more members may fail.
+func (s *Schedule) FailMember(c *State, lane string) (skipped []int) {
+	f := s.failing(-1)
+	f.given[c], c.failed[lane] = map[string]bool{lane: true}, true
+	delete(c.gone, lane)
+	f.spread()
+	slices.Sort(f.skipped)
+	return f.skipped
+}
+
 // spread follows what was skipped, and stops the rollouts in which no more members may fail.
 func (f *failing) spread() {
 	for {

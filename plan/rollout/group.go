@@ -46,6 +46,7 @@ type Member struct {
 	Disruptive bool // an item on it disturbs
 	Leaving    bool // it is no longer a member when its items are done
 	Lost       bool // it was not reached
+	StaysOut   bool // somebody else keeps it out of service
 	// Expect is how long it is down at least when it is disturbed.
 	Expect time.Duration
 	// Restarts names the other programs that restart when it is disturbed.
@@ -69,7 +70,7 @@ type Group struct {
 	// Budget is how many members may fail in one run; nil stops at the first.
 	Budget *int
 	Pause  time.Duration // between two batches
-	// Watched: members can be asked whether they serve, before each batch but the first.
+	// Watched: members can be asked whether they serve, before each batch but the first and at the end.
 	Watched bool
 	// Apps are those that lose tasks in the rollout.
 	Apps []AppCost

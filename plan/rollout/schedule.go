@@ -165,7 +165,7 @@ func insert(list []int, n int) []int {
 // waits reports whether a pause or a check of the members is due at a barrier.
 func (s *Schedule) waits(n int) bool {
 	c := s.between[n]
-	return c != nil && s.Pauses && (c.Pause > 0 || c.Looks()) && !s.resumed[n] && len(c.begun) > 0 && s.left > 0
+	return c != nil && s.Pauses && (c.Pause > 0 || c.Watched) && !s.resumed[n] && len(c.begun) > 0 && s.left > 0
 }
 
 // Paused reports whether a barrier between two batches waits for Resume.

@@ -76,11 +76,11 @@ func (c *State) holds(lane string) bool {
 	return c.Together && len(c.gone) > 0 || c.count()-1 < c.Need
 }
 
-// Looks reports whether the members must be checked before a further batch begins.
-func (c *State) Looks() bool { return c.Watched && c.Need > 0 && c.bound }
-
-// Counted are the members to look at: those that serve, or did when this run began.
+// Counted are the members that a further batch relies on: those that serve, or did when this run began.
 func (c *State) Counted() []string {
+	if !c.Watched || c.Need == 0 || !c.bound {
+		return nil
+	}
 	var out []string
 	for _, m := range c.Members {
 		if c.Serves(m.Lane) || c.gone[m.Lane] {
@@ -88,6 +88,12 @@ func (c *State) Counted() []string {
 		}
 	}
 	return out
+}
+
+// Returned reports whether all work on a member has ended well, so that it must serve now.
+func (c *State) Returned(lane string) bool {
+	m := c.Member(lane)
+	return m != nil && len(m.Items) > 0 && c.open[lane] == 0 && !c.failed[lane] && !m.Leaving && !m.StaysOut
 }
 
 // Seen records the result of checking a member.

@@ -311,7 +311,7 @@ func (h *host) guarded(in plan.Input, c plan.Change) plan.Change {
 		}
 		others := 0
 		for _, lane := range h.members[g.Name] {
-			if lane != h.name && in.Lanes[lane] != nil && g.Serving(in.Lanes[lane]) {
+			if serves, _ := g.Serves(lane, in.Lanes); serves && lane != h.name {
 				others++
 			}
 		}

@@ -137,8 +137,8 @@ func (j *job) placeIn(index int, g *plan.Group, places map[string]*place, lanes 
 	some := false
 	for _, lane := range j.members[g.Name] {
 		p, f := places[lane], lanes[lane]
-		m := plan.Member{Lane: lane, Facts: f, Serving: f != nil && g.Serving != nil && g.Serving(f),
-			Changing: p != nil, Disruptive: p != nil}
+		m := plan.Member{Lane: lane, Facts: f, Changing: p != nil, Disruptive: p != nil}
+		m.Serving, _ = g.Serves(lane, lanes)
 		if ms = append(ms, m); p != nil {
 			some, p.down, p.quorum = true, p.down || !m.Serving, p.quorum || isQuorum(g)
 		}

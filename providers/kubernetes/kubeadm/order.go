@@ -29,7 +29,15 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 		cordoned, _ := stateOf(f).cordoned()
 		return stateOf(f).unready() == "" && !cordoned
 	}
-	workers.Decide = rolling.Workers(policy, size)
+	order := rolling.Workers(policy, size)
+	workers.Decide = func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
+		d := order(ms, lanes)
+		d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
+			cordoned, byUs := stateOf(m.Facts).cordoned()
+			return plan.Impact{StaysOut: cordoned && !byUs}
+		})
+		return d
+	}
 	return []*plan.Group{planes, workers}
 }
 
