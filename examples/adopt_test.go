@@ -332,7 +332,7 @@ func mesosHost() *conformance.Host {
 	h.Brings["containernetworking-plugins"] = conformance.Brought{Files: map[string]conformance.Node{"/usr/lib/cni/bridge": file(""), "/usr/lib/cni/host-local": file("")}}
 	h.Brings["docker-registry"] = conformance.Brought{Files: map[string]conformance.Node{"/etc/docker/registry": {Kind: steps.Dir, Mode: 0o755, Owner: "root", Group: "root"}}, Services: map[string]conformance.Service{"docker-registry": off}}
 	h.Brings["marathon"] = conformance.Brought{Services: map[string]conformance.Service{"marathon": off}, Users: []string{"marathon"}}
-	h.Remote = daemons
+	h.Remote, h.Awaited = daemons, attrtest.NewAgent
 	return h
 }
 

@@ -191,6 +191,9 @@ type Resource struct {
 	// Return marks a gate that takes its member back into service. It doesn't run when a member
 	// is restored: a member whose change failed stays out of service.
 	Return bool
+	// Trial marks a gate that tests the new configuration on the whole group: any changed member may have
+	// taken over by then. If it fails, all of them are restored. It doesn't run on the way back.
+	Trial bool
 	// Refuse looks at what was read of other lanes when this resource changes,
 	// and says in a full sentence why the plan cannot be carried out; "" where it
 	// can, or where those lanes were not read. May be nil.

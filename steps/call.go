@@ -104,12 +104,20 @@ func (m Move) Last() string { return cmp.Or(m.Needs, m.State) }
 
 // Call returns the wait as a call that sends nothing.
 func (o WaitFor) Call() Call {
+	var first plan.Facts
 	next := func(f plan.Facts, t Turn) Move {
 		if t.Expired {
 			return Move{Done: o.Anyway}
 		}
+		if first == nil {
+			first = f
+		}
 		ok, state := o.Until(f)
-		return Move{Done: ok, State: state, Settle: o.Settle}
+		m := Move{Done: ok, State: state, Settle: o.Settle}
+		if !ok && o.Fails != nil {
+			m.Fail = o.Fails(first, f)
+		}
+		return m
 	}
 	return Call{What: o.What, Hint: o.Hint, Watch: o.Queries, Next: next, Timeout: cmp.Or(o.Timeout, 5*time.Minute)}
 }

@@ -443,6 +443,9 @@ type WaitFor struct {
 	Until    func(plan.Facts) (ok bool, last string)
 	Timeout  time.Duration
 	Interval time.Duration // 0 means 500 ms; the first ones are shorter
+	// Fails ends the wait at once if it returns a reason: the answers show that waiting won't help.
+	// first are the answers with which the wait began. It is pure, and may be nil.
+	Fails func(first, now plan.Facts) string
 	// Hint is shown after a time-out: what to look at.
 	Hint string
 	// Logs names a service whose last log lines are shown after a time-out.

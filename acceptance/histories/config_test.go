@@ -20,8 +20,8 @@ var (
 const (
 	// broken is the version of an app whose tasks never answer.
 	broken = "broken"
-	// An agent can't start with this flag.
-	brokenFlag, brokenValue = "http_credentials", "/nonexistent"
+	// With this value, an agent can't start if it has the first flag. With the second it runs, but starts no task.
+	brokenFlag, uselessFlag, brokenValue = "http_credentials", "launcher_dir", "/nonexistent"
 	// releases is the number of archives; each holds the one file release-N.
 	releases = 3
 	zooCfg   = "/etc/zookeeper/conf/zoo.cfg"
@@ -32,7 +32,7 @@ const (
 type config struct {
 	agents                                          []string
 	timeout, rack, master, zookeeper, banner, files int
-	brokenAgents                                    bool
+	badFlag                                         string // of the agents, "" for none
 	apps                                            map[string]app
 	jobs                                            map[string]job
 
@@ -100,7 +100,9 @@ func (c config) expected(s site) snapshot {
 		if isAgent(h) {
 			setFlag(h, "executor_registration_timeout", when(member, fmt.Sprint(5+c.timeout, "mins")))
 			setFlag(h, "attributes/rack", when(member, fmt.Sprint("r", c.rack)))
-			setFlag(h, brokenFlag, when(member && c.brokenAgents, brokenValue))
+			for _, flag := range []string{brokenFlag, uselessFlag} {
+				setFlag(h, flag, when(member && c.badFlag == flag, brokenValue))
+			}
 		}
 	}
 	setFlag("m1", "max_completed_frameworks", strconv.Itoa(50+c.master))
@@ -328,12 +330,12 @@ func (c config) hcl(s site) string {
 		fmt.Fprintf(&blocks, jobHCL, name, c.jobs[name].version, c.jobs[name].cron)
 	}
 	flag := ""
-	if c.brokenAgents {
-		flag = fmt.Sprintf(", %s = %q", brokenFlag, brokenValue)
+	if c.badFlag != "" {
+		flag = fmt.Sprintf(", %s = %q", c.badFlag, brokenValue)
 	}
 	cluster := strings.NewReplacer("AGENTS", strings.Join(members, ", "), "ZOOKEEPER", strconv.Itoa(60+c.zookeeper),
 		"MESOS", s.mesos, "MASTER", strconv.Itoa(50+c.master), "RACK", fmt.Sprint("r", c.rack),
-		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag, "LIMIT", s.timeout(c.brokenAgents).String(),
+		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag, "LIMIT", s.timeout(c.badFlag == brokenFlag).String(),
 		"BANNER", strconv.Itoa(c.banner), "FILES", s.archives[c.files], "ROUTES", strings.Join(routes, ", "),
 	).Replace(clusterHCL)
 	if !s.noJobs {

@@ -39,9 +39,22 @@ func operatorCall(u *url.URL, body string) (what, agent string) {
 func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 	what, id := operatorCall(u, body)
 	switch a := s.agent(id); what {
-	case "GET_HEALTH", "GET_EXECUTORS", "GET_QUOTA", "/quota", "/flags",
-		"/maintenance/status", "/maintenance/schedule":
+	case "GET_HEALTH", "GET_EXECUTORS", "GET_QUOTA", "/quota", "/flags":
 		return document(object{})
+	case "/maintenance/schedule":
+		if body != "" {
+			s.schedule = body
+			s.offerSoon()
+		}
+		return reply(http.StatusOK, s.schedule)
+	case "/maintenance/status":
+		var machines []object
+		for _, a := range s.registry {
+			if s.scheduled(a) {
+				machines = append(machines, object{"id": object{"hostname": a.Hostname, "ip": a.m.address()}})
+			}
+		}
+		return document(object{"draining_machines": machines})
 	case "/weights":
 		return document([]object{})
 	case "/version":
@@ -75,6 +88,9 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 	case "DEACTIVATE_AGENT", "DRAIN_AGENT", "REACTIVATE_AGENT":
 		if a == nil || what == "REACTIVATE_AGENT" && s.drainState(a) == "DRAINING" {
 			return reply(http.StatusBadRequest, "Unknown agent, or it is still draining")
+		}
+		if what == "DRAIN_AGENT" && s.scheduled(a) {
+			return reply(http.StatusBadRequest, "The agent is part of a maintenance schedule")
 		}
 		a.deactivated = what != "REACTIVATE_AGENT"
 		a.drains = a.deactivated && (a.drains || what == "DRAIN_AGENT")
@@ -191,11 +207,11 @@ func (s *mesos) askAgent(m *machine, u *url.URL, body string) steps.HTTPFact {
 	case "/version":
 		return document(object{"version": s.w.at.mesos})
 	case "/metrics/snapshot":
-		registered := 0
-		if slices.ContainsFunc(s.registry, func(a *admitted) bool { return a.m == m && a.connected }) {
-			registered = 1
+		hasLeader := 0
+		if s.master().runs("mesos-master") {
+			hasLeader = 1
 		}
-		return document(object{"slave/registered": registered, "slave/tasks_running": len(running),
+		return document(object{"slave/registered": hasLeader, "slave/tasks_running": len(running),
 			"slave/executors_running": len(running)})
 	case "GET_TASKS":
 		return document(object{"get_tasks": object{"launched_tasks": running, "terminated_tasks": untold}})

@@ -3,6 +3,7 @@ package histories
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -31,6 +32,7 @@ type mesos struct {
 	ids, ports int             // how many were given out
 	endedAt    map[info.ID]int // numbers the tasks in the order of their ends
 	offering   bool
+	schedule   string // the maintenance schedule, as it was posted
 }
 
 // admitted is an agent as the master knows it.
@@ -47,6 +49,7 @@ type admitted struct {
 type agent struct {
 	info.Agent
 	rebooted bool
+	useless  bool // its tasks fail at their start
 }
 
 type scheduler struct {
@@ -74,7 +77,7 @@ func (t *launched) active() bool { return !tasks.Terminal(t.State) }
 func (t *launched) serves() bool { return !t.from.IsZero() && !time.Now().Before(t.from) }
 
 func newMesos(w *memory) mesos {
-	return mesos{w: w, frameworks: map[string]*scheduler{}, endedAt: map[info.ID]int{}}
+	return mesos{w: w, frameworks: map[string]*scheduler{}, endedAt: map[info.ID]int{}, schedule: "{}"}
 }
 
 func (s *mesos) master() *machine { return s.w.machines["m1"] }
@@ -86,6 +89,10 @@ func (s *mesos) agent(id string) *admitted {
 		}
 	}
 	return nil
+}
+
+func (s *mesos) scheduled(a *admitted) bool {
+	return strings.Contains(s.schedule, `"`+a.m.address()+`"`)
 }
 
 func (s *mesos) answers() (out []string) {
@@ -190,7 +197,7 @@ func (s *mesos) startAgent(m *machine) {
 	resources, bad := info.ParseResources(flags["resources"], "*")
 	attributes, worse := info.ParseAttributes(flags["attributes"])
 	now := info.Agent{Hostname: flags["hostname"], Port: 5051, Resources: resources, Attributes: attributes}
-	m.agent.Agent = now
+	m.agent.Agent, m.agent.useless = now, flags[uselessFlag] == brokenValue
 	fails := bad != nil || worse != nil || flags[brokenFlag] == brokenValue || flags["master"] == ""
 	if old, err := info.ReadMetadata([]byte(m.Files[metadata].Content)); err == nil && m.Files[latest].Target != "" {
 		if now.ID = old.ID; info.Compatible("equal", old, now) == nil {
@@ -425,7 +432,8 @@ func (s *mesos) launch(f *scheduler, i tasks.Info) {
 		env[v.Name] = v.Value
 	}
 	_, _ = fmt.Sscan(env["PORT_HTTP"], &t.port) // jobs have none
-	if env["VERSION"] != broken && t.port != 0 {
+	useless := t.m.agent.useless
+	if env["VERSION"] != broken && t.port != 0 && !useless {
 		t.answer, t.from = env["MARATHON_APP_ID"]+" "+env["VERSION"], time.Now().Add(s.w.at.startup)
 	}
 	// A Marathon that is restored twice gives out the same ids again. Here, the newer task replaces the older one.
@@ -434,14 +442,23 @@ func (s *mesos) launch(f *scheduler, i tasks.Info) {
 	taken := slices.ContainsFunc(s.tasks, holds)
 	s.tasks = append(s.tasks, t)
 	s.w.later(500*time.Millisecond, func() {
-		s.change(t, tasks.Running)
-		if t.port == 0 {
+		if s.change(t, tasks.Running); useless {
+			s.change(t, tasks.Failed)
+		} else if t.port == 0 {
 			s.change(t, tasks.Finished)
 		} else if taken { // by a task that the master has forgotten
 			t.from = time.Time{}
 			s.change(t, tasks.Failed)
 		}
 	})
+}
+
+// testTask is the result of a test task on a host.
+func (m *machine) testTask() error {
+	if m.agent.useless {
+		return errors.New("the task ended with TASK_FAILED")
+	}
+	return nil
 }
 
 func (s *mesos) offerSoon() {
@@ -479,8 +496,12 @@ func (s *mesos) offer(f *scheduler, fixed int) bool {
 		s.ports++
 		port := cmp.Or(fixed, 10000+s.ports%20000)
 		resources, _ := info.ParseResources(fmt.Sprintf("cpus:1;mem:512;disk:512;ports:[%d-%[1]d]", port), "*")
-		offers = append(offers, object{"agent_id": a.ID, "hostname": a.Hostname, "resources": resources,
-			"attributes": a.Attributes, "allocation_info": object{"role": f.role}})
+		offer := object{"agent_id": a.ID, "hostname": a.Hostname, "resources": resources,
+			"attributes": a.Attributes, "allocation_info": object{"role": f.role}}
+		if s.scheduled(a) {
+			offer["unavailability"] = object{"start": object{"nanoseconds": 1}}
+		}
+		offers = append(offers, offer)
 	}
 	before := len(s.tasks)
 	for _, c := range f.Tell(encode(object{"type": "OFFERS", "offers": object{"offers": offers}})) {

@@ -32,7 +32,7 @@ var invariants = []struct {
 	{"tasks end only for a reason", tasksStay},
 	{"no app falls below its budget", budgets},
 	{"a run that succeeds leaves everything serving", servesAtExit},
-	{"a complete run leaves no agent drained", noneDrained},
+	{"a complete run leaves no agent drained or in maintenance", noneDrained},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
 		// The modules of the released version write other files. After a restore, ledgers still list newer apps.
@@ -176,7 +176,7 @@ func (t *trial) restarts(o *outcome, daemon key) bool {
 	case "haproxy":
 		return false
 	}
-	return o.mayChange(ofMesos(daemon.of)) || isAgent(daemon.of) && t.declared.brokenAgents
+	return o.mayChange(ofMesos(daemon.of)) || isAgent(daemon.of) && t.declared.badFlag != ""
 }
 
 func daemonsStay(t *trial, o *outcome) string {
@@ -297,6 +297,10 @@ func noneDrained(t *trial, o *outcome) string {
 				return "the agent on " + host + " is deactivated"
 			}
 		}
+	}
+	var schedule struct{ Windows []any }
+	if get(t.w, "http://"+at["m1"]+":5050/maintenance/schedule", &schedule); len(schedule.Windows) > 0 {
+		return fmt.Sprint("the maintenance schedule has ", schedule.Windows)
 	}
 	return ""
 }

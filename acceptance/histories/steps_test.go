@@ -86,7 +86,8 @@ var changes = []change{
 	{"proxy", 2, func(_ *trial, c *config, _ int) { c.proxy = !c.proxy }, succeeds},
 	{"names", 1, func(_ *trial, c *config, _ int) { c.proxy, c.names = true, true }, succeeds},
 
-	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.brokenAgents = true }, fails},
+	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.badFlag = brokenFlag }, fails},
+	{"useless-agents", 2, func(_ *trial, c *config, _ int) { c.badFlag = uselessFlag }, fails},
 	{"broken-app", 2, func(t *trial, c *config, n int) {
 		c.editApp(n, func(a *app) { a.version, a.attempt = broken, t.fresh() })
 	}, fails},
@@ -347,7 +348,7 @@ func (t *trial) goesBack(o *outcome, want snapshot) {
 	for k := range want {
 		name := appName(k.of)
 		switch a := t.declared.apps[name]; {
-		case t.declared.brokenAgents && ofMesos(k.of)(k) && slices.Contains(t.declared.agents, k.of):
+		case t.declared.badFlag != "" && ofMesos(k.of)(k) && slices.Contains(t.declared.agents, k.of):
 			if t.working.runs(k.of, "mesos-slave") {
 				o.must(snapshot{k: t.working[k]})
 				if o.before[k] != brokenValue {

@@ -214,10 +214,16 @@ func (t *trial) look() {
 }
 
 func (t *trial) atRest() bool {
+	type listed struct {
+		PID                 string
+		Active, Deactivated bool
+	}
+	var list struct{ Slaves []listed }
+	get(t.w, "http://"+t.w.site().addresses["m1"]+":5050/slaves", &list)
 	for _, h := range agents {
-		var metrics map[string]float64
-		url := "http://" + t.w.site().addresses[h] + ":5051/metrics/snapshot"
-		if get(t.w, url, &metrics) && metrics["slave/registered"] == 0 {
+		address := t.w.site().addresses[h] + ":5051"
+		connected := func(a listed) bool { return strings.HasSuffix(a.PID, "@"+address) && (a.Active || a.Deactivated) }
+		if get(t.w, "http://"+address+"/metrics/snapshot", &struct{}{}) && !slices.ContainsFunc(list.Slaves, connected) {
 			return false
 		}
 	}

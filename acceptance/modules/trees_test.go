@@ -35,6 +35,7 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/kit/distro"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -250,7 +251,7 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 		const engine = "{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet docker; } && " +
 			"docker -H unix:///var/run/docker.sock ps --format '{{.Names}}'"
 		h.Outputs[engine] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
-		h.Remote = well
+		h.Remote, h.Awaited = well, attrtest.NewAgent
 		hosts[n] = h
 	}
 	// A package's script removes some files on real hosts. Hosts in memory still have them

@@ -13,7 +13,7 @@ import (
 func (p *Plan) memberResources(of *Item) []*plan.Resource {
 	var rs []*plan.Resource
 	for _, it := range p.On(of.Lane) {
-		if it.Group != of.Group || it.Removal || it.Return || it.Gate && it.Change.Action != plan.Wait {
+		if it.Group != of.Group || it.Removal || it.Return || it.Trial || it.Gate && it.Change.Action != plan.Wait {
 			continue
 		}
 		r := *it.Resource

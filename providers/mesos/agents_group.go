@@ -1,6 +1,7 @@
 package mesos
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -11,27 +12,32 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
-	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // agentsRules are the rules for the agents. An agent that a run drained and did not bring back is
-// registered but runs no tasks, so it doesn't count as serving. An agent that runs tasks does, even
-// while no master leads.
+// registered but gets no tasks, so it doesn't count as serving. While no master answers, an agent that runs
+// tasks does.
 func (c *deployment) agentsRules() *plan.Group {
 	agents, marker := c.Agents(), agent.MarkerOf(c.in.World.Name)
 	ask := c.askOne(agents)
 	healthIn := c.ownHealthOf(agents)
+	connections := map[string]agent.Connection{}
+	for _, g := range c.Groups {
+		for _, n := range g.Nodes {
+			connections[n.Host.Name] = c.connection(g, n)
+		}
+	}
 	out := &plan.Group{
 		Name: c.agentsGroup(), Source: c.Groups[0].At,
 		Serving: func(f plan.Facts) bool {
 			h, ok := healthIn(f)
 			out, _ := marker.In(f)
-			return ok && (h.Up || h.Hidden) && (h.Registered() || h.Tasks() > 0) && out.Kind != steps.Regular
+			return ok && (h.Up || h.Hidden) && (h.FoundLeader() || h.Tasks() > 0) && out.Kind != steps.Regular
 		},
 		Ask: func(lane string) []plan.Query {
 			if qs := ask(lane); qs != nil {
-				return append(qs, marker)
+				return append(qs, marker, connections[lane].Latest)
 			}
 			return nil
 		},
@@ -43,8 +49,25 @@ func (c *deployment) agentsRules() *plan.Group {
 	}
 	if c.view != nil {
 		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view), c.kept("apps", c.apps)}
+		out.Fault = func(lane string, lanes map[string]plan.Facts) string {
+			connection, declared := connections[lane]
+			if !declared {
+				return ""
+			}
+			return c.agentFault(connection, lanes[lane], lanes)
+		}
 	}
 	return out
+}
+
+// agentFault says why an agent is of no use: the leading master doesn't count it, or tasks fail there. A master that
+// was elected just now still lacks most agents, which says nothing about any of them.
+func (c *deployment) agentFault(connection agent.Connection, own plan.Facts, lanes map[string]plan.Facts) string {
+	listing, known := connection.Listing(own, lanes)
+	if !known || listing.Returning && c.view.Electing(lanes) {
+		return ""
+	}
+	return cmp.Or(listing.Absent(), c.apps.Failures(lanes, connection.ID(own, lanes)))
 }
 
 // decideAgents orders the agents as the rollout block says, and finds out what that costs the apps.
@@ -55,7 +78,7 @@ func (c *deployment) decideAgents(healthIn healthReader, ms []plan.Member, lanes
 		// An agent that came back as a new one gets tasks at once: nobody has drained its new id.
 		h, ok := healthIn(m.Facts)
 		way, _ := window.Mark(m.Facts)
-		return plan.Impact{Takes: c.agentTakes(m), Works: ok && h.Up && h.Registered() && way == agent.Replacing}
+		return plan.Impact{Takes: c.agentTakes(m), Works: ok && h.Up && h.FoundLeader() && way == agent.Replacing}
 	})
 	if len(d.Impacts) > 0 {
 		d.Batches = c.Rollout.Order(providers.Map(ms, rolling.Of))
@@ -66,12 +89,12 @@ func (c *deployment) decideAgents(healthIn healthReader, ms []plan.Member, lanes
 	return d
 }
 
-// unled reports that most agents run but none of them is registered: the masters are electing a
+// unled reports that most agents run but find no leader: the masters are electing a
 // leader, or can't elect one. Without this check the rollout would treat these agents as unused.
 func unled(healthIn healthReader, agents []cluster.Node, ms []plan.Member) string {
 	alone := 0
 	for _, m := range ms {
-		if h, ok := healthIn(m.Facts); ok && h.Up && !h.Registered() {
+		if h, ok := healthIn(m.Facts); ok && h.Up && !h.FoundLeader() {
 			alone++
 		}
 	}
@@ -86,7 +109,7 @@ func unled(healthIn healthReader, agents []cluster.Node, ms []plan.Member) strin
 func (c *deployment) agentTakes(m plan.Member) time.Duration {
 	for _, g := range c.Groups {
 		i := slices.IndexFunc(g.Nodes, func(n cluster.Node) bool { return n.Host.Name == m.Lane })
-		if i < 0 || agent.DrainRule(c.Rollout.Drain).Always(release.Draining.In(c.Version)) {
+		if i < 0 || m.Moves {
 			continue
 		}
 		if operator.Metric(m.Facts, c.Metrics(g.Nodes[i]), "slave/executors_running") > 0 {

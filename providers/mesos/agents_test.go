@@ -20,28 +20,42 @@ import (
 
 // After an election the gate waits for the agents that the former leader had. Other agents that
 // register in the meantime don't make up for them, and an agent that the former leader was still
-// waiting for may never come back.
+// waiting for may never come back. The rollout goes on without a single one, but not without most.
 func TestAgentsAreBack(t *testing.T) {
-	c := &deployment{Cluster: &cluster.Cluster{}}
-	wait := func(before map[string]agent.View, now string) (bool, string) {
-		op := c.agentsBack(before, operator.Masters{}).(steps.WaitFor)
-		return op.Until(plan.Facts{op.Queries[0].Key(): steps.HTTPFact{Status: 200, Body: []byte(now)}})
+	masters := operator.Masters{}
+	c := &deployment{Cluster: &cluster.Cluster{}, view: &agent.MastersView{Lanes: []string{"m1"}, Masters: masters,
+		Agents: map[string]string{"a1:1": "a1", "a2:1": "a2", "a3:1": "a3"}}}
+	list := func(connected, recovered string) plan.Facts {
+		var agents, ids []string
+		for name := range strings.FieldsSeq(connected) {
+			agents = append(agents, fmt.Sprintf(`{"id":"S-%s","pid":"s@%[1]s:1","hostname":"%[1]s","active":true}`, name))
+		}
+		for name := range strings.FieldsSeq(recovered) {
+			ids = append(ids, fmt.Sprintf(`{"id":"S-%s"}`, name))
+		}
+		body := fmt.Appendf(nil, `{"slaves":[%s],"recovered_slaves":[%s]}`, strings.Join(agents, ","), strings.Join(ids, ","))
+		return plan.Facts{agent.AskAgents(masters, "").Key(): steps.HTTPFact{Status: 200, Body: body}}
 	}
-	had := map[string]agent.View{"S1": {Machine: agent.Machine{Hostname: "a1"}}, "S2": {Machine: agent.Machine{Hostname: "a2"}}, "S3": {Returning: true}, "S5": {Away: true}}
-	for _, c := range []struct {
-		before map[string]agent.View
-		now    string
-		bad    string
+	had := list("a1 a2 a3 other", "awaited")
+	for _, x := range []struct {
+		before, now plan.Facts
+		missing     string
+		enough      bool
 	}{
-		{had, `{"slaves":[{"id":"S1"},{"id":"S2"}],"recovered_slaves":[]}`, ""},
-		{had, `{"slaves":[{"id":"S1"},{"id":"S4"}],"recovered_slaves":[{"id":"S2"},{"id":"S3"}]}`, "one agent not back: a2"},
-		{had, `{"slaves":[{"id":"S1"},{"id":"S2"}],"recovered_slaves":[{"id":"S3"}]}`, ""},
-		{had, `{"slaves":[{"id":"S1"}],"recovered_slaves":[]}`, ""}, // S2 has left
-		{had, `{"slaves":[{"id":"S1"}],"recovered_slaves":[{"id":"S5"}]}`, ""},
-		{nil, `{"slaves":[{"id":"S1"}],"recovered_slaves":[{"id":"S3"}]}`, "one agent not back: S3"},
+		{had, list("a1 a2 a3 other", "awaited"), "", true},
+		{had, list("a1 a2 a3", ""), "", true}, // the undeclared one has left
+		{had, list("a1 a3 new other", "a2"), "a2", true},
+		{had, list("a1 a3", ""), "a2", true}, // masters before 1.2 don't list whom they wait for
+		{had, list("a1 other", "a2 a3"), "a2, a3", false},
+		{list("a1", ""), list("", "a1"), "a1", false},
+		{nil, list("a1", "a3"), "S-a3", true},
 	} {
-		if ok, last := wait(c.before, c.now); ok != (c.bad == "") || !ok && last != c.bad {
-			t.Errorf("%s: %v %q, want %q", c.now, ok, last, c.bad)
+		ops := c.agentsBack(map[string]plan.Facts{"m1": x.before}, masters)
+		all, last := ops[0].(steps.WaitFor).Until(x.now)
+		gate := ops[1].(steps.WaitFor)
+		enough, _ := gate.Until(x.now)
+		if all != (x.missing == "") || !strings.HasSuffix(last, x.missing) || enough != x.enough || gate.Anyway {
+			t.Errorf("%s: all %v, enough %v: %s", x.now, all, enough, last)
 		}
 	}
 }
@@ -52,7 +66,7 @@ func TestAgentOfOthersIsLeft(t *testing.T) {
 	w.more = []string{nestedBlock("rollout", "", args{"drain": str("needed")})}
 	w.walk(nil, plan.Options{})
 	w.link("a1", "/var/lib/mesos/meta/slaves/latest", "/var/lib/mesos/meta/slaves/S1")
-	answer, state := w.hosts["m1"].Remote, ""
+	answer, state := w.hosts["m1"].Remote, `,"active":true`
 	w.hosts["m1"].Remote = func(h *conformance.Host, q plan.Query) any {
 		if ask, ok := q.(steps.Ask); ok && ask.Path == "/slaves" {
 			return steps.HTTPFact{Status: 200, Body: []byte(`{"slaves":[{"id":"S1","hostname":"10.0.0.21","pid":"slave(1)@10.0.0.21:5051"` + state + `}]}`)}

@@ -20,8 +20,9 @@ import (
 func (c *deployment) workload() *workload.Cluster {
 	n := max(1, len(c.Agents()))
 	return &workload.Cluster{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Budgets: c.Rollout,
-		Share:  float64(c.Rollout.AtMost(n)) / float64(n),
-		Access: workload.Access{Rules: c.Rules(), File: c.Masters.File("acls").Claim()}}
+		Share: float64(c.Rollout.AtMost(n)) / float64(n),
+		Access: workload.Access{Rules: c.Rules(), File: c.Masters.File("acls").Claim(),
+			NoDeactivation: !c.MayDeactivate()}}
 }
 
 // denials finds what new access rules lock out, in all declared clusters.

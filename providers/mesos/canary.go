@@ -127,66 +127,18 @@ func (k *Canary) ByRole(agents []scheduler.Agent) map[string][]scheduler.Agent {
 	return out
 }
 
-// passed returns why a rollout stops after the task on an agent. An agent whose own tasks leave no
-// room for another one is healthy.
-func passed(r scheduler.Result, say func(string)) error {
-	var full *scheduler.Full
-	if errors.As(r.Err, &full) {
-		say(full.Error())
-		return nil
+// run runs a task on one agent, through connections from a host. If the run is killed meanwhile, the masters remove
+// its framework after a minute.
+func (k *Canary) run(ctx context.Context, dial steps.Dial, say func(string), a CanaryAgent, task scheduler.Task,
+	limits scheduler.Limits) (scheduler.Result, error) {
+	transport, err := scheduler.Transport(dial, k.Masters.TLS)
+	if err != nil {
+		return scheduler.Result{}, err
 	}
-	return r.Problem()
-}
-
-// Operation runs a task on the agent of a host, through that host's connection. It succeeds when
-// the task ends well, or when the agent is full of other tasks. If the run is killed meanwhile, the
-// masters remove its framework after a minute. The agent's id need not be known, since the agent
-// may come back with a new one.
-func (k *Canary) Operation(host string, task scheduler.Task, limits scheduler.Limits) (steps.Tunnel, bool) {
-	at := slices.IndexFunc(k.Agents, func(a CanaryAgent) bool { return a.Host == host })
-	if at < 0 {
-		return steps.Tunnel{}, false
-	}
-	agent := scheduler.Agent{Address: k.Agents[at].address, Name: host, URL: k.Agents[at].URL}
-	return steps.Tunnel{What: "a task to run on " + host, Timeout: limits.Most(),
-		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
-			transport, err := scheduler.Transport(dial, k.Masters.TLS)
-			if err != nil {
-				return err
-			}
-			defer transport.CloseIdleConnections()
-			results, err := scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret, AgentAuthorization: k.Masters.Authorization,
-				HTTP: transport, Roles: []string{k.Agents[at].role}, Checkpoint: true, Task: task, Agents: []scheduler.Agent{agent}, Limits: limits,
-				Progress: func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
-			if err != nil {
-				return err
-			}
-			return passed(results[0], say)
-		}}, true
-}
-
-// trial runs a task on an agent that was changed and is in service again. The rollout continues
-// only if the agent accepts the task and the task ends well.
-type trial struct {
-	Host    string
-	Command string
-	canary  *Canary
-}
-
-func (t trial) Queries() []plan.Query { return nil }
-
-// Claim implements plan.Spec: nothing is owned.
-func (t trial) Claim() plan.Claim { return plan.Claim{} }
-
-// offered is how long it may take until the masters offer an agent to the canary. Other frameworks
-// get the first offers when the agent comes back, and some hold them: Aurora does for 5 to 6
-// minutes.
-const offered = 7 * time.Minute
-
-func (t trial) Diff(in plan.Input) plan.Change {
-	op, ok := t.canary.Operation(t.Host, scheduler.Task{Command: t.Command}, scheduler.Limits{Offer: offered})
-	if len(in.Changed) == 0 || !ok {
-		return plan.NoChange()
-	}
-	return plan.Change{Action: plan.Wait, Ops: []plan.Operation{op}, Why: []string{"its daemon changes"}}
+	defer transport.CloseIdleConnections()
+	results, err := scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret,
+		HTTP: transport, Roles: []string{a.role}, Checkpoint: true, Task: task, Limits: limits,
+		Agents:   []scheduler.Agent{{Address: a.address, Name: a.Host}},
+		Progress: func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
+	return results[0], err
 }

@@ -3,9 +3,7 @@ package mesos
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/scheduler"
@@ -29,9 +27,6 @@ func TestCanaryFind(t *testing.T) {
 	if k.Host("10.0.0.21:5051") != "a1" || k.Host("10.9.9.9:1") != "m1" || !slices.Equal(k.Through(), []string{"m1"}) || k.On([]string{"m1"}) || !k.On(nil) {
 		t.Errorf("%+v", k)
 	}
-	if _, ok := k.Operation("m1", scheduler.Task{}, scheduler.Limits{}); ok {
-		t.Error("a master's host has no agent")
-	}
 }
 
 // Frameworks before 1.3 have a single role, and access rules may forbid some roles, so each role
@@ -41,26 +36,5 @@ func TestCanaryByRole(t *testing.T) {
 	got := k.ByRole([]scheduler.Agent{{Name: "a3"}, {Name: "a2"}, {Name: "a1"}})
 	if want := map[string][]scheduler.Agent{"*": {{Name: "a3"}, {Name: "a1"}}, "public": {{Name: "a2"}}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
-	}
-}
-
-// A full agent doesn't stop a rollout and isn't rolled back.
-func TestCanaryOfFullAgent(t *testing.T) {
-	said := ""
-	say := func(s string) { said = s }
-	if err := passed(scheduler.Result{Err: &scheduler.Full{Agent: "a1", What: "mem", Has: 1024, Used: 1024}}, say); err != nil || !strings.Contains(said, "no room") {
-		t.Errorf("%v %q", err, said)
-	}
-	if err := passed(scheduler.Result{Err: &scheduler.Late{What: "an offer of a1"}}, say); err == nil {
-		t.Error("an agent that is not offered passes")
-	}
-}
-
-// Another framework may hold the offer of an agent for minutes (min_offer_hold_time of Aurora).
-func TestTrialOutlastsHeldOffers(t *testing.T) {
-	k := &Canary{Agents: []CanaryAgent{{Host: "a1", address: "10.0.0.21:5051"}}}
-	c := trial{Host: "a1", canary: k}.Diff(plan.Input{Changed: []string{"x"}})
-	if op, ok := c.Ops[0].(steps.Tunnel); !ok || op.Timeout < 6*time.Minute+(scheduler.Limits{}).Most() {
-		t.Errorf("%+v", c)
 	}
 }

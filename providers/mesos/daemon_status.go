@@ -20,6 +20,7 @@ type watch struct {
 	of      release.Component
 	version steps.HTTP // of masters; those know the versions of agents
 	marker  steps.File // of agents that a run took out of service
+	agent   agent.Connection
 	ports   reach.Ports
 	host    *process.Preflight
 }
@@ -30,7 +31,8 @@ var (
 )
 
 func (c *deployment) watched(ro role, host *process.Preflight) watch {
-	return watch{host: host, of: ro.Of, version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
+	return watch{host: host, of: ro.Of, agent: ro.connection,
+		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
 
 // ports are where a daemon listens and whom it needs: masters each other, their agents and
@@ -64,7 +66,15 @@ func (g gate) StatusQueries() []plan.Query {
 	if g.watch.of == release.Master {
 		return append(qs, g.watch.version)
 	}
-	return append(qs, g.watch.marker)
+	return append(qs, g.watch.marker, g.watch.agent.Latest)
+}
+
+// absent says why the leading master doesn't count an agent; "" if it does, or doesn't tell.
+func (w watch) absent(in plan.Input) string {
+	if listing, known := w.agent.Listing(in.Facts, in.Lanes); known {
+		return listing.Absent()
+	}
+	return ""
 }
 
 // Status reports one daemon. The masters tell what an agent offers; see agent.MastersView.
@@ -75,6 +85,11 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Findings = linux.Unwell(in.Facts, g.wait.Logs, last)
 	}
 	if g.watch.of != release.Master {
+		if why := g.watch.absent(in); well && why != "" {
+			r.Findings = []plan.Finding{{Problem: "it runs, but " + why,
+				Remedy: "Check that it and the masters reach each other: clusterform doctor. " +
+					"Then read its log: journalctl -u " + g.wait.Logs}}
+		}
 		return []plan.Report{r}
 	}
 	role := "down"

@@ -29,9 +29,7 @@ func (h *Handle) Authenticates() bool {
 }
 
 // HasOwnRules reports whether the masters may have access rules that no acl block declares.
-func (h *Handle) HasOwnRules() bool {
-	return h.cluster.HasRules() && h.cluster.Rules().Blocks == nil
-}
+func (h *Handle) HasOwnRules() bool { return h.cluster.HasOwnRules() }
 
 // Runs reports whether a host has the programs and libraries of Mesos because it is a
 // master or an agent.

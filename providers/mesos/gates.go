@@ -3,7 +3,6 @@ package mesos
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
 	"net/url"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/message"
@@ -43,60 +41,6 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 				a, _ := leader.In(f)
 				return a.Status != 0 && a.Error == "", fmt.Sprintf("none leads, quorum %d: %s", c.Masters.Quorum, a.Error)
 			})
-		},
-		after: func(in plan.Input) []plan.Operation {
-			h := operator.HealthOf(in.Facts, own)
-			if !h.Leads() || h.Metrics["master/slaves_active"] == 0 {
-				return nil
-			}
-			var agents map[string]agent.View
-			if c.view != nil {
-				agents = c.view.All(in.Lanes)
-			}
-			masters := c.leaderNow(in.Lanes)
-			const what = "the frameworks to register with the new leading master"
-			// The restart may bring rules that hide a framework, which then seems never to return.
-			listed := func(f message.Registered) bool { return c.ListsFrameworks(f.User) }
-			before := providers.Filter(c.view.Frameworks(in.Lanes), listed)
-			back := frameworksBack(what, before, agent.AskFrameworks(masters))
-			if n := h.Metrics[connectedMetric]; int(n) > len(agent.ConnectedNames(before)) && c.HasRules() {
-				back = append(back, asManyFrameworks(what, n, masters))
-			}
-			return append([]plan.Operation{c.agentsBack(agents, masters)}, back...)
-		},
-	}
-}
-
-// agentsBack waits, after the leading master was restarted, for the agents to
-// register with the one that leads then. Until they have, their tasks' updates
-// are not heard, and an agent that is changed now might be taken for lost. Those
-// that are not back after agent_reregister_timeout are marked unreachable, and
-// are not waited for any longer (Mesos docs/high-availability.md).
-//
-// before holds the agents that the former leader listed. An agent that the former leader was itself
-// still waiting for may never come back, and neither may one that had lost its connection, such as an
-// agent that was just removed.
-func (c *deployment) agentsBack(before map[string]agent.View, masters operator.Masters) plan.Operation {
-	limit := 10 * time.Minute
-	for _, name := range []string{"agent_reregister_timeout", "slave_reregister_timeout"} {
-		limit = c.Masters.Duration(name, limit)
-	}
-	agents := agent.AskAgents(masters, "")
-	return steps.WaitFor{
-		What: "the agents to register with the new leading master", Queries: []plan.Query{agents}, Timeout: limit, Anyway: true,
-		Until: func(f plan.Facts) (bool, string) {
-			now, why := agent.ReadAgents(f, agents)
-			if why != "" {
-				return false, why
-			}
-			var missing []string
-			for _, id := range slices.Sorted(maps.Keys(now)) {
-				was, listed := before[id]
-				if now[id].Returning && !was.Returning && !was.Away && (listed || before == nil) {
-					missing = append(missing, cmp.Or(was.Machine.Hostname, id))
-				}
-			}
-			return len(missing) == 0, fmt.Sprintf("%s not back: %s", providers.Count(len(missing), "agent"), strings.Join(missing[:min(len(missing), 5)], ", "))
 		},
 	}
 }
@@ -164,7 +108,7 @@ const podsSettle, tasksSettle = 2 * time.Second, 200 * time.Millisecond
 
 const terminating = "slave/executors_terminating"
 
-// agentGate waits for an agent to be registered.
+// agentGate waits for an agent to recover, and then for the leading master to count it.
 func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window) gate {
 	own := c.Metrics(n)
 	// An agent that isn't strict counts the errors in its metadata at every recovery. Errors that
@@ -177,18 +121,19 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 				return false, h.Last
 			case h.Metrics["slave/recovery_errors"] > errors:
 				return false, fmt.Sprintf("%.0f errors in its recovery", h.Metrics["slave/recovery_errors"])
-			case !h.Registered():
-				return false, "it isn't registered"
+			case !h.FoundLeader():
+				return false, "it finds no leading master"
 			}
 			return true, ""
 		}
 	}
-	unit := steps.Service{Name: g.Service}
-	before := w.AsBefore(own, agent.State{WorkDir: g.WorkDir}.Latest(), unit)
+	connection := c.connection(g, n)
+	before := w.AsBefore(own, connection.Latest, connection.Service)
 	jump := c.jumpOf(n, g.From)
 	now := func(in plan.Input, wait steps.WaitFor) steps.WaitFor {
 		wait.Until = wellBut(operator.HealthOf(in.Facts, own).Metrics["slave/recovery_errors"])
-		if keepsTasks(w, jump.Drains(in.Facts), operator.HealthOf(in.Facts, own)) {
+		drained := w.Empties(jump.Drains(in.Facts), connection, in.Facts, in.Lanes)
+		if keepsTasks(drained, operator.HealthOf(in.Facts, own)) {
 			wait.Timeout = min(wait.Timeout, c.inTime())
 			if wait.Settle = podsSettle; agent.OnlyPlainTasks(in.Facts, own) {
 				wait.Settle, wait.Interval = tasksSettle, tasksSettle
@@ -201,10 +146,18 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 		more, as := before(in.Facts)
 		return until(wait, more, as)
 	}
-	return gate{own: own, now: now, wait: steps.WaitFor{
-		What: "mesos-agent on " + n.Host.Name + " to register", Queries: process.Asked(own, g.Service),
+	after := func(in plan.Input) []plan.Operation {
+		wait := connection.Renewed(in, c.leaderNow(in.Lanes), g.Backoff())
+		wait.What = "the leading master to count the agent on " + n.Host.Name
+		wait.Hint = fmt.Sprintf("The agent must reach the masters on port %d, and they must reach it at %s and "+
+			"accept its credential and certificate.", c.Masters.Nodes[0].Port, net.JoinHostPort(n.Reached(g.Flags)))
+		return []plan.Operation{wait}
+	}
+	return gate{own: own, now: now, after: after, wait: steps.WaitFor{
+		What: "mesos-agent on " + n.Host.Name + " to find the leading master", Queries: process.Asked(own, g.Service),
 		Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
-		Hint: "An agent finds the leading master " + c.ElectedBy() + " and must reach it on port " + fmt.Sprint(c.Masters.Nodes[0].Port) + ", and the master the agent on port " + fmt.Sprint(n.Port) + ". If its log says that it was marked gone, or that its resources changed, remove this file to start it as a new agent: " + agent.State{WorkDir: g.WorkDir}.Latest().Path + ".",
+		Hint: "An agent finds the leading master " + c.ElectedBy() + ". If its log says that it was marked gone, or " +
+			"that its resources changed, remove this file to start it as a new agent: " + connection.Latest.Path + ".",
 	}}
 }
 
@@ -320,10 +273,10 @@ func (c *deployment) pingWindow() time.Duration {
 // longer is rolled back, and needs the rest of the window to register with its old settings.
 func (c *deployment) inTime() time.Duration { return c.pingWindow() * 2 / 3 }
 
-// keepsTasks says that an agent is restarted with its tasks on it, or may be.
-// byDraining is whether masters can drain it.
-func keepsTasks(w *agent.Window, byDraining bool, h operator.Health) bool {
-	drained := w != nil && byDraining && w.Drain.Always(true) && h.Metrics["slave/registered"] == 1
+// keepsTasks says that an agent is restarted with its tasks on it, or may be. Only an agent that tells that it has
+// found the leader is drained.
+func keepsTasks(drains bool, h operator.Health) bool {
+	drained := drains && h.FoundLeader() && !h.Closed && !h.Hidden
 	return !drained && (h.Closed || h.Hidden || h.Tasks() > 0)
 }
 

@@ -23,7 +23,8 @@ func (c *deployment) window(n cluster.Node) *agent.Window {
 		return nil
 	}
 	return &agent.Window{Keeper: c.Leader(), Marker: agent.MarkerOf(c.in.World.Name),
-		Drain: agent.DrainRule(c.Rollout.Drain), Timeout: c.Rollout.DrainTimeout, Host: n.Host.Name, Apps: c.apps}
+		Drain: agent.DrainRule(c.Rollout.Drain), Timeout: c.Rollout.DrainTimeout, Host: n.Host.Name, Apps: c.apps,
+		Unscheduled: !c.MaySchedule()}
 }
 
 // mastersView is nil where the masters don't accept clusterform's requests.
@@ -31,13 +32,21 @@ func (c *deployment) mastersView() *agent.MastersView {
 	if len(c.Agents()) == 0 || len(c.Masters.Nodes) == 0 || !c.AcceptsOperator() {
 		return nil
 	}
-	o := &agent.MastersView{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Marker: agent.MarkerOf(c.in.World.Name), Agents: map[string]string{}}
+	o := &agent.MastersView{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Marker: agent.MarkerOf(c.in.World.Name),
+		Agents: map[string]string{}, Latest: map[string]steps.File{}}
 	for _, g := range c.Groups {
 		for _, n := range g.Nodes {
 			o.Agents[net.JoinHostPort(n.Reached(g.Flags))] = n.Host.Name
+			o.Latest[n.Host.Name] = agent.State{WorkDir: g.WorkDir}.Latest()
 		}
 	}
 	return o
+}
+
+// connection is that of the agent on n to the leading master.
+func (c *deployment) connection(g *cluster.Group, n cluster.Node) agent.Connection {
+	return agent.Connection{Latest: agent.State{WorkDir: g.WorkDir}.Latest(), Metrics: c.Metrics(n),
+		Service: steps.Service{Name: g.Service}, Masters: c.view}
 }
 
 // gone makes the cleanup for the host of an agent that won't come back. It marks the agent as gone,

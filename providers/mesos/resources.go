@@ -88,6 +88,8 @@ type role struct {
 	is     process.Role
 	gate   gate
 	before []string // what must be done before the daemon starts
+	// connection is that of an agent.
+	connection agent.Connection
 }
 
 func (c *deployment) newRole(r *hostResources, of *cluster.Daemons, n cluster.Node) role {
@@ -117,7 +119,8 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 		ro.d.Service = ro.d.Service.With(store, c.in.World.Name)
 	}
 	ro.libraries()
-	svc, _ := c.run(r, ro)
+	svc, gate := c.run(r, ro)
+	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
 	svc.In = append(svc.In, c.mastersRestarted())
 	svc.Refuse = func(facts map[string]plan.Facts) string {
 		return cmp.Or(state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts)), c.tooOld(facts))
@@ -138,6 +141,7 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 		state.Frameworks = agent.FrameworksOf(state.Metrics)
 	}
 	ro := c.newRole(r, &g.Daemons, n)
+	ro.connection = c.connection(g, n)
 	ro.is, ro.gate, ro.before = state, c.agentGate(n, g, window), []string{c.mastersReady()}
 	ro.d.Service.Worker = state.Worker(string(c.in.Addr), c.mastersGroup(), g.Service, g.Foreign)
 	switch {
@@ -150,16 +154,14 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 		ro.networks(g.Networks)
 	}
 	ro.libraries()
-	_, last := c.run(r, ro)
-	returns := func(name string, spec plan.Spec) {
-		last = ro.d.Gate(name, spec, ro.ready, last.Key())
-		last.Return = true
-	}
-	if window != nil {
-		returns("back", agent.Back{Window: *window, Latest: state.Latest(), Metrics: state.Metrics, Masters: state.Masters})
-	}
-	if c.Rollout.Task != "" {
-		returns("task", trial{Host: n.Host.Name, Command: c.Rollout.Task, canary: c.canary})
+	_, gate := c.run(r, ro)
+	test := c.agentTest(g, n)
+	switch {
+	case window != nil:
+		back := agent.Back{Window: *window, Latest: state.Latest(), Metrics: state.Metrics, Masters: c.view, Test: test}
+		ro.d.Gate("back", back, ro.ready, gate.Key()).Return = true
+	case test != nil:
+		ro.d.Gate("task", trial(test), ro.ready, gate.Key()).Return = true
 	}
 }
 

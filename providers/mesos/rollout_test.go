@@ -48,7 +48,7 @@ func TestExpectedTimes(t *testing.T) {
 	if got := one.agentTakes(m); got != 2*time.Second {
 		t.Errorf("an agent that waits for its executors takes %s", got)
 	}
-	if one.Rollout.Drain = ""; one.agentTakes(m) != 0 {
+	if m.Moves = true; one.agentTakes(m) != 0 {
 		t.Error("an agent that was drained has no executors to wait for")
 	}
 	c := &cluster.Cluster{Masters: cluster.Masters{Daemons: cluster.Daemons{Flags: settings.Flags{}}}}

@@ -20,6 +20,7 @@ import (
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/providertest/attrtest"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/zookeeper"
@@ -73,7 +74,7 @@ func newWorld(t *testing.T) *world {
 		}}
 		d := newDaemons()
 		d.frameworks, d.named = &w.frameworks, &w.named
-		h.Remote = d.answer
+		h.Remote, h.Awaited = d.answer, attrtest.NewAgent
 		w.hosts[n] = h
 	}
 	return w

@@ -34,7 +34,7 @@ func TestAgentInAnotherDirectory(t *testing.T) {
 	answer := w.hosts["m1"].Remote
 	w.hosts["m1"].Remote = func(h *conformance.Host, q plan.Query) any {
 		if ask, ok := q.(steps.Ask); ok && ask.Path == "/slaves" {
-			return steps.HTTPFact{Status: 200, Body: []byte(`{"slaves":[{"id":"S0","pid":"slave(1)@10.0.0.20:5051"},{"id":"S1","hostname":"10.0.0.21","pid":"slave(1)@10.0.0.21:5051","capabilities":["AGENT_DRAINING"]}]}`)}
+			return steps.HTTPFact{Status: 200, Body: []byte(`{"slaves":[{"id":"S0","pid":"slave(1)@10.0.0.20:5051"},{"id":"S1","hostname":"10.0.0.21","pid":"slave(1)@10.0.0.21:5051","active":true,"capabilities":["AGENT_DRAINING"]}]}`)}
 		}
 		return answer(h, q)
 	}

@@ -48,7 +48,7 @@ func newTask(at Spot, c steps.Call) *task {
 // Wait carries out a wait. A timeout or a stop fails the step; only an interrupted run is an error.
 func (b *Batch) Wait(ctx context.Context, at Spot, w steps.WaitFor) error {
 	t := newTask(at, w.Call())
-	t.goal = w.What
+	t.What, t.goal = "gave up waiting for "+w.What, w.What
 	if _, err := b.await(ctx, []*task{t}, cmp.Or(w.Interval, pollInterval), b.Succeed); err != nil || t.done {
 		return err
 	}

@@ -3,6 +3,7 @@ package ssh
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -29,6 +30,11 @@ func (r *run) tunnel(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 		return context.Cause(ctx)
 	}
 	r.Outcomes[at.Step].Elapsed += time.Since(began)
+	if o.Optional && errors.Is(err, api.ErrNoForwarding) {
+		line := fmt.Sprintf("skipped %s: %s. Set AllowTcpForwarding yes in its sshd_config", o.What, err)
+		r.On(plan.Progress{Step: at.Step, Op: at.Op, Line: line, Warning: true})
+		err = nil
+	}
 	if err == nil {
 		r.Succeed(at)
 		return nil

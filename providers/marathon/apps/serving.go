@@ -129,8 +129,16 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		Room:     func(agents []agent) int { return room(agents, def, anyRole, n).tasks },
 		End:      App{Platform: s.Platform, id: id, def: def}.end,
 	}
+	out.Version, _ = def["version"].(string)
 	if def["upgradeStrategy"] != nil {
 		out.Budget = n - keeps(def, n)
+	}
+	// A restart starts the new task first if the upgrade strategy keeps the old one (TaskReplaceActor.scala).
+	hasData := slices.ContainsFunc(volumes(def), func(v object) bool { return v["mode"] != "RO" && v["secret"] == nil })
+	if keeps(def, 1) == 1 && !isPod(def) && !hasData && !hasPersistent(def) && !hasExternal(def) {
+		a := App{Platform: s.Platform, id: id, def: def}
+		restart := a.request(http.MethodPost, a.path()+"/restart", nil)
+		out.Succeed = &restart
 	}
 	if hasPersistent(def) { // each task stays with its volume
 		out.Room = func(agents []workload.Agent) (n int) {

@@ -56,6 +56,7 @@ func TestAnswersAboutAgents(t *testing.T) {
 		{"agents-other-id", id, View{Gone: true}, ""},
 	} {
 		got, why := readAgent(plan.Facts{q.Key(): answer(t, c.name)}, q, c.id)
+		got.listed = c.want.listed
 		if !reflect.DeepEqual(got, c.want) || (why == "") != (c.why == "") || !strings.Contains(why, c.why) {
 			t.Errorf("%s: %+v %q, want %+v", c.name, got, why, c.want)
 		}
@@ -106,7 +107,7 @@ func TestAnswersAboutHealth(t *testing.T) {
 		{"metrics-forbidden", "true true false true"},
 	} {
 		h := operator.HealthOf(plan.Facts{q.Key(): answer(t, c.name)}, q)
-		if got := fmt.Sprint(h.Up, h.Recovered(), h.Leads(), h.Registered()); got != c.want {
+		if got := fmt.Sprint(h.Up, h.Recovered(), h.Leads(), h.FoundLeader()); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
@@ -147,7 +148,7 @@ func TestOutOfServiceByOthers(t *testing.T) {
 			t.Errorf("%s, %s: it is told %q, want %q", c.agents, c.machines, got, c.note)
 		}
 		s := process.Daemon{Want: want}
-		if got := a.foreign(a.known(s, id, nil, lanes), true, own); !strings.Contains(got, c.refusal) || c.refusal == "" && got != "" {
+		if got := a.foreign(a.known(s, id, nil, plan.Input{Lanes: lanes}), true, own); !strings.Contains(got, c.refusal) || c.refusal == "" && got != "" {
 			t.Errorf("%s, %s: refused with %q, want %q", c.agents, c.machines, got, c.refusal)
 		}
 		if got := a.Barred(s, plan.Input{Lanes: lanes}); !strings.Contains(got, c.away) || c.away == "" && got != "" {

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -64,14 +63,33 @@ func (w *Window) step(in plan.Input, id string) (s workload.Step, ok bool) {
 	return w.Apps.Step(in.Lanes, w.Host, id, w.Timeout), true
 }
 
-// Leave is Open within the budgets of the apps on the agent.
+// Leave takes the agent out of service in one of the ways, within the budgets of the apps on it. m is its host as
+// registered, and metrics tell how many tasks it has. must is that of vacate.
 func (w *Window) Leave(in plan.Input, id string, m Machine, metrics steps.HTTP, way string,
 	must bool) []plan.Operation {
-	ops := w.Open(id, m, metrics, way, must)
-	if s, ok := w.step(in, id); ok && !inSchedule(way) {
-		ops = slices.Insert(ops, 2, s.Drain()) // after the marker
+	ops := w.ready(in, id)
+	if was := w.marker(in.Facts).machine; was != (Machine{}) && (isDrain(way) || was != m) {
+		ops = append(ops, w.unschedule()) // the window of an earlier run
 	}
-	return append(w.ready(in, id), ops...)
+	if !isDrain(way) {
+		return append(ops, w.vacate(marker{way: way, machine: m}, metrics, must)...)
+	}
+	var moves []plan.Operation
+	if s, ok := w.step(in, id); ok {
+		moves = append(moves, s.Drain())
+	}
+	return append(ops, w.drain(marker{way, id, m}, metrics, moves...)...)
+}
+
+// yield ends the window early if a task waits for an agent. Marathon declines the offers of a machine in
+// maintenance, and the masters then hold these back for two minutes (decline_offer_duration).
+func (w *Window) yield(in plan.Input, id string) []plan.Operation {
+	s, ok := w.step(in, id)
+	if !ok {
+		return nil
+	}
+	queries, waiting := s.Unplaced()
+	return []plan.Operation{w.unscheduleIf("offer "+w.Host+" to tasks that wait for it", queries, waiting)}
 }
 
 // ready waits for apps on the agent that are recovering.
@@ -86,9 +104,6 @@ func (w *Window) ready(in plan.Input, id string) []plan.Operation {
 // service, it also waits for those that that run moved.
 func (w *Window) recovered(in plan.Input, id string) (ops []plan.Operation) {
 	way, of := w.Mark(in.Facts)
-	if inSchedule(way) {
-		of = ""
-	}
 	if s, ok := w.step(in, cmp.Or(of, id)); ok && way != "" {
 		ops = append(ops, s.Resumed())
 	}

@@ -79,12 +79,12 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 	latest, _ := l.Latest.In(in.Facts)
 	h := operator.HealthOf(in.Facts, l.Metrics)
 	tasks := h.Tasks()
-	if l.Window != nil && latest.Kind != steps.Absent && h.Registered() && !h.Closed {
+	if l.Window != nil && latest.Kind != steps.Absent && h.FoundLeader() && !h.Closed {
 		if tasks > 0 {
 			c.Risk = plan.Risk{Level: plan.Drains, Tasks: tasks}
 		}
 		id := path.Base(latest.Target)
-		byDraining := l.Window.Drains(l.Drains, l.Masters.Agent(in.Lanes, id), in.Facts)
+		byDraining := l.Window.Drains(l.Drains, l.Masters.Agent(in.Lanes, id))
 		if byDraining {
 			l.Masters.orphanTasks(in, l.Metrics).cost(&c, l.MayKill)
 		}

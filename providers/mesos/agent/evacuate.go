@@ -15,7 +15,8 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 	if h.Tasks() > 0 {
 		c.Finders = append(c.Finders, hostData{a.Metrics, a.Window})
 	}
-	if a.Window == nil || id == "" || !h.Registered() || h.Closed {
+	known := a.known(s, id, now.Flags, in)
+	if a.Window == nil || id == "" || !known.connected || h.Closed {
 		switch {
 		case h.Tasks() > 0:
 			c.Why = append(c.Why, "no master can move the tasks of this agent")
@@ -28,8 +29,7 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 		}
 		return e
 	}
-	known := a.known(s, id, now.Flags, in.Lanes)
-	byDraining := a.Window.Drains(s.Jump.Drains(f), known.View, f)
+	byDraining := a.Window.Drains(s.Jump.Drains(f), known.View)
 	if c.Refusal = plan.Unsafe(a.foreign(known, byDraining, f)); c.Refusal != nil {
 		return e
 	}

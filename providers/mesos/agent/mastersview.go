@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -21,6 +22,8 @@ type MastersView struct {
 	Masters operator.Masters
 	Marker  steps.File
 	Agents  map[string]string // hosts by ip:port
+	// Latest are the files that name the agents of the hosts.
+	Latest map[string]steps.File `json:"-"`
 
 	// The list is parsed once: it has all agents, and the diff of each agent uses it.
 	mu   sync.Mutex
@@ -96,12 +99,38 @@ func (o *MastersView) parse(f plan.Facts, q steps.Ask) map[string]View {
 	return o.list
 }
 
+// Electing reports whether most agents have yet to register with the leading master.
+func (o *MastersView) Electing(lanes map[string]plan.Facts) bool {
+	all, returning := o.All(lanes), 0
+	for _, a := range all {
+		if a.Returning {
+			returning++
+		}
+	}
+	return returning > len(all)/2
+}
+
 // Agent is what the masters say of an agent; the zero value where they say nothing.
 func (o *MastersView) Agent(lanes map[string]plan.Facts, id string) View {
 	if o == nil {
 		return View{}
 	}
 	return o.All(lanes)[id]
+}
+
+// Listed is the same as the masters have it, with its resources.
+func (o *MastersView) Listed(lanes map[string]plan.Facts, id string) message.Agent {
+	return o.Agent(lanes, id).listed
+}
+
+// listing is what the leading master says of the agent on a host; known is false if the masters weren't
+// asked, or didn't answer.
+func (o *MastersView) listing(lanes map[string]plan.Facts, id string) (_ View, known bool) {
+	if o == nil {
+		return View{}, false
+	}
+	all := o.All(lanes)
+	return viewOf(all, id), all != nil
 }
 
 // At returns the id of the agent that listens at a URL, "" for none. Masters list an agent at its

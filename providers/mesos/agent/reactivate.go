@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,15 +11,19 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Back returns an agent to service that a window took out. It comes after the gate, so that an
-// agent which failed the gate stays out; a later run returns it once it is healthy. Then it waits for
-// the apps that ran on the agent: some of their tasks can only start there.
+// Back returns an agent to service that a window took out. It comes after the gate, so that an agent which failed
+// the gate stays out; a later run returns it once it is healthy. The agent is tested before its window ends. Then
+// Back waits for the apps that ran on the agent: some of their tasks can only start there.
 type Back struct {
 	Window  Window
 	Latest  steps.File // names the agent that the host has now
 	Metrics steps.HTTP // where it says which tasks it has
 	Masters *MastersView
+	Test    Test `json:"-"` // may be nil
 }
+
+// Test returns the operations that have an agent run tasks, and says in notes which tests aren't possible.
+type Test func(plan.Input) (ops []plan.Operation, notes []string)
 
 func (b Back) Queries() []plan.Query { return []plan.Query{b.Window.Marker, b.Latest} }
 
@@ -29,31 +34,45 @@ func (b Back) Diff(in plan.Input) plan.Change {
 	if _, ok := b.Window.Marker.In(in.Facts); !ok {
 		return plan.Change{Action: plan.Unknown}
 	}
-	// The marker of an earlier run may name an agent that has been replaced since. This run can only
-	// drain the one that the host has now.
 	way, marked := b.Window.Mark(in.Facts)
-	id := b.now(in.Facts)
-	ops := append(b.ops(id), b.Window.recovered(in, b.Masters.idOf(b.Latest, b.Metrics, in.Facts, in.Lanes))...)
-	if way == Drained || way == Replacing && marked == id {
-		ops = append([]plan.Operation{b.finish(marked)}, ops...)
-	}
 	switch {
 	case len(in.Changed) > 0:
-		c := plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its daemon changes"}}
-		if way != "" {
-			c.Notes = []string{"an earlier run took this agent out of service (" + way + ") and didn't return it; it returns to service after this change succeeds"}
+		c := plan.Change{Action: plan.Wait, Why: []string{"its daemon changes"}}
+		if c.Ops, c.Notes = b.ops(in); way != "" {
+			c.Notes = append(c.Notes, "an earlier run took this agent out of service ("+way+") and didn't return it; "+
+				"it returns to service after this change succeeds")
 		}
 		return c
-	case way != "" && len(b.awaited(in, marked)) > 0:
+	case way == "":
+		return plan.NoChange()
+	case len(b.awaited(in, marked)) > 0:
 		c := plan.NoChange()
 		c.Notes = []string{"an earlier run drained this agent; the masters keep it out of service until these frameworks reconnect: " + strings.Join(b.awaited(in, marked), ", ") + ". Apply again then"}
 		return c
-	case way != "":
-		return plan.Change{Action: plan.Update, Ops: ops, Risk: plan.Risk{Level: plan.Safe},
-			Deltas: []plan.Delta{{Field: "service", Before: "out: " + way, After: "in"}},
-			Why:    []string{"an earlier run took this agent out of service and didn't return it"}}
 	}
-	return plan.NoChange()
+	c := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Safe},
+		Deltas: []plan.Delta{{Field: "service", Before: "out: " + way, After: "in"}},
+		Why:    []string{"an earlier run took this agent out of service and didn't return it"}}
+	c.Ops, c.Notes = b.ops(in)
+	return c
+}
+
+func (b Back) ops(in plan.Input) (ops []plan.Operation, notes []string) {
+	w, id := b.Window, b.Masters.idOf(b.Latest, b.Metrics, in.Facts, in.Lanes)
+	if s, ok := w.step(in, id); ok {
+		ops = append(w.yield(in, id), s.Watch(b.Latest, b.now))
+	}
+	// The marker of an earlier run may name an agent that has been replaced since. This run can only
+	// drain the one that the host has now.
+	if now := b.now(in.Facts); now != "" {
+		ops = append(ops, b.reactivate(now)...)
+	}
+	var test []plan.Operation
+	if b.Test != nil {
+		test, notes = b.Test(in)
+	}
+	end := []plan.Operation{w.unschedule(), steps.Unmark("note that the agent is in service", w.Marker.Path)}
+	return slices.Concat(ops, test, end, w.recovered(in, id)), notes
 }
 
 // now is the id of the agent that the host has, "" for none.
@@ -76,50 +95,38 @@ func (b Back) awaited(in plan.Input, id string) []string {
 	return b.Masters.orphanTasks(in, b.Metrics).frameworks
 }
 
-// finish waits for the end of a drain that an earlier run didn't wait for: masters don't reactivate
-// an agent that is still draining.
-func (b Back) finish(id string) plan.Operation {
+// reactivate ends the drain of the agent with this id. An agent that came back with a new id needs no
+// reactivation. An agent that should have got a new id but kept its old one does.
+//
+// Masters don't reactivate an agent that is still draining. When a framework disappears with its tasks, they notice
+// that the agent is drained only when they are told to drain it once more, which they refuse during its window.
+func (b Back) reactivate(id string) []plan.Operation {
 	w, agents := b.Window, AskAgents(b.Window.Keeper, id)
-	call := w.drainCall(id, []plan.Query{agents}, func(f plan.Facts) (bool, string) {
-		a, why := readAgent(f, agents, id)
-		return why == "" && a.State != "DRAINING", cmp.Or(why, "it is still draining")
-	})
-	call.Retry = 5 * time.Second
-	return call
-}
-
-// ops reactivate the agent that was drained under this id, and take its machine out of the
-// maintenance schedule. An agent that came back with a new id needs no reactivation. An agent that
-// should have got a new id but kept its old one does.
-func (b Back) ops(id string) []plan.Operation {
-	w, agents := b.Window, AskAgents(b.Window.Keeper, id)
-	active := func(f plan.Facts) (bool, string) {
-		if way, marked := w.Mark(f); way != Drained && way != Replacing || marked != id || b.now(f) != id {
-			return true, ""
-		}
-		a, why := readAgent(f, agents, id)
-		if a.Gone {
-			why = "the masters do not list it"
-		}
-		return why == "" && !a.Deactivated, cmp.Or(why, "it is deactivated")
+	watch := []plan.Query{w.Marker, b.Latest, agents}
+	ours := func(f plan.Facts) bool {
+		way, marked := w.Mark(f)
+		return isDrain(way) && marked == id && b.now(f) == id
 	}
+	until := func(holds func(View) bool, otherwise string) steps.Condition {
+		return func(f plan.Facts) (bool, string) {
+			a, why := readAgent(f, agents, id)
+			return !ours(f) || why == "" && holds(a), cmp.Or(why, a.Absent(), otherwise)
+		}
+	}
+	draining := func(f plan.Facts) bool {
+		a, _ := readAgent(f, agents, id)
+		return ours(f) && a.State == "DRAINING"
+	}
+	finish := w.drainCall(id, watch, until(func(a View) bool { return a.State != "DRAINING" },
+		"it is still draining: the framework of one of its tasks is disconnected and hasn't acknowledged the task's end"))
+	finish.What, finish.Retry = "finish the drain of "+w.Host, 5*time.Second
+	active := until(func(a View) bool { return !a.Gone && !a.Deactivated }, "it is deactivated")
 	request := func(f plan.Facts) (steps.Ask, string) {
 		a, why := readAgent(f, agents, id)
-		switch {
-		case a.Gone:
-			why = "the masters do not list it"
-		case a.State == "DRAINING": // they would refuse
-			why = "it is still draining: the framework of one of its tasks is disconnected and hasn't acknowledged the task's end"
-		}
-		return w.Keeper.AgentCall("REACTIVATE_AGENT", id), why
+		return w.Keeper.AgentCall("REACTIVATE_AGENT", id), cmp.Or(why, a.Absent())
 	}
-	watch := []plan.Query{w.Marker, b.Latest, agents}
-	reactivate := w.Keeper.Call("take the agent on "+w.Host+" back into service", watch, active, request)
-	ops := []plan.Operation{w.unschedule(), steps.Unmark("note that the agent is in service", w.Marker.Path)}
-	if id == "" {
-		return ops // there was no agent to drain
-	}
-	return append([]plan.Operation{reactivate}, ops...)
+	return []plan.Operation{w.unscheduleIf("let the drain of "+w.Host+" finish", watch[1:], draining), finish,
+		w.Keeper.Call("reactivate the agent on "+w.Host, watch, active, request)}
 }
 
 // AsBefore checks, after an agent has restarted and registered, that it still has what it had when

@@ -24,7 +24,8 @@ type Info struct {
 }
 
 func infoOf(f map[string]string) Info {
-	return Info{Hostname: f["hostname"], Port: f["port"], Domain: f["domain"], Resources: f["resources"], Attributes: f["attributes"], ip: cmp.Or(f["advertise_ip"], f["ip"])}
+	return Info{Hostname: f["hostname"], Port: cmp.Or(f["advertise_port"], f["port"]), Domain: f["domain"],
+		Resources: f["resources"], Attributes: f["attributes"], ip: cmp.Or(f["advertise_ip"], f["ip"])}
 }
 
 // measured adds the resources that the agent measured because its flags didn't name them, as far as

@@ -35,7 +35,7 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	}
 	h := operator.HealthOf(f, a.Metrics)
 	tasks := h.Tasks()
-	known := a.known(s, id, running, in.Lanes)
+	known := a.known(s, id, running, in)
 	was, now, registered := a.compared(s, running, known, h, in.Facts)
 	kind, reasons := Classify(a.Policy, was, now)
 	if _, differs := Classify("equal", infoOf(running), infoOf(s.Want)); registered && kind == Incompatible && len(differs) == 0 {
@@ -45,8 +45,9 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 		why, note := a.empty(left)
 		kind, reasons, c.Notes = Incompatible, append(reasons, why), append(c.Notes, note)
 	}
-	can := a.Window != nil && a.Window.Drains(s.Jump.Drains(f), known.View, f)
-	drains, moves := a.Window != nil && a.Window.Drain.Always(can), unbearable(running, s.Want)
+	can := a.Window != nil && a.Window.Drains(s.Jump.Drains(f), known.View)
+	drains, stays := a.Window.drains(can, id, in.Lanes)
+	moves := unbearable(running, s.Want)
 	if !drains {
 		moves = append(moves, a.forgetful(f)...)
 	}
@@ -65,10 +66,9 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	if len(reasons) > 0 {
 		c.Notes = append(c.Notes, "the agent keeps its id: "+strings.Join(reasons, ", "))
 	}
-	// An agent counts as registered as long as it knows any leader. After a restore onto new hosts,
-	// that is one of the former masters.
+	// After a restore onto new hosts, the leader that the agent has found is one of the former masters.
 	elsewhere := running["master"] != s.Want["master"] && known.Address == ""
-	if !h.Registered() || elsewhere || h.Closed || a.Window == nil {
+	if !known.connected || elsewhere || h.Closed || a.Window == nil {
 		if len(moves) > 0 && tasks > 0 {
 			c.Why = append(c.Why, moves...)
 			a.ends(c, tasks) // nobody could move them
@@ -85,6 +85,10 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 		if tasks > 0 && strings.Contains(running["containerizers"], "docker") {
 			c.Notes = append(c.Notes, "tasks of the containerizer docker may end when the agent stops (MESOS-10066); drain = \"always\" in the rollout block moves them first")
 		}
+		if stays != "" {
+			c.Notes = append(c.Notes, "the agent isn't drained, and its tasks keep running: "+stays)
+		}
+		c.Ops = append(a.Window.Announce(known.Machine, f), c.Ops...)
 		return
 	}
 	orphans := a.Masters.orphanTasks(in, a.Metrics)
@@ -176,17 +180,22 @@ func (a State) ends(c *plan.Change, tasks int) {
 type standing struct {
 	View
 	mode string // of its machine
+	// connected: the masters can move its tasks, as far as they and the agent tell.
+	connected bool
 }
 
 // known returns the standing of a running agent. Its machine is the one that the masters list: they
 // register an agent without the flag hostname under the name that its address resolves to, and an
 // agent that advertises another address under that one.
-func (a State) known(s process.Daemon, id string, running map[string]string, lanes map[string]plan.Facts) standing {
-	out := standing{View: a.Masters.Agent(lanes, id)}
+func (a State) known(s process.Daemon, id string, running map[string]string, in plan.Input) standing {
+	view, listed := a.Masters.listing(in.Lanes, id)
+	// On the way back from a failure, the masters' list is from before the change.
+	lost := listed && !a.failed && (view.Gone || view.Away)
+	out := standing{View: view, connected: !lost && operator.HealthOf(in.Facts, a.Metrics).FoundLeader()}
 	if out.Machine.Hostname == "" {
 		out.Machine = machineOf(running, s.Want)
 	}
-	out.mode = a.Masters.mode(lanes, out.Machine)
+	out.mode = a.Masters.mode(in.Lanes, out.Machine)
 	return out
 }
 
@@ -297,11 +306,11 @@ func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reas
 	h := operator.HealthOf(f, a.Metrics)
 	drain := a.Incompatible == "drain" && a.Window != nil
 	switch {
-	case a.Incompatible == "refuse", drain && tasks > 0 && !h.Registered():
+	case a.Incompatible == "refuse", drain && tasks > 0 && (!h.FoundLeader() || id != "" && !known.connected):
 		c.Refusal = plan.Unsafef("This agent would fail to start: %s. Once registered, an agent must keep its attributes and resources (Mesos docs/agent-recovery.md); it now runs %s. Undo the change%s or set on_incompatible = \"replace\" in the agents block: the agent then ends its tasks and comes back as a new one.",
 			strings.Join(reasons, ", "), providers.Count(tasks, "task"), hint)
 		return
-	case drain && id == "" && h.Registered() && !h.Closed:
+	case drain && id == "" && h.FoundLeader() && !h.Closed:
 		c.Refusal = plan.Unsafef("This agent comes back as a new one (%s) and must be drained first, but the masters don't list it. Plan again when a master leads.", strings.Join(reasons, ", "))
 		return
 	}
@@ -311,10 +320,10 @@ func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reas
 	if c.Risk.Level < plan.Restart {
 		c.Risk = plan.Risk{Level: plan.Restart}
 	}
-	var out []plan.Operation
+	var out, stopped []plan.Operation
 	switch {
-	case drain && h.Registered() && !h.Closed:
-		byDraining := a.Window.Drains(s.Jump.Drains(f), known.View, f)
+	case drain && known.connected && !h.Closed:
+		byDraining := a.Window.Drains(s.Jump.Drains(f), known.View)
 		if p := a.foreign(known, byDraining, f); p != "" {
 			c.Refusal = plan.Unsafe(p)
 			return
@@ -325,6 +334,7 @@ func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reas
 		}
 		metrics, _ := a.Metrics.Where(f)
 		out = a.Window.Leave(in, id, known.Machine, metrics, wayOut(byDraining, Replacing, Vacating), true)
+		stopped = a.Window.yield(in, id) // a new agent is offered as soon as it registers
 	case a.Window != nil:
 		out = append(a.Window.ready(in, id), a.Window.anew(id, f))
 	}
@@ -343,7 +353,7 @@ func (a State) anew(s process.Daemon, c *plan.Change, id string, tasks int, reas
 	if !daemon.Starts(c.Ops) {
 		c.Ops = append(c.Ops, steps.ServiceDo{Name: unit, Verb: steps.Start, Settle: s.Service.Settle})
 	}
-	c.Ops = append(out, c.Ops...)
+	c.Ops = slices.Concat(out, stopped, c.Ops)
 }
 
 // additiveHint suggests the policy additive where it would allow the change.

@@ -70,8 +70,8 @@ func (a State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in p
 	case now.Read && a.replaced && c.Risk.Level >= plan.Restart:
 		id := idOf(a.Latest(), in.Facts)
 		why := []string{"the rollout that is undone made it a new agent"}
-		a.anew(d, c, id, h.Tasks(), why, ",", a.known(d, id, now.Flags, in.Lanes), in)
-	case now.Read && a.failed && !h.Registered():
+		a.anew(d, c, id, h.Tasks(), why, ",", a.known(d, id, now.Flags, in), in)
+	case now.Read && a.failed && !h.FoundLeader():
 		a.Recovery(d, c, d.Want, in) // its tasks were started with the flags that it returns to
 	case now.Read:
 		a.Recovery(d, c, now.Flags, in)

@@ -25,11 +25,15 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 			Remedy: "Without a leading master, agents accept no new tasks. Look at the masters and at ZooKeeper first"}}}}
 	}
 	known, mode := o.parse(in.Facts, q), readMachines(in.Facts, askMachines(o.Masters))
+	hosts := o.hostsByID(known, in.Lanes)
 	var out []plan.Report
 	for _, a := range answer.Slaves {
 		v := known[a.ID]
-		host, declared := o.Agents[v.Address]
-		disconnected := !a.Active && !v.Deactivated
+		host, declared := hosts[a.ID]
+		if _, replaced := o.Latest[o.Agents[v.Address]]; replaced && !declared && v.Away {
+			continue
+		}
+		disconnected := v.Away
 		if disconnected {
 			a.Used = a.Resources // it offers nothing
 		}
@@ -57,12 +61,33 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 		case state != "in service" && state != "disconnected":
 			state += " by somebody else"
 		}
+		if disconnected && !declared { // the gate of a declared one reports that
+			r.Findings = []plan.Finding{{Problem: v.Absent(), Remedy: "If it is gone permanently, the masters " +
+				"give it up within minutes"}}
+		}
 		r.Facts = append(r.Facts, plan.ReportField{Name: "state", Value: state, Text: state},
 			plan.ReportField{Name: "version", Value: a.Version, Text: a.Version})
 		out = append(out, r)
 	}
 	slices.SortFunc(out, func(a, b plan.Report) int { return strings.Compare(a.Name, b.Name) })
 	return append(out, ofFrameworks(ReadRegistered(in.Facts, AskFrameworks(o.Masters)))...)
+}
+
+// hostsByID finds the declared hosts of the listed agents. A host's own id comes before its declared address,
+// which the agent may not advertise yet, and which an agent that it has replaced may still have.
+func (o *MastersView) hostsByID(listed map[string]View, lanes map[string]plan.Facts) map[string]string {
+	hosts, found := map[string]string{}, map[string]bool{}
+	for host, latest := range o.Latest {
+		if id := idOf(latest, lanes[host]); listed[id].Address != "" {
+			hosts[id], found[host] = host, true
+		}
+	}
+	for id, v := range listed {
+		if host, declared := o.Agents[v.Address]; declared && !found[host] && hosts[id] == "" {
+			hosts[id] = host
+		}
+	}
+	return hosts
 }
 
 // free is how much of a resource an agent still offers, in units that have size of those of

@@ -98,14 +98,35 @@ func readTasks(f plan.Facts, metrics steps.HTTP) (tasks map[taskID]taskView, kno
 	return out, true
 }
 
-// OnlyPlainTasks reports whether the agent has listed its tasks, and all run in Mesos' executors for single tasks.
-func OnlyPlainTasks(f plan.Facts, metrics steps.HTTP) bool {
+// unended returns the tasks that an agent lists as waiting or running.
+func unended(f plan.Facts, metrics steps.HTTP) []message.Task {
 	var answer message.Tasks
 	if got, _ := tasksOf(metrics).In(f); json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
-		return false
+		return nil
 	}
-	all := slices.Concat(answer.Get.Pending, answer.Get.Queued, answer.Get.Launched)
+	return slices.Concat(answer.Get.Pending, answer.Get.Queued, answer.Get.Launched)
+}
+
+// OnlyPlainTasks reports whether the agent has listed its tasks, and all run in Mesos' executors for single tasks.
+func OnlyPlainTasks(f plan.Facts, metrics steps.HTTP) bool {
+	all := unended(f, metrics)
 	return len(all) > 0 && !slices.ContainsFunc(all, func(t message.Task) bool { return t.Executor.Value != "" })
+}
+
+// DockerImage returns the image of a task that the agent runs with the containerizer docker, "" for none. only says
+// that it runs no tasks with another containerizer.
+func DockerImage(f plan.Facts, metrics steps.HTTP) (image string, only bool) {
+	var images []string
+	only = true
+	for _, t := range unended(f, metrics) {
+		if only = only && t.Container.InDocker(); t.Container.InDocker() && t.State == "TASK_RUNNING" {
+			images = append(images, t.Container.Docker.Image)
+		}
+	}
+	if len(images) == 0 {
+		return "", false
+	}
+	return slices.Min(images), only
 }
 
 // UsersOf names the tasks that an agent runs with a persistent volume.

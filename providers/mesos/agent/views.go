@@ -24,16 +24,34 @@ type View struct {
 	// leader yet.
 	Returning bool
 	// Away: the agent has lost its connection with the leader. It may have been stopped.
-	Away        bool
+	Away bool
+	// Since is when it last registered with this leader, on the leader's clock.
+	Since       float64
 	Deactivated bool
 	State       string // DRAINING, DRAINED
 	Drains      bool   // it can be drained
 	// Disks are those of its persistent volumes outside work_dir.
 	Disks []message.Source
+
+	listed message.Agent
 }
 
 // Service names how an agent is out of service.
 func (a View) Service() string { return cmp.Or(strings.ToLower(a.State), "deactivated") }
+
+// Absent says why the leading master doesn't count the agent; "" if it does. The masters don't show
+// whether a deactivated agent is connected.
+func (a View) Absent() string {
+	switch {
+	case a.Gone:
+		return "the leading master doesn't list it"
+	case a.Returning:
+		return "it hasn't registered with the leading master"
+	case a.Away:
+		return "the leading master has lost its connection to it"
+	}
+	return ""
+}
 
 // AskAgents asks for all agents, or for one (Mesos 1.4). The list of a thousand has
 // megabytes: too many for each agent that is drained to ask for twice a second.
@@ -57,25 +75,29 @@ func ReadAgents(f plan.Facts, q steps.Ask) (map[string]View, string) {
 	for _, a := range answer.Slaves {
 		ip, _, _ := net.SplitHostPort(a.Address())
 		out[a.ID] = View{Machine: Machine{a.Hostname, ip}, Address: a.Address(), Away: !a.Active && !a.Deactivated,
-			Deactivated: a.Deactivated, Disks: a.VolumeDisks(),
-			State: a.Drain.State, Drains: slices.Contains(a.Capabilities, "AGENT_DRAINING")}
+			Since: max(a.Registered, a.Reregistered), Deactivated: a.Deactivated, Disks: a.VolumeDisks(),
+			listed: a, State: a.Drain.State, Drains: slices.Contains(a.Capabilities, "AGENT_DRAINING")}
 	}
 	return out, ""
+}
+
+func viewOf(all map[string]View, id string) View {
+	a, listed := all[id]
+	a.Gone = !listed
+	return a
 }
 
 // readAgent reads what the answer says of one agent.
 func readAgent(f plan.Facts, q steps.Ask, id string) (View, string) {
 	all, why := ReadAgents(f, q)
-	a, listed := all[id]
-	switch {
+	switch a := viewOf(all, id); {
 	case why != "":
 		return View{}, why
-	case !listed:
-		return View{Gone: true}, ""
 	case a.Returning:
 		return View{}, "the masters know it from their registry, but it hasn't registered again yet"
+	default:
+		return a, ""
 	}
-	return a, ""
 }
 
 // Modes of a machine in the maintenance schedule.

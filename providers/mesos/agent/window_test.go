@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	version "github.com/hashicorp/go-version"
 
@@ -89,27 +88,68 @@ func TestNotDrainedByOthers(t *testing.T) {
 	}
 }
 
-// Masters can drain only agents that support it, whichever package their hosts have now, and none
-// whose machine an earlier run put into the maintenance schedule.
+// Masters can drain only agents that support it, whichever package their hosts have now.
 func TestWayOutOfService(t *testing.T) {
-	w := Window{Marker: MarkerOf("x"), Host: "a1"}
 	for _, c := range []struct {
-		marker  string
 		version bool
 		known   View
 		drains  bool
 	}{
-		{"", true, View{}, true},
-		{"", true, View{Address: "10.0.0.21:5051", Drains: true}, true},
-		{"drained S1\n", true, View{Address: "10.0.0.21:5051", Drains: true}, true},
-		{"", true, View{Address: "10.0.0.21:5051"}, false},
-		{"", false, View{Address: "10.0.0.21:5051", Drains: true}, false},
-		{"maintenance a1 10.0.0.21\n", true, View{Address: "10.0.0.21:5051", Drains: true}, false},
-		{"vacating a1 10.0.0.21\n", true, View{Address: "10.0.0.21:5051", Drains: true}, false},
+		{true, View{}, true},
+		{true, View{Address: "10.0.0.21:5051", Drains: true}, true},
+		{true, View{Address: "10.0.0.21:5051"}, false},
+		{false, View{Address: "10.0.0.21:5051", Drains: true}, false},
 	} {
-		f := plan.Facts{w.Marker.Key(): steps.FileFact{Kind: steps.Regular, Content: []byte(c.marker)}}
-		if got := w.Drains(c.version, c.known, f); got != c.drains {
+		if got := (Window{}).Drains(c.version, c.known); got != c.drains {
 			t.Errorf("%+v: it is drained: %v", c, got)
+		}
+	}
+}
+
+// Masters refuse the drain of an agent whose machine is in the schedule. So the window opens after the drain has
+// begun, and that of an earlier run ends before.
+func TestWindowFollowsDrain(t *testing.T) {
+	const opens, drains, ends = "schedule maintenance of a1", "drain the agent on a1", "end the maintenance of a1"
+	for _, c := range []struct {
+		marker, way string
+		unscheduled bool
+		want        []string
+	}{
+		{"", Drained, false, []string{drains, opens}},
+		{"", Drained, true, []string{drains}},
+		{"", Vacating, true, []string{opens}},
+		{"drained S1", Replacing, false, []string{drains, opens}},
+		{"drained S1 a1 10.0.0.21", Drained, false, []string{ends, drains, opens}},
+		{"maintenance a1 10.0.0.21", Replacing, false, []string{ends, drains, opens}},
+		{"maintenance a1 10.0.0.21", Vacating, false, []string{opens}},
+		{"maintenance old 10.0.0.21", Vacating, false, []string{ends, opens}},
+	} {
+		w := &Window{Marker: MarkerOf("x"), Host: "a1", Unscheduled: c.unscheduled}
+		in := plan.Input{Facts: plan.Facts{w.Marker.Key(): steps.FileFact{Kind: steps.Regular, Content: []byte(c.marker)}}}
+		var calls []string
+		for _, op := range w.Leave(in, "S1", Machine{"a1", "10.0.0.21"}, steps.HTTP{}, c.way, false) {
+			if call, ok := op.(steps.Call); ok {
+				calls = append(calls, call.What)
+			}
+		}
+		if !slices.Equal(calls, c.want) {
+			t.Errorf("%+v: %q", c, calls)
+		}
+	}
+}
+
+// The markers of earlier releases name either an agent or a machine.
+func TestMarker(t *testing.T) {
+	w, a1 := Window{Marker: MarkerOf("x")}, Machine{"a1", "10.0.0.21"}
+	for text, want := range map[string]marker{
+		"drained S1":                {Drained, "S1", Machine{}},
+		"vacating a1 10.0.0.21":     {Vacating, "", a1},
+		"replacing S1 a1 10.0.0.21": {Replacing, "S1", a1},
+		"maintenance  10.0.0.21":    {Maintenance, "", Machine{IP: a1.IP}},
+	} {
+		got := w.marker(plan.Facts{w.Marker.Key(): steps.FileFact{Kind: steps.Regular, Content: []byte(text + "\n")}})
+		if got != want || !strings.Contains(w.set(want).(steps.Command).Script, steps.Quote(text)) {
+			t.Errorf("%q is %+v, and is written by %v", text, got, w.set(want))
 		}
 	}
 }
@@ -137,8 +177,11 @@ func TestDrainedByDefault(t *testing.T) {
 		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
 		a.Recovery(process.Daemon{Want: map[string]string{}, Role: a,
 			Jump: &process.VersionChange{To: version.Must(version.NewVersion(c.declared))}}, &change,
-			map[string]string{}, plan.Input{Facts: f})
-		if change.Risk.Level != c.want || len(change.Ops) > 0 != (c.want == plan.Drains) {
+			map[string]string{"ip": "10.0.0.21"}, plan.Input{Facts: f})
+		scheduled := slices.ContainsFunc(change.Ops, func(o plan.Operation) bool {
+			return strings.HasPrefix(o.Describe(), "schedule maintenance")
+		})
+		if change.Risk.Level != c.want || !scheduled {
 			t.Errorf("%+v: %+v", c, change)
 		}
 	}
@@ -169,7 +212,7 @@ func TestAgentOfFormerMastersIsNotDrained(t *testing.T) {
 func TestAnotherAgentIsNoted(t *testing.T) {
 	w := &Window{Marker: MarkerOf("x"), Host: "a1"}
 	for _, c := range []struct{ version, way, marker, want string }{
-		{"1.9.0", "drain", "", "replacing S1"},
+		{"1.9.0", "drain", "", "replacing S1 a1 10.0.0.21"},
 		{"1.8.0", "drain", "", "vacating a1 10.0.0.21"},
 		{"1.8.0", "replace", "", "replacing S1"},
 		{"1.9.0", "replace", "maintenance a1 10.0.0.21", "vacating a1 10.0.0.21"},
@@ -201,8 +244,7 @@ func TestDrained(t *testing.T) {
 	w := Window{Keeper: operator.Masters{}, Marker: MarkerOf("x"), Host: "a1"}
 	const id = "d46f7d8e-3ef9-46c2-ae20-a42a9e47438f-S0"
 	metrics := steps.HTTP{URL: "http://x" + operator.MetricsPath}
-	ops := w.Open(id, Machine{Hostname: "a1", IP: "10.0.0.21"}, metrics, Drained, false)
-	call, heard := ops[2].(steps.Call), ops[3].(steps.Call)
+	call, heard := w.drained(id, metrics).Call(), w.acknowledged(id).Call()
 	for name, want := range map[string]bool{"agents": false, "agents-draining": false, "agents-drained": true, "agents-deactivated": false, "agents-other-id": false, "agents-recovered": false} {
 		f := plan.Facts{AskAgents(w.Keeper, id).Key(): answer(t, name)}
 		for body, empty := range map[string]bool{`{"slave/tasks_running":0,"slave/tasks_killing":1}`: false, `{"slave/tasks_running":0}`: true, "": false} {
@@ -215,9 +257,8 @@ func TestDrained(t *testing.T) {
 			t.Errorf("%s: the masters know it: %v", name, ok)
 		}
 	}
-	anyway := heard.Next(nil, steps.Turn{Expired: true}).Done
-	if call.Retry == 0 || heard.Retry == 0 || heard.Retry > time.Second || !anyway {
-		t.Errorf("an agent that is stuck is not told again at once: %+v", heard)
+	if !heard.Next(nil, steps.Turn{Expired: true}).Done {
+		t.Error("a missing acknowledgement fails the step")
 	}
 }
 
@@ -258,7 +299,7 @@ func TestBackInService(t *testing.T) {
 	// An agent whose replacement was abandoned before it got a new id is reactivated.
 	for _, way := range []string{Drained, Replacing} {
 		ops := b.Diff(plan.Input{Facts: facts(way, id, "agents")}).Ops
-		finish, reactivate := ops[0].(steps.Call), ops[1].(steps.Call)
+		finish, reactivate := ops[1].(steps.Call), ops[2].(steps.Call)
 		for _, c := range []struct {
 			now, about     string
 			finished, done bool
@@ -281,7 +322,7 @@ func TestBackInService(t *testing.T) {
 	// A run replaced the agent and ended before it removed the marker. The next run drains the new one.
 	stale := facts(Replacing, id, "agents")
 	stale[b.Window.Marker.Key()] = steps.FileFact{Kind: steps.Regular, Content: []byte(Replacing + " S-old\n")}
-	reactivate := b.Diff(plan.Input{Facts: stale, Changed: []string{"service"}}).Ops[0].(steps.Call)
+	reactivate := b.Diff(plan.Input{Facts: stale, Changed: []string{"service"}}).Ops[2].(steps.Call)
 	if ok, _ := done(reactivate, facts(Drained, id, "agents-drained")); ok {
 		t.Error("the new agent stays drained")
 	}

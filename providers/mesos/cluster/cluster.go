@@ -279,6 +279,11 @@ func (d *Daemons) Duration(name string, otherwise time.Duration) time.Duration {
 	return otherwise
 }
 
+// Backoff is how long the flags of agents tell them to wait before they register with a new leader.
+func (g *Group) Backoff() time.Duration {
+	return g.Duration("registration_backoff_factor", 0) + g.Duration("authentication_backoff_factor", 0)
+}
+
 // On says that a switch is on, which may have several names.
 func (d *Daemons) On(names ...string) bool { return slices.ContainsFunc(names, d.Flags.On) }
 

@@ -31,6 +31,8 @@ var rights = []right{
 	{"agents", "reactivate_agents", readwrite, "", "return drained agents to service", required},
 	{"agents", "update_maintenance_schedules", readwrite, release.Draining, "schedule maintenance of agents", required},
 	{"agents", "get_maintenance_schedules", readwrite, release.Draining, "keep the windows of others", required},
+	{"windows", "update_maintenance_schedules", readwrite, "", "schedule maintenance of agents", optional},
+	{"windows", "get_maintenance_schedules", readwrite, "", "keep the windows of others", optional},
 	{"agents", "get_maintenance_statuses", readonly, "", "leave machines alone that others maintain", required},
 	{"agents", "deactivate_agents", readwrite, "", "move the tasks of an app one by one", optional},
 	{"agents", "mark_agents_gone", readwrite, "", "remove agents", optional},
@@ -51,6 +53,8 @@ var rights = []right{
 	{"creator", "destroy_volumes", readwrite, "", "remove volumes", optional},
 	{"frameworks", "register_frameworks", unasked, "", "run the task of the rollout block", required},
 	{"tasks", "run_tasks", unasked, "", "run the task of the rollout block", required},
+	{"test frameworks", "register_frameworks", unasked, "", "test changed agents with a task", optional},
+	{"test tasks", "run_tasks", unasked, "", "test changed agents with a task", optional},
 }
 
 // Frameworks always name their principal, so no switch is needed for them.
@@ -89,6 +93,23 @@ func (c *Cluster) HasRules() bool {
 	return c.Masters.Flags.Has("acls") || c.Masters.Flags.Has("authorizers")
 }
 
+// HasOwnRules reports whether the masters may have access rules that no acl block declares.
+func (c *Cluster) HasOwnRules() bool { return c.HasRules() && c.Rules().Blocks == nil }
+
+func (c *Cluster) allows(asked, action, object string) bool {
+	return c.Rules().Allow(acl.Need{Principal: c.principal(asked), Action: action, Object: object})
+}
+
+// MaySchedule reports whether the rules are known to let clusterform change the maintenance schedule. Masters hide
+// the windows that a client may not read, and its next schedule would delete them.
+func (c *Cluster) MaySchedule() bool {
+	return !c.HasOwnRules() && c.allows(readwrite, "update_maintenance_schedules", "") &&
+		c.allows(readwrite, "get_maintenance_schedules", "")
+}
+
+// MayDeactivate reports whether the rules let clusterform keep new tasks from an agent.
+func (c *Cluster) MayDeactivate() bool { return c.allows(readwrite, "deactivate_agents", "") }
+
 // HidesTasks reports whether the rules show clusterform no task at all.
 func (c *Cluster) HidesTasks() bool {
 	rules, who := c.Rules(), c.principal(readwrite)
@@ -102,7 +123,9 @@ func (c *Cluster) declared(b *Block) map[string][]string {
 		return out // clusterform asks for nothing else
 	}
 	if len(b.Agents) > 0 && !c.Election.Standalone {
-		out["agents"] = []string{""}
+		if out["agents"] = []string{""}; release.Draining.In(c.Version) {
+			out["windows"] = []string{""}
+		}
 	}
 	for _, r := range b.Roles {
 		if r.Weight.Set {
@@ -120,11 +143,16 @@ func (c *Cluster) declared(b *Block) map[string][]string {
 			out["creator"] = []string{c.KnownAs()}
 		}
 	}
-	if c.Rollout.Task != "" {
-		out["tasks"] = []string{"root"} // as package scheduler has it
-		for _, g := range c.Groups {
-			out["frameworks"] = append(out["frameworks"], g.OfferedTo())
-		}
+	if c.Rollout.Untested {
+		return out
+	}
+	frameworks, tasks := "frameworks", "tasks"
+	if c.Rollout.Task == "" {
+		frameworks, tasks = "test frameworks", "test tasks"
+	}
+	for _, g := range c.Groups {
+		out[frameworks] = append(out[frameworks], g.OfferedTo())
+		out[tasks] = []string{"root"} // as package scheduler has it
 	}
 	return out
 }

@@ -1,21 +1,26 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
+
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
 
 type rolloutBlock struct {
 	rolling.Block
-	Drain        providers.Attr[string]             `cf:"drain" doc:"always (default since Mesos 1.9): drain every agent before it restarts, or ask its frameworks to move their tasks where it can't be drained; needed (default before 1.9): restart agents that keep their tasks without draining"`
-	Task         providers.Attr[string]             `cf:"task" doc:"a command to run as a task on every changed agent before the rollout continues; it must exit with 0"`
+	Drain        providers.Attr[string]             `cf:"drain" doc:"always: drain every agent before it restarts, or ask its frameworks to move their tasks where it can't be drained; needed: only agents that wouldn't recover their tasks; default: these, and since Mesos 1.9 all whose tasks can move without downtime"`
+	Task         providers.Attr[cty.Value]          `cf:"task" doc:"the command of the task that tests every changed agent, which must exit with 0; false for no tests; default: a task that does nothing"`
 	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"allow changes that kill tasks which can't be moved first; otherwise such a plan is rejected unless -allow=kills is given"`
 	DrainTimeout providers.Attr[providers.Duration] `cf:"drain_timeout" doc:"how long drained tasks may take to end, and to serve again; default: 10m"`
 
@@ -27,8 +32,9 @@ type Rollout struct {
 	rolling.Policy
 	// Drain says for which restarts agents leave service, see agent.DrainRule.
 	Drain string
-	// Task is run on every agent that was changed, "" for none.
+	// Task is the block's own command for the test of changed agents, "" for none. Untested switches all tests off.
 	Task         string
+	Untested     bool
 	DrainTimeout time.Duration
 	// AllowsKills: tasks may be lost.
 	AllowsKills bool
@@ -63,6 +69,51 @@ func taskBudgets(given providers.Attr[map[string]string]) (map[string]rolling.Sh
 	return out, ds
 }
 
+// testCommand reads task. The text "false" is a command, and only the value false switches the test off.
+func testCommand(task providers.Attr[cty.Value]) (command string, off bool, _ diag.List) {
+	if !task.Set || task.V.RawEquals(cty.False) {
+		return "", task.Set, nil
+	}
+	text, err := convert.Convert(task.V, cty.String)
+	if err != nil || text.IsMarked() || !text.IsKnown() || strings.TrimSpace(text.AsString()) == "" {
+		return "", false, diag.Errorf(task.At, "No command",
+			"task is a command that agents run, such as \"test -d /data\", or false for no test. It can't be sensitive.")
+	}
+	return text.AsString(), false, nil
+}
+
+func (c *Cluster) acceptsRoot() bool {
+	f, set := c.Masters.Flags["root_submissions"]
+	return !set || settings.Truth(f.Value) != "false"
+}
+
+// Untestable says why the default test task can't run on the agents of a group, and how to allow it; "" if it can.
+// A task that the block names is checked with the block.
+func (c *Cluster) Untestable(g *Group) string {
+	if c.Rollout.Task != "" {
+		return ""
+	}
+	switch {
+	case !release.HTTPSchedulers.In(c.Version):
+		return "that needs Mesos 1.0 or later"
+	case !c.acceptsRoot():
+		return "it runs as root, which the masters reject. Remove the flag root_submissions"
+	case c.Masters.On("authenticate_http_frameworks") && !c.access.operator.IsSet():
+		return "its framework needs a credential. Set operator in the authentication block"
+	case c.HasOwnRules():
+		return `the masters' own access rules may deny it. If they allow it, set task = "true" in the rollout block`
+	case !c.allows(unasked, "register_frameworks", g.OfferedTo()) || !c.allows(unasked, "run_tasks", "root"):
+		return "the access rules deny it. Add the acl blocks that clusterform validate prints"
+	}
+	return ""
+}
+
+// HasContainerizer reports whether the agents have a containerizer.
+func (g *Group) HasContainerizer(containerizer string) bool {
+	listed := cmp.Or(g.Flags["containerizers"].Value, "mesos")
+	return slices.Contains(strings.Split(strings.ReplaceAll(listed, " ", ""), ","), containerizer)
+}
+
 func (c *Cluster) newRollout(in *providers.Instance, b *rolloutBlock) (Rollout, diag.List) {
 	if b == nil {
 		b = &rolloutBlock{}
@@ -72,11 +123,9 @@ func (c *Cluster) newRollout(in *providers.Instance, b *rolloutBlock) (Rollout, 
 	tasks, more := taskBudgets(b.Tasks)
 	r := Rollout{Policy: policy.For(len(hosts)), tasks: tasks, DrainTimeout: 10 * time.Minute}
 	ds = append(ds, more...)
-	r.Task, r.AllowsKills = b.Task.V, b.AllowKills.V
-	if b.Task.Set && strings.TrimSpace(b.Task.V) == "" {
-		ds = append(ds, diag.Errorf(b.Task.At, "No command", "task is a command that agents run, such as \"true\".")...)
-	}
-	if f, set := c.Masters.Flags["root_submissions"]; b.Task.Set && set && settings.Truth(f.Value) == "false" {
+	r.AllowsKills = b.AllowKills.V
+	r.Task, r.Untested, more = testCommand(b.Task)
+	if ds = append(ds, more...); r.Task != "" && !c.acceptsRoot() {
 		ds = append(ds, diag.Errorf(b.Task.At, "Task of root", "The task runs as root, but the masters reject frameworks of root (flag root_submissions). Remove one of the two.")...)
 	}
 	switch r.Drain = b.Drain.V; {

@@ -2,6 +2,7 @@ package message
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -43,13 +44,39 @@ type Agent struct {
 	// Active is false for an agent that is deactivated, or that has lost its connection.
 	Active bool
 	// Deactivated: somebody drains the agent. It is still registered.
-	Deactivated  bool
+	Deactivated bool
+	// Registered and Reregistered are seconds since 1970, on the leader's clock.
+	Registered   float64 `json:"registered_time"`
+	Reregistered float64 `json:"reregistered_time"`
 	Capabilities []string
-	Drain        struct{ State string }                  `json:"drain_info"`
-	Resources    struct{ CPUs, GPUs, Mem, Disk float64 } // all that it has
-	Used         struct{ CPUs, GPUs, Mem, Disk float64 } `json:"used_resources"`
-	Reserved     map[string][]Resource                   `json:"reserved_resources_full"` // by role
-	InUse        []Resource                              `json:"used_resources_full"`
+	Drain        struct{ State string } `json:"drain_info"`
+	Resources    Scalars                // all that it has
+	Used         Scalars                `json:"used_resources"`
+	Offered      Scalars                `json:"offered_resources"`
+	Reserved     map[string][]Resource  `json:"reserved_resources_full"` // by role
+	InUse        []Resource             `json:"used_resources_full"`
+}
+
+// Scalars are the amounts of the resources that Mesos itself knows.
+type Scalars struct{ CPUs, GPUs, Mem, Disk float64 }
+
+// Of returns the amount of a resource by its name.
+func (s Scalars) Of(name string) float64 {
+	return map[string]float64{"cpus": s.CPUs, "gpus": s.GPUs, "mem": s.Mem, "disk": s.Disk}[name]
+}
+
+// Taken returns how much of a resource tasks use, or other roles than these have reserved.
+func (a Agent) Taken(name string, roles []string) float64 {
+	ofOthers := func(list []Resource) (sum float64) {
+		for _, r := range list {
+			if role := r.reservedFor(); r.Name == name && role != "" && !slices.Contains(roles, role) {
+				sum += r.Amount().Scalar
+			}
+		}
+		return sum
+	}
+	reserved := ofOthers(slices.Concat(slices.Collect(maps.Values(a.Reserved))...))
+	return a.Used.Of(name) + max(0, reserved-ofOthers(a.InUse))
 }
 
 // Address is where the agent listens: ip:port.
@@ -165,8 +192,15 @@ type Container struct {
 			HostPath struct{ Path string } `json:"host_path"`
 		}
 	}
-	Docker struct{ Parameters []Label }
+	Type   string // MESOS or DOCKER: the containerizer
+	Docker struct {
+		Image      string
+		Parameters []Label
+	}
 }
+
+// InDocker reports whether the containerizer docker runs the task.
+func (c Container) InDocker() bool { return c.Type == "DOCKER" }
 
 // Writable returns the paths of the host that the task may write. Relative ones are in its sandbox, and
 // don't count. Docker's named volumes are taken to be in its default directory.

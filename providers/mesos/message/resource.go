@@ -119,14 +119,23 @@ func (r *Resource) Volume() string {
 	return r.Disk.Persistence.ID
 }
 
-// Key tells resources apart that an agent does not add up: by name, role and disk,
-// as in disk(prod) at /data/1.
-func (r *Resource) Key() string {
-	role, key := r.Role, r.Name
+// reservedFor returns the role for which the resource is reserved, "" for none.
+func (r *Resource) reservedFor() string {
+	role := r.Role
 	if n := len(r.Reservations); n > 0 {
 		role = r.Reservations[n-1].Role
 	}
-	if role != "" && role != "*" {
+	if role == "*" {
+		return ""
+	}
+	return role
+}
+
+// Key tells resources apart that an agent does not add up: by name, role and disk,
+// as in disk(prod) at /data/1.
+func (r *Resource) Key() string {
+	key := r.Name
+	if role := r.reservedFor(); role != "" {
 		key += "(" + role + ")"
 	}
 	if r.Disk != nil && r.Disk.Source != nil {

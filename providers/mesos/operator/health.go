@@ -66,7 +66,8 @@ func (h Health) Recovered() bool {
 
 func (h Health) Leads() bool { return h.Metrics["master/elected"] == 1 }
 
-// Registered also returns true when the state of the agent is unknown.
-func (h Health) Registered() bool {
+// FoundLeader reports whether an agent knows which master leads, or doesn't tell. Despite its name, the metric
+// says nothing more: only that master knows whether the agent is registered.
+func (h Health) FoundLeader() bool {
 	return h.Closed || h.Hidden || h.Metrics["slave/registered"] == 1
 }

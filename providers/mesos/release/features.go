@@ -14,6 +14,7 @@ const (
 	SeveralDisks       Feature = "0.27.0" // docs/multiple-disk.md
 	WrapperEnds        Feature = "0.28.2" // the packages' start wrapper execs daemons without logger
 	TLSPrefix          Feature = "1.0.0"  // LIBPROCESS_SSL_… beside SSL_…: docs/ssl.md
+	HTTPSchedulers     Feature = "1.0.0"  // the API is stable: docs/scheduler-http-api.md
 	HTTPRealms         Feature = "1.0.0"  // separate switches for reading and writing: docs/authentication.md
 	AgentRules         Feature = "1.0.0"  // agents have access rules: docs/authorization.md
 	RunningWeights     Feature = "1.0.0"  // docs/weights.md

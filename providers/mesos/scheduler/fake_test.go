@@ -51,9 +51,11 @@ func (m *master) serve(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"data":"cf:uid 0\nhi\n","offset":0}`)
 		return
 	}
-	if agent, is := strings.CutSuffix(r.URL.Path, "/metrics/snapshot"); is {
-		used := map[string]string{"/busy": "1000.0", "/idle": "32.0"}[agent]
-		fmt.Fprintf(w, `{"slave/cpus_total":2.0,"slave/cpus_used":0.1,"slave/mem_total":1024.0,"slave/mem_used":%s}`, used)
+	if r.URL.Path == "/slaves" {
+		const has = `"active":true,"resources":{"cpus":2,"mem":1024}`
+		fmt.Fprintf(w, `{"slaves":[{"id":"busy",%[1]s,"used_resources":{"cpus":0.1,"mem":1000}},{"id":"idle",%[1]s},
+			{"id":"held",%[1]s,"offered_resources":{"cpus":2}},{"id":"reserved",%[1]s,
+			"reserved_resources_full":{"db":[{"name":"cpus","type":"SCALAR","role":"db","scalar":{"value":2}}]}}]}`, has)
 		return
 	}
 	var c Call

@@ -49,7 +49,7 @@ type job struct {
 	running   time.Time
 	last      string    // what was seen last, for messages
 	uncertain time.Time // since when it is unknown whether the task was launched
-	looked    time.Time // when it was asked last whether it is full
+	held      bool      // another framework had its offer at the last look
 	result    Result
 }
 
@@ -59,8 +59,9 @@ func (j *job) enter(p phase) { j.phase, j.since, j.last = p, time.Now(), "" }
 type called struct {
 	job    *job
 	err    error
-	output *string // what the task printed, when that was asked for
-	stream *Stream // the subscription that sent it
+	output *string         // what the task printed, when that was asked for
+	agents *message.Agents // the answer to a look
+	stream *Stream         // the subscription that sent it
 }
 
 type runner struct {
@@ -73,6 +74,7 @@ type runner struct {
 	jobs    map[string]*job // by agent, or by its address
 	tasks   map[string]*job // by task
 	others  int             // offers of other agents
+	looks   time.Time       // when the next look is due
 	pending sync.WaitGroup
 	calls   chan called
 }
@@ -169,6 +171,8 @@ func (r *runner) event(ctx context.Context, e Event) {
 // with the framework.
 const hour = 3600
 
+const tooLittle = "its last offer had too little: "
+
 // offers takes one offer of each agent that waits for one, and declines the rest.
 func (r *runner) offers(ctx context.Context, list []Offer) {
 	var unwanted, small []message.ID
@@ -186,7 +190,7 @@ func (r *runner) offers(ctx context.Context, list []Offer) {
 		}
 		resources, lacks := r.spec.Task.choose(o.Resources)
 		if lacks != "" {
-			j.last = "its last offer had too little: " + lacks
+			j.last = tooLittle + lacks
 			small = append(small, o.ID)
 			continue
 		}
@@ -194,6 +198,7 @@ func (r *runner) offers(ctx context.Context, list []Offer) {
 		j.task = "canary-" + newID()
 		r.tasks[j.task] = j
 		j.enter(launched)
+		j.result.Withheld = false
 		j.launched, j.uncertain = j.since, time.Time{}
 		if j.result.Offered == 0 {
 			j.result.Offered = time.Since(r.start)
@@ -268,13 +273,9 @@ func again(j *job, s Status) bool {
 // carried out, so the loop asks for the state of the task.
 func (r *runner) called(c called) {
 	j := c.job
-	var full *Full
 	switch {
-	case errors.As(c.err, &full):
-		if j.phase == unoffered {
-			j.result.Err = full
-			j.enter(over)
-		}
+	case c.agents != nil:
+		r.looked(c.agents.Slaves)
 	case c.output != nil:
 		j.result.Output = *c.output
 		j.enter(over)
@@ -301,8 +302,8 @@ func inDoubt(err error) bool {
 // takes a while until the new leader knows all agents.
 const reconcileEvery = 3 * time.Second
 
-// lookEvery is how often an agent that is not offered is asked whether it is full.
-const lookEvery = 10 * time.Second
+// The masters are asked about agents that aren't offered: first after one of their rounds of offers.
+const lookFirst, lookEvery = time.Second, 5 * time.Second
 
 // deadlines ends what took too long.
 func (r *runner) deadlines(ctx context.Context) {
@@ -313,9 +314,9 @@ func (r *runner) deadlines(ctx context.Context) {
 			doubtful = append(doubtful, Known{message.ID{Value: j.task}, &message.ID{Value: j.agent.ID}})
 		}
 		what, limit := r.waits(j)
-		if every := min(lookEvery, limit/2); j.phase == unoffered && j.agent.URL != "" && time.Since(j.since) > every && time.Since(j.looked) > every {
-			j.looked = time.Now()
-			r.look(ctx, j)
+		if j.phase == unoffered && time.Since(j.since) > min(lookFirst, limit/2) && time.Now().After(r.looks) {
+			r.looks = time.Now().Add(lookEvery)
+			r.look(ctx)
 		}
 		if limit == 0 || time.Since(j.since) < limit {
 			continue
@@ -352,6 +353,9 @@ func (r *runner) waits(j *job) (what string, limit time.Duration) {
 	l, name := r.spec.Limits, j.agent.called()
 	switch j.phase {
 	case unoffered:
+		if j.held {
+			return "an offer of " + name, l.Held
+		}
 		return "an offer of " + name, l.Offer
 	case launched:
 		return "the task to run on " + name, l.Start

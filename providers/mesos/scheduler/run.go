@@ -80,6 +80,7 @@ type Task struct {
 type Limits struct {
 	Subscribe time.Duration // for a leader that takes the framework, first and again: 1 min
 	Offer     time.Duration // for an offer of an agent: 1 min
+	Held      time.Duration // the same while another framework holds that offer; at least Offer
 	Start     time.Duration // from launch to running, image pulls included: 5 min
 	Run       time.Duration // from running to the end: 2 min
 	Kill      time.Duration // for the end of what took too long: 30 s
@@ -97,13 +98,14 @@ func (l Limits) withDefaults() Limits {
 			*d.v = d.other
 		}
 	}
+	l.Held = max(l.Held, l.Offer)
 	return l
 }
 
 // Most is how long a run on one agent takes at most, if every wait uses its whole limit.
 func (l Limits) Most() time.Duration {
 	l = l.withDefaults()
-	return l.Subscribe + l.Offer + l.Start + l.Run + l.Kill + l.Output + l.Teardown
+	return l.Subscribe + l.Held + l.Start + l.Run + l.Kill + l.Output + l.Teardown
 }
 
 // Store keeps the id of the framework while one is registered, so that a run that
@@ -148,6 +150,8 @@ type Result struct {
 	// OutputErr why that is not known.
 	Output    string
 	OutputErr error
+	// Withheld: the agent was connected and had room, but the masters didn't offer that to anybody.
+	Withheld bool
 	// Err says why there is no final state of the task.
 	Err error
 }

@@ -110,9 +110,9 @@ func TestFailures(t *testing.T) {
 		}
 		return out
 	})
-	limits := Limits{Offer: 500 * time.Millisecond, Run: 300 * time.Millisecond}
+	limits := Limits{Offer: 2 * time.Second, Held: 3 * time.Second, Run: 300 * time.Millisecond}
 	results, err := within(t, Spec{API: m.api(), Task: Task{Command: "x"}, Limits: limits, Agents: []Agent{{ID: "fails"}, {ID: "hangs", Name: "h"}, {ID: "missing", Name: "gone.example"},
-		{ID: "busy", URL: m.URL + "/busy"}, {ID: "idle", URL: m.URL + "/idle"}}})
+		{ID: "busy"}, {ID: "idle"}, {ID: "held"}, {ID: "reserved"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,16 +123,22 @@ func TestFailures(t *testing.T) {
 	if r := results[1]; r.State != "TASK_KILLED" || !errors.As(r.Err, &late) || late.What != "the task to end on h" {
 		t.Errorf("%+v", r)
 	}
-	if r := results[2]; r.State != "" || !errors.As(r.Err, &late) || !strings.Contains(late.Error(), "waited 500ms for an offer of gone.example: it wasn't offered") {
+	if r := results[2]; r.State != "" || !errors.As(r.Err, &late) || !strings.Contains(late.Error(), "waited 2s for an offer of gone.example: the leading master doesn't have it connected") {
 		t.Errorf("%+v", r)
 	}
 	// An agent that isn't offered because it is full reports that before the time limit.
 	var full *Full
-	if r := results[3]; !errors.As(r.Err, &full) || full.Error() != "tasks use 1000 of 1024 mem on busy, so there is no room for this one" {
+	if r := results[3]; !errors.As(r.Err, &full) || full.Error() != "tasks and reservations take 1000 of 1024 mem on busy, so there is no room for this one" {
 		t.Errorf("%+v", r)
 	}
-	if r := results[4]; !errors.As(r.Err, &late) {
+	if r := results[4]; !errors.As(r.Err, &late) || !strings.Contains(late.Last, "offers it to nobody") {
 		t.Errorf("%+v", r)
+	}
+	if r := results[5]; !errors.As(r.Err, &late) || late.Limit != limits.Held {
+		t.Errorf("an offer that another framework holds: %+v", r)
+	}
+	if r := results[6]; !errors.As(r.Err, &full) || full.What != "cpus" {
+		t.Errorf("an agent that is reserved for another role: %+v", r)
 	}
 }
 

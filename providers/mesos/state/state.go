@@ -171,3 +171,8 @@ func (c Cluster) removals(in *providers.Instance, consent map[string]map[string]
 func namesIn[V any](a, b map[string]V) []string {
 	return providers.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)))
 }
+
+// HasQuotas reports whether a role has a quota.
+func (p Parts) HasQuotas() bool {
+	return slices.ContainsFunc(p.Roles, func(r roleBlock) bool { return r.Quota != nil })
+}

@@ -39,7 +39,13 @@ type mesosTask struct {
 	State     string
 	User      string    // "" for that of the framework
 	Check     *struct{} `json:"health_check"`
-	Statuses  []struct{ Healthy *bool }
+	Container message.Container
+	Statuses  []taskStatus
+}
+
+type taskStatus struct {
+	Healthy         *bool
+	Reason, Message string
 }
 
 // health reads the task's own statuses, so it can't be the result of an earlier task.
@@ -68,7 +74,7 @@ func (t mesosTask) health() Health {
 
 // facts returns those of the lane through which a plan asked, nil if it didn't ask.
 func (c *Cluster) facts(lanes map[string]plan.Facts) plan.Facts {
-	key := c.Masters.Get("GET_TASKS").Key()
+	key := c.tasks().Key()
 	for _, lane := range c.Lanes {
 		if lanes[lane][key] != nil {
 			return lanes[lane]
@@ -114,7 +120,9 @@ func (c *Cluster) read(f plan.Facts, before *census) *census {
 		}
 		now.platforms[x.Addr], described[cmp.Or(id, x.Name)] = id, true
 		for _, a := range apps {
-			a.framework = id
+			if a.framework = id; c.Access.NoDeactivation {
+				a.Succeed = nil // it could start on the same agent
+			}
 			now.add(c, a)
 		}
 	}
@@ -154,8 +162,8 @@ func (n *census) readMasters(c *Cluster, f plan.Facts) []message.Registered {
 			Completed []mesosTask `json:"completed_tasks"`
 		} `json:"get_tasks"`
 	}
-	noFrameworks, _ := operator.Read(f, c.Masters.Get("GET_FRAMEWORKS"), &frameworks)
-	noTasks, _ := operator.Read(f, c.Masters.Get("GET_TASKS"), &tasks)
+	noFrameworks, _ := operator.Read(f, c.frameworks(), &frameworks)
+	noTasks, _ := operator.Read(f, c.tasks(), &tasks)
 	if n.noTasks = cmp.Or(noTasks, noFrameworks); n.noTasks != "" || frameworks.Get == nil {
 		return nil
 	}

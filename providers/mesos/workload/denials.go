@@ -13,6 +13,8 @@ import (
 type Access struct {
 	Rules acl.Rules
 	File  plan.Claim // that holds them
+	// NoDeactivation: they don't let clusterform keep new tasks from an agent.
+	NoDeactivation bool `json:"-"`
 }
 
 // Denials finds the running frameworks and tasks that a change of access rules locks out. Masters check the rules
@@ -26,7 +28,7 @@ func Denials(clusters []*Cluster) plan.JointEffects {
 		for _, c := range clusters {
 			for _, p := range q.Planned {
 				if c.writesRules(p) {
-					facts, _ := q.Facts(p.Lane, c.Masters.Get("GET_FRAMEWORKS"), c.Masters.Get("GET_TASKS"))
+					facts, _ := q.Facts(p.Lane, c.frameworks(), c.tasks())
 					effects[p.Key()] = c.denied(facts)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
@@ -22,6 +23,8 @@ type model struct {
 	apps   []*modelApp
 	ended  []map[string]any
 	serial int
+	// broken is the agent on which new tasks fail.
+	broken string
 	// silent makes the platform fail to answer.
 	silent bool
 }
@@ -33,6 +36,10 @@ type modelApp struct {
 	start          int // seconds until a task serves
 	tasks          []*modelTask
 	least          int // tasks that served at the worst moment
+	// overlaps lets a restart start the successor first; old is the task that it replaces.
+	overlaps bool
+	old      *modelTask
+	started  int // tasks since the beginning
 }
 
 type modelTask struct {
@@ -87,9 +94,17 @@ func (m *model) tick() {
 	for _, a := range m.apps {
 		a.least = min(a.least, m.serving(a))
 		for _, g := range m.agents {
-			for len(a.tasks) < a.wanted && !g.Deactivated && len(a.on(g.ID)) < a.perAgent {
+			for len(a.tasks) < a.goal() && !g.Deactivated && len(a.on(g.ID)) < a.perAgent {
 				m.place(a, g.ID, m.now+a.start)
+				if a.started++; g.ID == m.broken {
+					m.ended = append(m.ended, m.listed(a, a.tasks[len(a.tasks)-1], "TASK_FAILED"))
+					a.tasks = a.tasks[:len(a.tasks)-1]
+					break
+				}
 			}
+		}
+		if a.old != nil && m.serving(a) > a.wanted {
+			a.old.ends, a.old = m.now+grace, nil
 		}
 		a.tasks = slices.DeleteFunc(a.tasks, func(t *modelTask) bool {
 			if t.ends > 0 && t.ends <= m.now {
@@ -99,6 +114,13 @@ func (m *model) tick() {
 			return false
 		})
 	}
+}
+
+func (a *modelApp) goal() int {
+	if a.old != nil {
+		return a.wanted + 1
+	}
+	return a.wanted
 }
 
 func (a *modelApp) on(agent string) []*modelTask {
@@ -119,6 +141,9 @@ func (m *model) listed(a *modelApp, t *modelTask, state string) map[string]any {
 	if t.serves <= m.now {
 		statuses = append(statuses, map[string]any{"healthy": true})
 	}
+	if state == "TASK_FAILED" {
+		statuses = append(statuses, map[string]any{"message": "Executor terminated"})
+	}
 	return map[string]any{"task_id": value(t.id), "framework_id": value(a.framework()), "agent_id": value(t.agent),
 		"state": state, "health_check": map[string]any{}, "statuses": statuses}
 }
@@ -130,6 +155,9 @@ func (m *model) answers() plan.Facts {
 		x := App{App: rollout.App{Name: a.name, Wanted: a.wanted, Budget: a.budget}, Prefix: a.name + ".",
 			Room: func(agents []Agent) int { return min(a.wanted, len(agents)*a.perAgent) },
 			End:  func(task string) steps.Ask { return steps.Ask{Path: task} }}
+		if a.overlaps {
+			x.Succeed = &steps.Ask{Path: a.name}
+		}
 		for _, t := range a.tasks {
 			tasks = append(tasks, m.listed(a, t, "TASK_RUNNING"))
 			x.Tasks = append(x.Tasks, Task{t.id, t.agent, map[bool]Health{true: Serving}[t.serves <= m.now]})
@@ -179,6 +207,11 @@ func (m *model) step(agent string) Step { return m.Step(m.lanes(), agent, agent,
 func (m *model) send(q steps.Ask) {
 	var call struct{ Type string }
 	_ = json.Unmarshal([]byte(q.Body), &call) // one that ends a task has no body
+	for _, a := range m.apps {
+		if q.Path == a.name && a.old == nil {
+			a.old = a.tasks[0]
+		}
+	}
 	for _, g := range m.agents {
 		if strings.Contains(q.Body, `"`+g.ID+`"`) {
 			g.Deactivated = call.Type != "REACTIVATE_AGENT"
@@ -215,6 +248,9 @@ func (m *model) do(ops ...plan.Operation) string {
 			if move.Try != nil {
 				m.send(*move.Try)
 			}
+			if move.Fail != "" {
+				return move.Fail
+			}
 			if late {
 				return last
 			}
@@ -232,10 +268,21 @@ func (m *model) restart(agent string) {
 	m.send(m.Masters.AgentCall("REACTIVATE_AGENT", agent))
 }
 
+// plan makes the outlook for a drain of these agents, and returns the facts that it has used.
+func (m *model) plan(agents ...string) map[string]plan.Facts {
+	lanes := m.lanes()
+	var changes []Change
+	for _, g := range agents {
+		changes = append(changes, Change{Host: g, ID: g, Flags: map[string]string{}, Moves: true, Drains: true})
+	}
+	m.peaks = nil
+	m.Outlook(lanes, changes, nil, diag.Range{})
+	return lanes
+}
+
 // roll changes agents batch by batch. The steps of a batch begin at the same moment.
 func (m *model) roll(batches ...[]string) string {
-	planned := m.lanes()
-	m.peaks = nil
+	planned := m.plan(slices.Concat(batches...)...)
 	for _, batch := range batches {
 		began := m.lanes()
 		for _, g := range batch {

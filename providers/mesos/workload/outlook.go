@@ -30,7 +30,7 @@ type Change struct {
 }
 
 // Outlook returns the worst moment of each app that loses tasks, and refuses changes after which
-// an app can't run. budgeted are the names that have a budget in the configuration.
+// an app can't run. The steps of the run keep to that outlook. budgeted are the names that have a budget in the configuration.
 func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgeted []string,
 	at diag.Range) (costs []rollout.AppCost, ds diag.List) {
 	now := c.planned(lanes)
@@ -45,9 +45,10 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: summary, Subject: at.Ptr(), Detail: text})
 	}
 	after := changed(now.agents, changes)
+	shown := map[appKey]int{}
 	for _, a := range now.apps {
 		if cost, loses := now.cost(a, moving); loses {
-			costs = append(costs, cost)
+			costs, shown[a.key()] = append(costs, cost), cost.Serving-cost.Least
 		}
 		if a.Room == nil || now.noAgents != "" {
 			continue
@@ -66,6 +67,9 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 	if len(moving) > 0 {
 		ds = append(ds, now.warnings(budgeted, at)...)
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.shown = shown
 	return costs, ds
 }
 
@@ -103,11 +107,14 @@ func (n *census) cost(a App, moving map[string]Change) (cost rollout.AppCost, lo
 	}
 	stopped, together, why := 0, 0, ""
 	for _, id := range slices.Sorted(maps.Keys(on)) {
+		if moving[id].Drains && a.succeeds(n.without(id)) {
+			return rollout.AppCost{App: a.App, Least: a.Serving}, true
+		}
 		stopped += on[id]
 		stuck, reason := on[id], "its tasks on "+moving[id].Host+" end together"
 		if stuck > 1 && a.End != nil && moving[id].Drains {
-			others := slices.DeleteFunc(slices.Clone(n.agents), func(g Agent) bool { return g.ID == id })
-			stuck, reason = min(stuck, a.Serving-a.Room(others)), "no other agent can run its tasks on "+moving[id].Host
+			stuck = min(stuck, a.Serving-a.Room(n.without(id)))
+			reason = "no other agent can run its tasks on " + moving[id].Host
 		}
 		if stuck > together {
 			together, why = stuck, reason
@@ -120,7 +127,7 @@ func (n *census) cost(a App, moving map[string]Change) (cost rollout.AppCost, lo
 // that it returns to its own.
 func (c *Cluster) Bound(lanes map[string]plan.Facts, task, agent string) (_ App, bound bool) {
 	now := c.planned(lanes)
-	others := slices.DeleteFunc(slices.Clone(now.agents), func(g Agent) bool { return g.ID == agent })
+	others := now.without(agent)
 	alone := len(now.agents) == 1 && len(others) == 0
 	for _, a := range now.apps {
 		if a.Prefix != "" && strings.HasPrefix(task, a.Prefix) {

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -56,7 +57,7 @@ func (s Step) baseline() *census {
 
 func (s Step) read(f plan.Facts) *census { return s.c.read(f, s.baseline()) }
 
-// watch reads a census before the drain, and records the peaks.
+// watch reads a census before the drain, and records the peaks and the moves.
 func (s Step) watch(f plan.Facts) *census {
 	now := s.read(f)
 	s.c.mu.Lock()
@@ -64,6 +65,7 @@ func (s Step) watch(f plan.Facts) *census {
 	if s.c.peaks == nil {
 		s.c.peaks = map[peakKey]int{}
 	}
+	s.c.moves.record(now, s.agent)
 	for _, a := range now.apps {
 		k := peakKey{appKey: a.key()}
 		if a.Prefix == "" {
@@ -80,11 +82,12 @@ func (s Step) watch(f plan.Facts) *census {
 type verdict struct {
 	waits []string   // why it can't be drained; empty if it can
 	end   *steps.Ask // ends a task, to make room in the budget of its app
+	stop  string     // why it can't be drained as the plan showed
 }
 
 // judge decides whether the apps can do without the agent, while the step waits for them to recover
 // or when it drains. If an app has more tasks there than it can spare, a drain moves them one by
-// one, provided that other agents have room.
+// one, provided that other agents have room. Otherwise they end together, but only if the plan has shown that.
 func (s Step) judge(now *census, drains bool) (v verdict) {
 	alive := slices.DeleteFunc(slices.Clone(now.alive), func(t mesosTask) bool { return t.Agent.Value != s.agent })
 	if why := now.blind(s.before, alive); why != "" {
@@ -99,12 +102,23 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 				return t.Health == Starting && !slices.Contains(was.Tasks, Task{t.ID, t.Agent, Serving})
 			})
 		}
-		if len(here) <= max(0, a.Spare()) {
+		if drains && len(here) > 0 && a.succeeds(s.others(now)) {
+			if !a.hasSuccessor() && v.end == nil {
+				v.end = a.Succeed
+			}
+			v.waits = append(v.waits, a.state()+", and its task on "+s.host+" awaits a successor"+now.lastFailure(a, s.before))
+			continue
+		}
+		shown, planned := s.shown(a)
+		if len(here) <= max(0, a.Spare()) && (!planned || shown > 0 || len(here) == 0) {
 			continue
 		}
 		whole := a.Serving >= a.Wanted || drains && a.Serving >= now.served(a, before)
 		movable := drains && len(here) > 1 && a.End != nil && a.Room(s.others(now)) > a.Serving-len(here)
 		if whole && !movable {
+			if drains && len(here) > shown {
+				v.stop = fmt.Sprintf(beyondPlan, a.Name, a.Serving-len(here), a.Wanted, s.host)
+			}
 			continue
 		}
 		// A task runs for a while after the request. The first one stays first until it has ended.
@@ -115,6 +129,19 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 		v.waits = append(v.waits, fmt.Sprintf("%s, %d on %s", a.state(), len(here), s.host))
 	}
 	return v
+}
+
+const beyondPlan = "%s would serve with %d of %d tasks, fewer than the plan showed: its tasks on %s can't move one " +
+	"by one, or no other agent has room for them. Make a new plan to see the cost, or set " + Setting
+
+// shown returns how many tasks the plan lets an app lose at a time. One that it didn't show may lose one.
+func (s Step) shown(a App) (n int, planned bool) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	if n, planned = s.c.shown[a.key()]; !planned {
+		n = 1
+	}
+	return n, planned
 }
 
 // others returns the other agents, including those that are restarting now.
@@ -180,15 +207,16 @@ func (s Step) nextInDrain(f plan.Facts, t steps.Turn) (m steps.Move) {
 		q := s.c.Masters.AgentCall(name, s.agent)
 		return &q
 	}
-	if t.Expired { // a task that found no other agent can return to this one
-		if g := s.read(f).agent(s.agent); g.Deactivated && g.Drain.State == "" {
+	now := s.watch(f)
+	v, g := s.judge(now, true), now.agent(s.agent)
+	if t.Expired || v.stop != "" && g.Drain.State == "" {
+		if g.Deactivated && g.Drain.State == "" { // a task that found no other agent can return to this one
 			m.Try = call("REACTIVATE_AGENT")
 		}
+		m.Fail = v.stop
 		return m
 	}
-	now := s.watch(f)
-	v := s.judge(now, true)
-	if len(v.waits) > 0 && now.agent(s.agent).Drain.State == "" {
+	if len(v.waits) > 0 && g.Drain.State == "" {
 		m.State = some(v.waits)
 	} else { // the tasks of a draining agent no longer count
 		m.Done = !slices.ContainsFunc(now.apps, func(a App) bool { return len(a.on(s.agent)) > 0 })
@@ -198,7 +226,7 @@ func (s Step) nextInDrain(f plan.Facts, t steps.Turn) (m steps.Move) {
 	case m.Done || !t.Stalled:
 	case len(v.waits) == 0:
 		m.Try = call("DRAIN_AGENT")
-	case v.end != nil && !now.agent(s.agent).Deactivated: // otherwise the task could start here again
+	case v.end != nil && !g.Deactivated: // otherwise the task could start here again
 		m.Try = call("DEACTIVATE_AGENT")
 	default:
 		m.Try = v.end
@@ -206,18 +234,28 @@ func (s Step) nextInDrain(f plan.Facts, t steps.Turn) (m steps.Move) {
 	return m
 }
 
-// Recovered waits until each app that lost a task on the agent serves as it did before.
+// Recovered waits until each app that lost a task on the agent serves as it did before. It fails as soon as a task
+// has failed on a changed agent.
 func (s Step) Recovered() plan.Operation {
+	failures := func(now *census) []string { return slices.Sorted(maps.Values(now.failures(s.c.allWatched()))) }
 	w := s.wait("the apps that ran on "+s.host+" to serve again", func(f plan.Facts) []string {
 		before := s.baseline()
 		if !slices.ContainsFunc(before.apps, func(a App) bool { return a.Serving > 0 }) && len(before.peaks) == 0 {
 			return nil // nothing served
 		}
 		now := s.read(f)
-		return s.lacking(now, before, func(a App) int { return now.served(a, before) })
+		return append(failures(now), s.lacking(now, before, func(a App) int { return now.served(a, before) })...)
 	})
+	w.Fails = func(_, f plan.Facts) string { return some(failures(s.read(f))) }
 	w.Timeout, w.Hint = s.timeout, hint
 	return w
+}
+
+// Unplaced returns a condition that holds while an app has tasks without an agent, and its queries.
+func (s Step) Unplaced() ([]plan.Query, func(plan.Facts) bool) {
+	return s.c.polled(), func(f plan.Facts) bool {
+		return slices.ContainsFunc(s.read(f).apps, func(a App) bool { return len(a.Tasks) < a.Wanted })
+	}
 }
 
 // Resumed waits for the apps whose tasks an earlier run moved from the agent. Nobody knows whether
@@ -241,7 +279,7 @@ func (s Step) lacking(now, since *census, need func(App) int) (waits []string) {
 		was, _ := since.app(a.key())
 		affected := now.noTasks != "" || len(was.on(s.agent)) > 0 || slices.ContainsFunc(lost, a.owns)
 		if affected && a.Serving < need(a) {
-			waits = append(waits, a.state())
+			waits = append(waits, a.state()+now.lastFailure(a, s.before))
 		}
 	}
 	return waits

@@ -6,7 +6,8 @@
 // from the cluster, so it also holds after a run that was killed.
 //
 // The package must not know the blocks of mesos, or any particular framework. Start reading at
-// Cluster; then census.go (what serves), steps.go (the waits) and outlook.go (what a plan says).
+// Cluster; then census.go (what serves), steps.go (the waits), outlook.go (what a plan says), moves.go (which tasks
+// move, and how) and failures.go (tasks that fail on changed agents).
 package workload
 
 import (
@@ -15,6 +16,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -45,6 +47,11 @@ type App struct {
 	Room func([]Agent) int
 	// End returns a request that ends one task, which the framework then replaces. May be nil.
 	End func(task string) steps.Ask
+	// Succeed is a request that starts a successor of the app's only task, and ends that task once the successor
+	// serves. It is nil if two of its tasks must not run at a time.
+	Succeed *steps.Ask
+	// Version changes with the app's definition.
+	Version string
 	// UsesAgentAPI says that its executors call the operator API of their agent, as those of pods do.
 	UsesAgentAPI bool
 	// Portable are the directories of the host that its block calls shared or disposable.
@@ -77,10 +84,16 @@ type Agent struct {
 	Attributes, Resources map[string]any
 	Unreserved            map[string]any            `json:"unreserved_resources,omitempty"`
 	Reserved              map[string]map[string]any `json:"reserved_resources,omitempty"` // by role
-	Used                  struct{ Ports string }    `json:"used_resources"`
+	Used                  Used                      `json:"used_resources"`
 	Domain                json.RawMessage           `json:",omitempty"`
 	Deactivated           bool
 	Drain                 struct{ State string } `json:"drain_info"`
+}
+
+// Used are the resources of an agent that tasks have.
+type Used struct {
+	message.Scalars
+	Ports string
 }
 
 // Budgets are the limits that the configuration sets.
@@ -108,6 +121,10 @@ type Cluster struct {
 	// An app that has recovered since the plan must stay so, and one that this run has hurt mustn't
 	// pass for one that was already unhealthy.
 	peaks map[peakKey]int
+	// shown has the most tasks that the plan lets an app lose at a time.
+	shown   map[appKey]int
+	moves   moves
+	watched map[string]watched // by id of a changed agent
 }
 
 // peakKey names an agent only for a framework without a Platform: its tasks may finish, so its
@@ -128,7 +145,7 @@ func (c *Cluster) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 // polled are the queries that waits repeat.
 func (c *Cluster) polled() []plan.Query {
-	qs := []plan.Query{c.agents(), c.Masters.Get("GET_FRAMEWORKS"), c.Masters.Get("GET_TASKS")}
+	qs := []plan.Query{c.agents(), c.frameworks(), c.tasks()}
 	for _, f := range c.Frameworks {
 		if f.Platform != nil {
 			qs = append(qs, f.Platform.Queries()...)
@@ -137,4 +154,6 @@ func (c *Cluster) polled() []plan.Query {
 	return qs
 }
 
-func (c *Cluster) agents() steps.Ask { return c.Masters.Ask("/slaves") }
+func (c *Cluster) agents() steps.Ask     { return c.Masters.Ask("/slaves") }
+func (c *Cluster) frameworks() steps.Ask { return c.Masters.Get("GET_FRAMEWORKS") }
+func (c *Cluster) tasks() steps.Ask      { return c.Masters.Get("GET_TASKS") }

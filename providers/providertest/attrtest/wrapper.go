@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -47,4 +48,15 @@ func Wrap(h *conformance.Host, service string) []string {
 		args = append(args, "--"+sub+"="+strings.Join(parts, ";"))
 	}
 	return args
+}
+
+// NewAgent is the Awaited of a host whose agent is replaced at each start, and gets its id from the masters.
+func NewAgent(q plan.Query) any {
+	switch file, _ := q.(steps.File); {
+	case strings.HasSuffix(file.Path, "/meta/slaves/latest"):
+		return steps.FileFact{Kind: steps.Symlink, Target: path.Join(path.Dir(file.Path), "S-new")}
+	case strings.HasSuffix(file.Path, "/window"):
+		return steps.FileFact{Kind: steps.Regular, Content: []byte("replacing")}
+	}
+	return nil
 }

@@ -134,13 +134,23 @@ func (h *Host) do(op plan.Operation) error {
 	case steps.Upgrade: // see Upgrades
 	case steps.Tunnel: // there is no network here
 	case steps.WaitFor:
-		if ok, last := o.Until(h.Answer(o.Queries)); !ok {
+		if ok, last := o.Until(h.await(o.Queries)); !ok {
 			return fmt.Errorf("waited for %s, last seen: %s", o.What, last)
 		}
 	default:
 		panic(fmt.Sprintf("conformance: no way to do %T", op))
 	}
 	return nil
+}
+
+func (h *Host) await(qs []plan.Query) plan.Facts {
+	facts := h.Answer(qs)
+	for _, q := range qs {
+		if h.Awaited != nil && h.Awaited(q) != nil {
+			facts[q.Key()] = h.Awaited(q)
+		}
+	}
+	return facts
 }
 
 // call carries out a Call as a real lane does, but never waits or retries.

@@ -60,6 +60,9 @@ type Host struct {
 	Scripts map[string]func(*Host) error
 	// Remote answers HTTP, TCP, Ask and Process queries.
 	Remote func(*Host, plan.Query) any
+	// Awaited answers the queries of a wait whose facts a daemon would have made by then; nil leaves them to
+	// the host.
+	Awaited func(plan.Query) any
 	// Called takes Call operations, and returns the status and text of the
 	// answer.
 	Called func(*Host, steps.HTTP) (int, string)

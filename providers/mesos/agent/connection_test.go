@@ -1,0 +1,51 @@
+package agent
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// A restarted agent is back only if the leading master says so.
+func TestConnectionIsRenewed(t *testing.T) {
+	masters := operator.Masters{}
+	c := Connection{Latest: steps.File{Path: "/w/latest"}, Service: steps.Service{Name: "mesos-slave"},
+		Masters: &MastersView{Lanes: []string{"m1"}, Masters: masters}}
+	host := func(id string, pid int) plan.Facts {
+		f := plan.Facts{c.Service.Key(): steps.ServiceFact{MainPID: pid}}
+		if id != "" {
+			f[c.Latest.Key()] = steps.FileFact{Kind: steps.Symlink, Target: "/w/" + id}
+		}
+		return f
+	}
+	listing := func(agent string) steps.HTTPFact {
+		return steps.HTTPFact{Status: 200, Body: []byte(`{"slaves":[{"id":"S1","registered_time":100,` + agent + `}]}`)}
+	}
+	lanes := map[string]plan.Facts{"m1": {AskAgents(masters, "").Key(): listing(`"active":true`)}}
+	wait := c.Renewed(plan.Input{Facts: host("S1", 7), Lanes: lanes}, masters, 0)
+	for _, x := range []struct {
+		name, id string
+		pid      int
+		answer   steps.HTTPFact
+		lacks    string
+	}{
+		{"registered again", "S1", 8, listing(`"active":true,"reregistered_time":200`), ""},
+		{"drained, and registered again", "S1", 8, listing(`"deactivated":true,"reregistered_time":200`), ""},
+		{"not restarted", "S1", 7, listing(`"active":true`), ""},
+		{"a new agent", "S2", 8, listing(`"active":false`), ""},
+		{"disconnected", "S1", 8, listing(`"active":false,"reregistered_time":200`), "lost its connection"},
+		{"drained, and not heard of", "S1", 8, listing(`"deactivated":true`), "since its restart"},
+		{"given up", "S1", 8, steps.HTTPFact{Status: 200, Body: []byte(`{"slaves":[]}`)}, "doesn't list it"},
+		{"a new agent without an id", "", 8, listing(`"active":true`), "no master has given it an id"},
+		{"cut off", "S1", 8, steps.HTTPFact{Error: "connection refused"}, "connection refused"},
+	} {
+		f := host(x.id, x.pid)
+		f[AskAgents(masters, "S1").Key()] = x.answer
+		if ok, last := wait.Until(f); ok != (x.lacks == "") || !strings.Contains(last, x.lacks) {
+			t.Errorf("%s: %v %q", x.name, ok, last)
+		}
+	}
+}

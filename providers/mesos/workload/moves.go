@@ -1,0 +1,102 @@
+package workload
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// mostMoves is how often a rollout moves a task that could also stay.
+const mostMoves = 2
+
+// moves counts how often a run has moved tasks. Nobody tells which task replaces which, so a new task counts as the
+// successor of the most moved one of its app.
+type moves struct {
+	of   map[string]int // by id
+	next map[appKey]int
+}
+
+func (m *moves) count(a App, t Task) int {
+	if n, known := m.of[t.ID]; known {
+		return n
+	}
+	return m.next[a.key()]
+}
+
+// record notes that the tasks of an agent are about to move.
+func (m *moves) record(n *census, agent string) {
+	if m.of == nil {
+		m.of, m.next = map[string]int{}, map[appKey]int{}
+	}
+	for _, a := range n.apps {
+		for _, t := range a.Tasks {
+			m.of[t.ID] = m.count(a, t)
+		}
+		for _, t := range a.on(agent) {
+			m.next[a.key()] = max(m.next[a.key()], m.count(a, t)+1)
+		}
+	}
+}
+
+// Stays says why the agent with this id had better restart with its tasks than be drained; "" if nothing speaks
+// against a drain.
+func (c *Cluster) Stays(lanes map[string]plan.Facts, agent string) string {
+	now := c.planned(lanes)
+	others := now.without(agent)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var reasons []string
+	for _, a := range now.apps {
+		here := a.on(agent)
+		switch {
+		case len(here) == 0:
+		case a.Wanted == 1:
+			reasons = append(reasons, a.Name+" has one instance")
+		case now.noAgents == "" && (len(others) == 0 || a.Room != nil && a.Room(others) < min(a.Wanted, len(a.Tasks))):
+			reasons = append(reasons, "no other agent can run a task of "+a.Name)
+		case a.Serving == 1 && slices.Contains(here, a.with(Serving)[0]):
+			reasons = append(reasons, "no other task of "+a.Name+" serves")
+		case a.End == nil && len(here) > max(1, a.Spare()):
+			reasons = append(reasons, fmt.Sprintf("%d tasks of %s would end together", len(here), a.Name))
+		case slices.ContainsFunc(here, func(t Task) bool { return c.moves.count(a, t) >= mostMoves }):
+			reasons = append(reasons, "a task of "+a.Name+" has moved twice")
+		}
+	}
+	return some(reasons)
+}
+
+func (n *census) without(agent string) []Agent {
+	return providers.Filter(n.agents, func(g Agent) bool { return g.ID != agent })
+}
+
+// succeeds reports whether the only task of an app can get its successor on one of these agents before it ends, or is
+// getting it.
+func (a App) succeeds(others []Agent) bool {
+	return a.Succeed != nil && a.Wanted == 1 && a.Serving > 0 && (a.hasSuccessor() || a.Room(unused(others)) > 0)
+}
+
+func (a App) hasSuccessor() bool { return len(a.Tasks)-len(a.with(Failing)) > a.Wanted }
+
+// unused returns the agents that take tasks, with the resources that they have left.
+func unused(agents []Agent) (out []Agent) {
+	for _, g := range agents {
+		g.Resources = maps.Clone(g.Resources)
+		for name, amount := range g.Resources {
+			if total, scalar := amount.(float64); scalar {
+				g.Resources[name] = total - g.Used.Of(name)
+			}
+		}
+		if !g.Deactivated {
+			out = append(out, g)
+		}
+	}
+	return out
+}
+
+// UsesDocker reports whether any task runs with the containerizer docker.
+func (c *Cluster) UsesDocker(lanes map[string]plan.Facts) bool {
+	return slices.ContainsFunc(c.planned(lanes).alive, func(t mesosTask) bool { return t.Container.InDocker() })
+}
