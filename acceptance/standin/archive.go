@@ -9,11 +9,15 @@ import (
 	"path/filepath"
 )
 
-// archive writes sbin/ of a source installation of Mesos as a tar.gz.
+// archive writes a source installation of Mesos as a tar.gz. The agent only looks for its launcher there.
 func archive(o Options, bin, out string) error {
 	root := "mesos-" + o.Version + "/"
-	return tarball(bin, out, []string{root, root + "bin/", root + "etc/mesos/", root + "sbin/"},
-		[]string{root + "sbin/mesos-agent", root + "sbin/mesos-master"}, map[string]string{root + "sbin/mesos-slave": "mesos-agent"})
+	if err := os.WriteFile(filepath.Join(bin, "mesos-containerizer"), []byte("#!/bin/sh\n"), 0o755); err != nil {
+		return err
+	}
+	return tarball(bin, out, []string{root, root + "bin/", root + "etc/mesos/", root + "libexec/mesos/", root + "sbin/"},
+		[]string{root + "libexec/mesos/mesos-containerizer", root + "sbin/mesos-agent", root + "sbin/mesos-master"},
+		map[string]string{root + "sbin/mesos-slave": "mesos-agent"})
 }
 
 // release builds a tar.gz with bin/ below <name>-<version>/, as the releases of Marathon and

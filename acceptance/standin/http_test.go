@@ -116,7 +116,7 @@ func (c capture) replay(t *testing.T, base string) {
 	}
 	if o, ok := a.(object); ok && o.values["slaves"] != nil || strings.HasSuffix(c.path, "/frameworks") {
 		o.names = slices.DeleteFunc(o.names, func(n string) bool { // of masters, nobody reads these
-			return n == "completed_frameworks" || n != "frameworks" && strings.HasSuffix(c.path, "/state-summary")
+			return n == "completed_frameworks"
 		})
 		a = o
 	}

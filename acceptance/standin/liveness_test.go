@@ -122,6 +122,9 @@ func TestMinimumCapabilities(t *testing.T) {
 	const me = `{"agent_id":{"value":"$AGENT"}}`
 	o.ok("DEACTIVATE_AGENT", me)
 	older("AGENT_DRAINING")
+	o.a.signal(syscall.SIGTERM) // without ZooKeeper, it is slow to find the restarted master
+	o.a.status(5 * time.Second)
+	o.startAgent()
 	o.ok("REACTIVATE_AGENT", me)
 	older("")
 	o.ok("UPDATE_QUOTA", `{"force":true,"quota_configs":[{"role":"r","limits":{"cpus":{"value":1}}}]}`)

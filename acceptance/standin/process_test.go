@@ -50,6 +50,9 @@ type process struct {
 	done chan struct{}
 }
 
+// listeners has the newest process by its port.
+var listeners sync.Map
+
 type output struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -88,6 +91,11 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 	p.cmd.SysProcAttr = kernel.EndWithParent(&syscall.SysProcAttr{}, syscall.SIGKILL)
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
+	}
+	for _, arg := range args {
+		if port, ok := strings.CutPrefix(arg, "--port="); ok {
+			listeners.Store(port, p)
+		}
 	}
 	go func() {
 		_ = p.cmd.Wait() // the status is read from ProcessState

@@ -37,9 +37,11 @@ func agentArgs(work string, port, master int) []string {
 		"--no-hostname_lookup", "--no-systemd_enable_support", "--launcher=posix", "--attributes=rack:r1;zone:z1", "--resources=cpus:2;mem:1024;disk:2048;ports:[31000-31100]"}
 }
 
+// registered waits until the newest agent at an address has got its first answer. None of its metrics says so.
 func registered(t *testing.T, base string) {
 	t.Helper()
-	waitFor(t, "the agent to register", func() bool { return metric(base, "slave/registered") == 1 })
+	p, _ := listeners.Load(base[strings.LastIndexByte(base, ':')+1:])
+	p.(*process).says("egistered with master ")
 }
 
 // TestHTTP replays requests to a real master and a real agent.

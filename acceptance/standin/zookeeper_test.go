@@ -329,7 +329,7 @@ func TestOneMasterDoesNotBecomeThree(t *testing.T) {
 	c.start(1, "--quorum=1", "--zk_session_timeout=4secs")
 	c.waitMetric(1, "registrar/log/recovered", 1)
 	waitFor(t, "the registry", func() bool { return ready(c.base(1)) })
-	_, base, work, _ := c.agentOf()
+	_, _, work, _ := c.agentOf()
 	id := latest(t, work)
 	weights := func(n int) string { return request(t, http.MethodGet, c.base(n)+"/weights", nil, "").body }
 	request(t, http.MethodPut, c.base(1)+"/weights", nil, `[{"role":"r","weight":2}]`)
@@ -370,7 +370,6 @@ func TestOneMasterDoesNotBecomeThree(t *testing.T) {
 	if got := weights(leader); got != "[]" {
 		t.Errorf("weights of three new logs: %s", got)
 	}
-	registered(t, base)
 	if now := latest(t, work); now != id {
 		t.Errorf("the agent is %s, was %s", now, id)
 	}

@@ -40,6 +40,7 @@ type Agent struct {
 	mu         sync.Mutex
 	info       info.Agent
 	recovered  bool
+	detected   bool // it knows the address of a leading master
 	registered bool
 	master     string // pid of the master it is registered with
 	base       string // of that master

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
@@ -27,6 +28,9 @@ const (
 	executorMark = "STANDIN_EXECUTOR"
 	executorUser = "STANDIN_EXECUTOR_USER"
 )
+
+// defaultPath is the PATH of executors and tasks that get no other.
+const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 // process is the command executor: a process of its own that runs one task and
 // outlives its agent where the framework has checkpoints.
@@ -185,7 +189,7 @@ func signalName(s syscall.Signal) string { return strings.ToUpper(s.String()[:1]
 // launch starts the task's command in a session of its own.
 func (p *process) launch(t *task.Info) (*exec.Cmd, error) {
 	c := t.Command
-	args := []string{"/bin/sh", "-c", c.Value}
+	args := []string{"sh", "-c", c.Value}
 	if c.Shell != nil && !*c.Shell {
 		if c.Value == "" {
 			return nil, fmt.Errorf("this stand-in cannot run an image's own command")
@@ -195,20 +199,21 @@ func (p *process) launch(t *task.Info) (*exec.Cmd, error) {
 			args = args[1:]
 		}
 	}
-	path := args[0]
-	if c.Shell != nil && !*c.Shell {
-		found, err := exec.LookPath(c.Value)
-		if err != nil {
-			return nil, err
-		}
-		path = found
-	}
-	cmd := &exec.Cmd{Path: path, Args: args, Env: append(p.environ[:len(p.environ):len(p.environ)], "MESOS_TASK_ID="+t.ID.Value), Dir: p.env["MESOS_SANDBOX"], Stdout: os.Stdout, Stderr: os.Stderr,
+	cmd := &exec.Cmd{Args: args, Env: append(p.environ[:len(p.environ):len(p.environ)], "MESOS_TASK_ID="+t.ID.Value), Dir: p.env["MESOS_SANDBOX"], Stdout: os.Stdout, Stderr: os.Stderr,
 		SysProcAttr: kernel.EndWithParent(&syscall.SysProcAttr{Setsid: true}, syscall.SIGKILL)}
 	if c.Environment != nil {
 		for _, v := range c.Environment.Variables {
 			cmd.Env = append(cmd.Env, v.Name+"="+v.Value)
 		}
+	}
+	program := "sh"
+	if c.Shell != nil && !*c.Shell {
+		program = c.Value
+	}
+	if cmd.Path = lookUp(program, cmd.Dir, cmd.Env); cmd.Path == "" {
+		// The real executor has forked by now, so the task runs for a moment.
+		const fail = `echo "Failed to execute '$0': No such file or directory" >&2; exit 1`
+		cmd.Path, cmd.Args = "/bin/sh", []string{"sh", "-c", fail, program}
 	}
 	var who syscall.Credential
 	if n, _ := fmt.Sscanf(p.env[executorUser], "%d:%d", &who.Uid, &who.Gid); n == 2 {
@@ -220,6 +225,26 @@ func (p *process) launch(t *task.Info) (*exec.Cmd, error) {
 	}
 	fmt.Printf("Forked command at %d\n", cmd.Process.Pid)
 	return cmd, nil
+}
+
+// lookUp finds a task's program in its sandbox or in its own PATH, and returns "" if it is missing.
+func lookUp(program, sandbox string, environ []string) string {
+	path := defaultPath
+	for _, v := range environ {
+		if value, ok := strings.CutPrefix(v, "PATH="); ok {
+			path = value
+		}
+	}
+	dirs := append([]string{sandbox}, filepath.SplitList(path)...)
+	if filepath.IsAbs(program) {
+		dirs = []string{"/"}
+	}
+	for _, dir := range dirs {
+		if found, err := exec.LookPath(filepath.Join(dir, program)); err == nil {
+			return found
+		}
+	}
+	return ""
 }
 
 // follow keeps the connection to the agent. Without checkpoints the first loss is

@@ -60,7 +60,7 @@ func (a *Agent) metrics() map[string]info.Number {
 	endpoint.Usage(out, "slave/", a.info.Resources, task.Plain(a.used()))
 	out["slave/uptime_secs"] = info.Number(time.Since(a.start).Seconds())
 	a.taskMetrics(out)
-	if a.registered {
+	if a.detected { // whatever the name says (Mesos src/slave/slave.hpp, _registered)
 		out["slave/registered"] = 1
 	}
 	return out

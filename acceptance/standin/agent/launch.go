@@ -92,6 +92,17 @@ func (a *Agent) startExecutor(e *executor, runs string) error {
 			return err
 		}
 	}
+	if !a.hasLauncher() {
+		go a.gone(e, "terminated with signal Aborted")
+		return nil
+	}
+	patience := a.flags.Duration("executor_registration_timeout")
+	e.due = time.Now().Add(patience)
+	time.AfterFunc(patience, func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.overdue(e)
+	})
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{"mesos-executor", "--container=" + e.hello.Container}, Env: a.environment(e), Dir: e.dir,
 		Stdout: stdout, Stderr: stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if err := cmd.Start(); err != nil {
@@ -112,6 +123,25 @@ func (a *Agent) startExecutor(e *executor, runs string) error {
 		a.gone(e, how)
 	}()
 	return nil
+}
+
+// hasLauncher reports whether --launcher_dir is right. The double is its own launcher, so the
+// directory of the packages always is.
+func (a *Agent) hasLauncher() bool {
+	dir := filepath.Clean(a.flags.String("launcher_dir"))
+	_, err := os.Stat(filepath.Join(dir, "mesos-containerizer"))
+	return err == nil || dir == "/usr/libexec/mesos"
+}
+
+// overdue ends an executor that hasn't connected in time, and reports whether it is one.
+func (a *Agent) overdue(e *executor) bool {
+	if e.due.IsZero() || time.Now().Before(e.due) {
+		return false
+	}
+	a.status(e, task.Status{State: task.Failed, Source: task.FromAgent, Reason: "REASON_EXECUTOR_REGISTRATION_TIMEOUT",
+		Message: "Executor did not register within " + a.flags.String("executor_registration_timeout")})
+	e.destroy()
+	return true
 }
 
 // canRun goes by the containerizers and image providers that the flags enable.
@@ -160,7 +190,7 @@ func (a *Agent) environment(e *executor) []string {
 	var out []string
 	given := map[string]string{}
 	if text := a.flags.String("executor_environment_variables"); text != "" && json.Unmarshal([]byte(text), &given) == nil {
-		out = append(out, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
+		out = append(out, "PATH="+defaultPath)
 		for k, v := range given {
 			out = append(out, k+"="+v)
 		}
@@ -201,7 +231,7 @@ func (a *Agent) hello(w http.ResponseWriter, r *http.Request) {
 	}
 	a.mu.Lock()
 	e := a.find(in.Framework, in.Executor)
-	if e == nil || e.hello.Container != in.Container {
+	if e == nil || e.hello.Container != in.Container || a.overdue(e) {
 		a.mu.Unlock()
 		endpoint.Text(w, http.StatusNotFound, "no executor of this agent")
 		return
@@ -211,8 +241,9 @@ func (a *Agent) hello(w http.ResponseWriter, r *http.Request) {
 	e.orders.Serve(w, r)
 }
 
-// heard notes that an executor of an earlier run has connected.
+// heard notes that an executor has connected.
 func (a *Agent) heard(e *executor) {
+	e.due = time.Time{}
 	if e.recovering {
 		a.log.Infof("slave.cpp:5675", "Received re-registration message from executor '%s' of framework %s", e.hello.Executor, e.hello.Framework)
 		e.recovering = false

@@ -57,6 +57,8 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 	a := &Agent{build: build, log: log, flags: f, start: time.Now(), meta: filepath.Join(f.String("work_dir"), "meta"), environ: environ,
 		frameworks: map[string]*framework{}, counters: map[string]float64{}}
 	a.scheme, a.http = tls.Client()
+	// The link and one connection for all else stay open, so a firewall against new ones shows after a restart only.
+	a.http.Transport.(*http.Transport).MaxConnsPerHost = 2
 	a.pid = fmt.Sprintf("slave(1)@%s:%d", at.IP, at.Port)
 	log.Infof("slave.cpp:283", "Mesos agent started on (1)@%s:%d", at.IP, at.Port)
 	log.Infof("slave.cpp:284", "Flags at startup: %s", f.Line())

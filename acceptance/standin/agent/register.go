@@ -41,6 +41,7 @@ func detector(log *daemon.Log, f *flags.Set) func(*Agent) {
 	}
 	return func(a *Agent) {
 		a.log.Infof("slave.cpp:1475", "New master detected at master@%s:%s", host, port)
+		a.detect(true)
 		go a.attach(context.Background(), net.JoinHostPort(host, port), masterPingTimeout)
 	}
 }
@@ -51,7 +52,9 @@ func (a *Agent) followZooKeeper(u zkgroup.URL) {
 	logf := func(format string, args ...any) { a.log.Infof("group.cpp:341", format, args...) }
 	stop := func() {}
 	err := zkgroup.FollowLeader(u, timeout, logf, func(address string) {
-		if stop(); address == "" {
+		stop()
+		a.detect(address != "")
+		if address == "" {
 			a.log.Infof("detector.cpp:152", "Detected a new leader: None")
 			return
 		}
@@ -63,6 +66,12 @@ func (a *Agent) followZooKeeper(u zkgroup.URL) {
 	a.log.Exit("main.cpp:800", "Failed to create a master detector: %s", err)
 }
 
+func (a *Agent) detect(found bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.detected = found
+}
+
 // attach keeps this agent registered with one master until ctx ends. After a lost
 // link it waits for patience before it tries again.
 func (a *Agent) attach(ctx context.Context, master string, patience time.Duration) {
@@ -72,7 +81,7 @@ func (a *Agent) attach(ctx context.Context, master string, patience time.Duratio
 	}
 	a.log.Infof("slave.cpp:1540", "Detecting new master")
 	for ctx.Err() == nil {
-		if !a.register(ctx, base) {
+		if !a.register(ctx, master, base) {
 			endpoint.Sleep(ctx, max(a.flags.Duration("registration_backoff_factor"), 200*time.Millisecond))
 			continue
 		}
@@ -101,7 +110,7 @@ func (a *Agent) post(ctx context.Context, url string, in, out any) error {
 	return endpoint.Ask(ctx, a.http, http.MethodPost, url, in, out)
 }
 
-func (a *Agent) register(ctx context.Context, base string) bool {
+func (a *Agent) register(ctx context.Context, master, base string) bool {
 	a.mu.Lock()
 	in := wire.Registration{Info: a.info, PID: a.pid, Version: a.build.Version,
 		Capabilities: a.build.Since(capabilities)}
@@ -119,6 +128,10 @@ func (a *Agent) register(ctx context.Context, base string) bool {
 		return false
 	}
 	switch {
+	case !isAt(out.Master, master):
+		a.log.Warnf("slave.cpp:1690", "Ignoring registration message from %s because it is not the expected master: master@%s",
+			out.Master, master)
+		return false
 	case out.Refused:
 		a.log.Exit("slave.cpp:1663", "Master %s refused authentication", out.Master)
 	case out.Shutdown != "":
@@ -133,11 +146,17 @@ func (a *Agent) register(ctx context.Context, base string) bool {
 	if out.Reregistered {
 		a.log.Infof("slave.cpp:1832", "Re-registered with master %s", out.Master)
 	} else {
-		a.log.Infof("slave.cpp:1700", "Registered with master %s; given agent ID %s", out.Master, out.ID)
 		a.checkpoint()
+		a.log.Infof("slave.cpp:1700", "Registered with master %s; given agent ID %s", out.Master, out.ID)
 	}
 	a.resume()
 	return true
+}
+
+// isAt reports whether a process calls itself by the address at which it was asked.
+func isAt(pid, address string) bool {
+	at, err := net.ResolveTCPAddr("tcp4", address)
+	return err == nil && strings.HasSuffix(pid, "@"+at.String())
 }
 
 // listen keeps the link open until it breaks, and reports whether the master has dropped this

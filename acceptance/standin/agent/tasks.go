@@ -49,6 +49,7 @@ type executor struct {
 	// recovering is an executor of an earlier run that has not connected yet.
 	recovering bool
 	ending     time.Time // when it was told to shut down
+	due        time.Time // when a new executor must have connected; zero once it has
 }
 
 // command carries out what the master says about tasks.

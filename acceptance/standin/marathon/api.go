@@ -27,6 +27,7 @@ type request struct {
 }
 
 func (r *request) force() bool   { return r.query.Get("force") == "true" }
+func (r *request) scale() bool   { return r.query.Get("scale") == "true" }
 func (r *request) partial() bool { return r.query.Get("partialUpdate") != "false" }
 
 // embeds reports whether the answer shall hold more.
@@ -60,6 +61,7 @@ var routes = map[string]handler{
 	"GET /v2/apps/*/versions/*":    (*Marathon).showVersion,
 	"GET /v2/apps/*/tasks":         (*Marathon).appTasks,
 	"DELETE /v2/apps/*/tasks/*":    (*Marathon).killTask,
+	"POST /v2/tasks/delete":        (*Marathon).killTasks,
 	"PUT /v2/pods/*":               (*Marathon).changePod,
 	"DELETE /v2/pods/*":            (*Marathon).deletePod,
 	"GET /v2/pods/*::status":       (*Marathon).showPod,

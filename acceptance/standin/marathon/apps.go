@@ -46,7 +46,7 @@ func (m *Marathon) show(a *App, r *request, kind string) appView {
 	if r.embeds(kind + ".readiness") {
 		v.Readiness = m.readiness(a, len(v.Deployments) > 0)
 	}
-	if r.embeds(kind + ".lastTaskFailure") {
+	if kind == "app" || r.embeds("apps.lastTaskFailure") || r.embeds("apps.failures") {
 		v.Failure = m.failures[a.ID]
 	}
 	if kind == "app" || r.embeds("apps.tasks") {

@@ -217,11 +217,17 @@ func (m *Marathon) replace(act *action, app *App) bool {
 	return len(m.of(app.ID)) == n && m.ready(app, m.staying(app.ID)) == n && !slices.ContainsFunc(m.of(app.ID), func(i *instance) bool { return i.Version != app.Version })
 }
 
-// victims sorts instances by who goes first: those that do not run, then by the
-// app's kill selection.
+// victims sorts instances by who goes first: those that a request has chosen, those that do not
+// run, then by the app's kill selection.
 func victims(app *App, list []*instance) []*instance {
 	out := slices.Clone(list)
 	slices.SortStableFunc(out, func(a, b *instance) int {
+		if a.chosen != b.chosen {
+			if a.chosen {
+				return -1
+			}
+			return 1
+		}
 		if x, y := a.State == "TASK_RUNNING", b.State == "TASK_RUNNING"; x != y {
 			if y {
 				return -1

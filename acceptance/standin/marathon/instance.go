@@ -35,6 +35,7 @@ type instance struct {
 	StagedAt   string            `json:"stagedAt"`
 	StartedAt  string            `json:"startedAt"`
 	health     *health
+	chosen     bool // by the request that is scaling its app down
 	// stale is the last result of a check by Mesos of the previous task.
 	stale *result
 }

@@ -216,7 +216,7 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 		}
 		changed := *a
 		changed.Version, changed.VersionInfo = version, &VersionInfo{version, version}
-		if old != nil && same(old, a, true) {
+		if old != nil && same(old, a, true) && !slices.Contains(restarted, id) {
 			changed.VersionInfo.LastConfigChangeAt = old.VersionInfo.LastConfigChangeAt
 		} else {
 			m.numbered(&changed, old, next)

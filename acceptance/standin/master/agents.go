@@ -1,12 +1,14 @@
 package master
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
+	"github.com/clusterform/clusterform/acceptance/standin/task"
 	"github.com/clusterform/clusterform/acceptance/standin/wire"
 )
 
@@ -16,6 +18,8 @@ type agent struct {
 	pid          string
 	version      string
 	capabilities []string
+	registered   info.Number // when this master first admitted it
+	reregistered info.Number // when it last asked with its id, 0 if never
 	connected    bool
 	deactivated  bool            // by the operator
 	waiting      bool            // for a pong
@@ -59,17 +63,34 @@ func (m *Master) register(w http.ResponseWriter, r *http.Request) {
 	if !endpoint.Decode(w, r, &in) {
 		return
 	}
-	out := m.admit(in)
+	reached := m.reaches(r.Context(), in.PID)
+	out := m.admit(in, reached)
+	if !reached {
+		out = wire.Admission{Retry: "the answer can't reach " + in.PID}
+	}
 	out.Master = m.info.PID
 	endpoint.JSON(w, out)
 }
 
-func (m *Master) admit(in wire.Registration) wire.Admission {
+// reaches reports whether an agent answers at the address that it advertises. The real master
+// sends everything over a connection of its own to that address.
+func (m *Master) reaches(ctx context.Context, pid string) bool {
+	_, at, _ := strings.Cut(pid, "@")
+	url := m.registrar.scheme + "://" + at + "/health"
+	return endpoint.Ask(ctx, m.registrar.http, http.MethodGet, url, nil, nil) == nil
+}
+
+// admit handles a registration. An agent that isn't reached is admitted and disconnected at once,
+// unless it authenticates: that takes answers.
+func (m *Master) admit(in wire.Registration, reached bool) wire.Admission {
 	m.mu.Lock()
 	ready := m.leading() && m.recovered
 	m.mu.Unlock()
 	if !ready {
 		return wire.Admission{Retry: "not the leading master, or still recovering"}
+	}
+	if in.Principal != "" && !reached {
+		return wire.Admission{Retry: "authentication can't begin"}
 	}
 	if m.flags.Bool("authenticate_agents") || in.Principal != "" && m.secrets != nil {
 		if want, ok := m.secrets[in.Principal]; in.Principal != "" && (!ok || want != in.Secret) {
@@ -88,7 +109,7 @@ func (m *Master) admit(in wire.Registration) wire.Admission {
 		return wire.Admission{Retry: "agent is not authorized"}
 	}
 	if in.Info.ID != nil {
-		return m.readmit(in)
+		return m.readmit(in, reached)
 	}
 	m.mu.Lock()
 	for id, a := range m.agents { // the same daemon came back as a new agent
@@ -105,25 +126,30 @@ func (m *Master) admit(in wire.Registration) wire.Admission {
 	m.mu.Unlock()
 	in.Info.ID = &info.ID{Value: id}
 	m.registrar.mustChange(func(r *Registry) { r.Agents[id] = in.Info })
-	m.enter(in)
+	m.enter(in, reached, false)
 	m.log.Infof("master.cpp:6950", "Registered agent %s at %s (%s)", id, in.PID, in.Info.Hostname)
 	return wire.Admission{ID: id}
 }
 
 // enter adds an agent to those that this master knows, or updates it.
-func (m *Master) enter(in wire.Registration) {
+func (m *Master) enter(in wire.Registration, connected, again bool) {
 	id := in.Info.ID.Value
 	reg := m.registrar.read()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a := m.agents[id]
 	if a == nil {
-		a = &agent{}
+		a = &agent{registered: task.Now()}
 		m.agents[id] = a
 		go m.observe(id, a)
 	}
 	a.info, a.pid, a.version, a.capabilities = in.Info, in.PID, in.Version, in.Capabilities
-	a.connected, a.waiting, a.missed = true, true, 0
+	if again {
+		a.reregistered = task.Now()
+	}
+	if a.connected = connected; connected {
+		a.waiting, a.missed = true, 0
+	}
 	a.out.Clear()
 	a.deactivated = reg.Deactivated[id]
 	delete(m.returning, id)
@@ -131,9 +157,10 @@ func (m *Master) enter(in wire.Registration) {
 		a.tell(wire.Command{Type: "drain"})
 	}
 	m.admitted(id, in)
+	m.changed(id)
 }
 
-func (m *Master) readmit(in wire.Registration) wire.Admission {
+func (m *Master) readmit(in wire.Registration, reached bool) wire.Admission {
 	id := in.Info.ID.Value
 	reg := m.registrar.read()
 	if _, gone := reg.Gone[id]; gone {
@@ -163,7 +190,7 @@ func (m *Master) readmit(in wire.Registration) wire.Admission {
 			r.Agents[id] = in.Info
 		})
 	}
-	m.enter(in)
+	m.enter(in, reached, true)
 	m.log.Infof("master.cpp:7300", "Re-registered agent %s at %s (%s)", id, in.PID, in.Info.Hostname)
 	m.settle(id)
 	return wire.Admission{ID: id, Reregistered: true}

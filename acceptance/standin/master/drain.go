@@ -32,7 +32,7 @@ func (m *Master) drain(id string) error {
 				return says("Agent %s is part of a maintenance schedule under Machine %s (%s)", id, at.Hostname, at.IP)
 			}
 			if !slices.Contains(a.capabilities, "AGENT_DRAINING") {
-				return says("Agent %s does not have the AGENT_DRAINING capability", id)
+				return says("Agent %s is not capable of draining", id)
 			}
 		}
 		reg.Draining[id], reg.Deactivated[id], reg.Drains = agentDraining, true, true
@@ -108,19 +108,22 @@ func (m *Master) reactivate(id string) error {
 		delete(reg.Draining, id)
 		return nil
 	})
-	if err == nil {
-		m.activate(id, true)
+	if err == nil && !m.activate(id, true) {
+		return refuse(http.StatusConflict, "Agent removed while processing the call") // but the registry has changed
 	}
 	return err
 }
 
-func (m *Master) activate(id string, on bool) {
+// activate switches an agent's offers on or off, and reports whether it has registered with this master.
+func (m *Master) activate(id string, on bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if a := m.agents[id]; a != nil {
+	a := m.agents[id]
+	if a != nil {
 		a.deactivated = !on
 		m.changed(id)
 	}
+	return a != nil
 }
 
 // markGone removes an agent permanently, and tells it to end if it runs. The leader remembers

@@ -26,7 +26,7 @@ func (m *Master) routes() map[string]endpoint.Route {
 		"flags":         m.guarded("/flags", endpoint.View(m.flagsView)),
 		"redirect":      {Handle: m.redirect},
 		"state":         view(m.stateView),
-		"state-summary": view(m.frameworksView),
+		"state-summary": view(m.summaryView),
 		"slaves":        view(m.slavesView),
 		"frameworks":    view(m.frameworksView),
 		"weights":       m.setting(m.weights, http.MethodPut, m.updateWeights),

@@ -44,7 +44,7 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 
 	m := &Master{build: build, log: log, flags: f, start: time.Now(), agents: map[string]*agent{},
 		returning: map[string]info.Agent{}, sched: newAllocation()}
-	m.info = newInfo(build, at)
+	m.info, m.bound = newInfo(build, at), at.Listener.Addr().String()
 	log.Infof("master.cpp:448", "Master %s (%s) started on %s:%d", m.info.ID, m.info.Hostname, at.IP, at.Port)
 	log.Infof("master.cpp:451", "Flags at startup: %s", f.Line())
 	checkValues(log, f)

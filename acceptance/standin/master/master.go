@@ -46,6 +46,7 @@ type Master struct {
 	flags *flags.Set
 	info  Info
 	start time.Time
+	bound string // the address that it listens at, which may not be the one in info
 
 	registrar *registrar
 

@@ -18,11 +18,12 @@ func window(u *Unavailability) string {
 
 // makeInverse sends an inverse offer to every framework with tasks or offers on a scheduled
 // machine, and repeats it as if the answer had the default filter. Answers are only advice.
+// There are none for an agent that is drained or deactivated (Mesos src/master/master.cpp, inverseOffer).
 func (m *Master) makeInverse() {
 	reg := m.registrar.read()
 	for _, a := range m.sortedAgents() {
 		u := reg.unavailability(a.machine())
-		if u == nil || !a.connected {
+		if u == nil || !a.active() {
 			continue
 		}
 		agentID := a.info.ID.Value

@@ -95,6 +95,9 @@ func (r *registrar) members(ms []zkgroup.Member) {
 	r.peers = nil
 	for _, m := range ms {
 		if _, at, ok := strings.Cut(string(m.Data), "@"); ok {
+			if "master@"+at == r.m.info.PID {
+				at = r.m.bound // libprocess needs no network to reach itself
+			}
 			r.peers = append(r.peers, r.scheme+"://"+at+"/"+wire.Replica)
 		}
 	}

@@ -229,7 +229,7 @@ func TestGiveUpReturning(t *testing.T) {
 		m.returning[id] = a
 		m.registrar.mustChange(func(r *Registry) { r.Agents[id] = a })
 	}
-	m.enter(wire.Registration{Info: m.returning["S1"], PID: "slave(1)@10.0.0.1:5051"})
+	m.enter(wire.Registration{Info: m.returning["S1"], PID: "slave(1)@10.0.0.1:5051"}, true, true)
 	m.giveUpReturning(2)
 	reg := m.registrar.read()
 	if _, lost := reg.Unreachable["S0"]; !lost || len(reg.Unreachable) != 1 || len(reg.Agents) != 1 || len(m.returning) != 0 {

@@ -37,6 +37,17 @@ func newFramework(i task.Framework) *framework {
 
 func (f *framework) id() string { return f.info.ID.Value }
 
+// all lists its tasks in any state.
+func (f *framework) all() []*task.Task {
+	out := slices.Clone(f.done)
+	for _, list := range []map[string]*assigned{f.tasks, f.unreachable} {
+		for _, t := range list {
+			out = append(out, t.Task)
+		}
+	}
+	return out
+}
+
 // send sends an event to a connected framework. Other frameworks lose it, and agents repeat
 // updates.
 func (f *framework) send(event any) {

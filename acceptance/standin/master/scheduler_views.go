@@ -20,7 +20,7 @@ func (m *Master) sortedFrameworks() []*framework {
 	return out
 }
 
-// frameworksView is what /frameworks, /state-summary and /state say about frameworks.
+// frameworksView is what /frameworks says about frameworks.
 func (m *Master) frameworksView(r *http.Request) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -52,11 +52,17 @@ func (m *Master) slave(reg *Registry, a *agent, long bool) info.Object {
 	o := info.Object{
 		{Name: "id", Value: id}, {Name: "hostname", Value: a.info.Hostname}, {Name: "port", Value: a.info.Port},
 		{Name: "attributes", Value: info.AttributeMap(a.info.Attributes)}, {Name: "pid", Value: a.pid},
+		{Name: "registered_time", Value: a.registered},
+	}
+	if a.reregistered > 0 {
+		o = append(o, info.Field{Name: "reregistered_time", Value: a.reregistered})
+	}
+	o = append(o, info.Object{
 		{Name: "resources", Value: info.Summary(a.info.Resources)},
 		{Name: "used_resources", Value: info.Summary(task.Plain(used))}, {Name: "reserved_resources", Value: reserved},
 		{Name: "unreserved_resources", Value: info.Summary(task.Plain(byRole[""]))},
 		{Name: "active", Value: a.active()},
-	}
+	}...)
 	if len(a.info.Domain) > 0 {
 		o = append(o, info.Field{Name: "domain", Value: a.info.Domain})
 	}
@@ -105,4 +111,33 @@ func (m *Master) stateView(r *http.Request) any {
 	o := info.Object{{Name: "version", Value: m.build.Version}, {Name: "hostname", Value: m.info.Hostname},
 		{Name: "activated_slaves", Value: info.Number(len(active))}}
 	return append(append(o, m.slaves("", false)...), info.Field{Name: "frameworks", Value: m.frameworkList(m.caller(r))})
+}
+
+// summaryStates are those of tasks that /state-summary counts.
+var summaryStates = []string{task.Staging, task.Starting, task.Running, task.Killing, task.Finished, task.Killed,
+	task.Failed, task.Lost, task.Error, task.Unreachable}
+
+// summaryView lists agents with the numbers of their tasks, also of those that have ended, and frameworks.
+func (m *Master) summaryView(r *http.Request) any {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	list, reg := []any{}, m.registrar.read()
+	for _, a := range m.sortedAgents() {
+		counts, frameworks := map[string]int{}, []string{}
+		for _, f := range m.sortedFrameworks() {
+			for _, t := range f.all() {
+				if t.Agent == *a.info.ID {
+					counts[t.State]++
+					frameworks = append(frameworks, f.id())
+				}
+			}
+		}
+		o := m.slave(&reg, a, false)
+		for _, state := range summaryStates {
+			o = append(o, info.Field{Name: state, Value: counts[state]})
+		}
+		list = append(list, append(o, info.Field{Name: "framework_ids", Value: slices.Compact(frameworks)}))
+	}
+	return info.Object{{Name: "hostname", Value: m.info.Hostname}, {Name: "slaves", Value: list},
+		{Name: "frameworks", Value: m.frameworkList(m.caller(r))}}
 }

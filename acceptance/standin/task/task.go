@@ -249,8 +249,12 @@ func New(framework string, i Info) *Task {
 		Container: i.Container, Check: i.Check}
 }
 
-// Add writes a status into the record. A task that has ended keeps its state.
+// Add writes a status into the record, in place of the last one if that has the same state. A task
+// that has ended keeps its state.
 func (t *Task) Add(s Status) {
+	if n := len(t.Statuses); n > 0 && t.Statuses[n-1].State == s.State {
+		t.Statuses = slices.Clone(t.Statuses[:n-1]) // copies of the task share the list
+	}
 	t.Statuses = append(t.Statuses, s)
 	if !Terminal(t.State) {
 		t.State = s.State
