@@ -82,8 +82,14 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &process{t: t, cmd: exec.Command(self, args...), out: &output{}, done: make(chan struct{})}
-	p.cmd.Env = append([]string{"STANDIN_AS=" + name, "STANDIN_VERSION=" + version, "PATH=" + os.Getenv("PATH"),
+	return startFile(t, self, append([]string{"STANDIN_AS=" + name, "STANDIN_VERSION=" + version}, env...), args...)
+}
+
+// startFile runs a program until the test ends.
+func startFile(t *testing.T, file string, env []string, args ...string) *process {
+	t.Helper()
+	p := &process{t: t, cmd: exec.Command(file, args...), out: &output{}, done: make(chan struct{})}
+	p.cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"),
 		"GORACE=atexit_sleep_ms=0",                          // with the race detector programs sleep a second before they end
 		"LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT="}, // tests look often
 		env...)
@@ -105,12 +111,12 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 		_ = p.cmd.Process.Kill() // it may have ended
 		<-p.done
 		for _, arg := range args {
-			if dir, ok := strings.CutPrefix(arg, "--work_dir="); ok && name != "mesos-master" {
+			if dir, ok := strings.CutPrefix(arg, "--work_dir="); ok {
 				endTasks(t, dir)
 			}
 		}
 		if t.Failed() {
-			t.Logf("%s %s:\n%s", name, strings.Join(args, " "), p.out)
+			t.Logf("%s:\n%s", strings.Join(args, " "), p.out)
 		}
 	})
 	return p
@@ -120,17 +126,21 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 func endTasks(t *testing.T, workDir string) {
 	t.Helper()
 	waitFor(t, "the end of the tasks in "+workDir, func() bool {
-		links, _ := filepath.Glob("/proc/[0-9]*/cwd") // the pattern is valid
-		none := true
-		for _, link := range links {
-			if dir, _ := os.Readlink(link); strings.HasPrefix(dir, filepath.Join(workDir, "slaves")+"/") {
-				pid, _ := strconv.Atoi(strings.Split(link, "/")[2]) // the pattern matches numbers
-				_ = syscall.Kill(pid, syscall.SIGKILL)              // it may have ended
-				none = false
-			}
-		}
-		return none
+		return signalTasks(workDir, syscall.SIGKILL) == 0
 	})
+}
+
+// signalTasks signals the executors and tasks of a test's agent, and returns their number.
+func signalTasks(workDir string, s syscall.Signal) (n int) {
+	links, _ := filepath.Glob("/proc/[0-9]*/cwd") // the pattern is valid
+	for _, link := range links {
+		if dir, _ := os.Readlink(link); strings.HasPrefix(dir, filepath.Join(workDir, "slaves")+"/") {
+			pid, _ := strconv.Atoi(strings.Split(link, "/")[2]) // the pattern matches numbers
+			_ = syscall.Kill(pid, s)                            // it may have ended
+			n++
+		}
+	}
+	return n
 }
 
 // status waits for the end and returns the exit status as a shell shows it.
@@ -156,14 +166,22 @@ func (p *process) says(text string) {
 	waitFor(p.t, "output "+text, func() bool { return strings.Contains(p.out.String(), text) })
 }
 
+// patience is the limit of a wait. Real programs are slow to start.
+func patience() time.Duration {
+	if os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS") != "" {
+		return 3 * time.Minute
+	}
+	return 30 * time.Second
+}
+
 func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(patience()); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if ok() {
 			return
 		}
 	}
-	t.Fatalf("waited 30s for %s", what)
+	t.Fatalf("waited %v for %s", patience(), what)
 }
 
 // freePort reserves a port on all of 127.0.0.0/8 until the test ends. Its socket doesn't listen, so a double can

@@ -26,7 +26,8 @@ type scheduler struct {
 	id     string
 	body   io.ReadCloser
 	mu     sync.Mutex
-	events []event
+	events []event           // that nobody has waited for
+	latest map[string]string // the newest event of each type
 	ended  bool
 	noAcks bool // updates are left unacknowledged
 }
@@ -69,7 +70,23 @@ const capabilities = `"capabilities":[{"type":"RESERVATION_REFINEMENT"},{"type":
 // framework comes back.
 func subscribe(t *testing.T, base, id, more string) *scheduler {
 	t.Helper()
-	s := &scheduler{t: t, url: base + "/api/v1/scheduler", id: id}
+	s := trySubscribe(t, base, id, more)
+	if s.id == "" {
+		t.Fatalf("not subscribed: %s", s.newest("ERROR"))
+	}
+	return s
+}
+
+func (s *scheduler) newest(kind string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.latest[kind]
+}
+
+// trySubscribe returns a scheduler without an id if the master answers with an error.
+func trySubscribe(t *testing.T, base, id, more string) *scheduler {
+	t.Helper()
+	s := &scheduler{t: t, url: base + "/api/v1/scheduler", id: id, latest: map[string]string{}}
 	own, call := "", ""
 	if id != "" {
 		own, call = fmt.Sprintf(`,"id":{"value":%q}`, id), fmt.Sprintf(`"framework_id":{"value":%q},`, id)
@@ -90,9 +107,7 @@ func subscribe(t *testing.T, base, id, more string) *scheduler {
 	t.Cleanup(func() { s.body.Close() })
 	go s.read()
 	e := s.wait("SUBSCRIBED", func(e event) bool { return e.Type == "SUBSCRIBED" || e.Type == "ERROR" })
-	if s.id = e.Subscribed.FrameworkID.Value; s.id == "" {
-		t.Fatalf("not subscribed: %s", e.raw)
-	}
+	s.id = e.Subscribed.FrameworkID.Value
 	return s
 }
 
@@ -115,7 +130,7 @@ func (s *scheduler) read() {
 		if err := json.Unmarshal(rec, &e); err != nil {
 			s.t.Errorf("%s: %v", rec, err)
 		}
-		s.events = append(s.events, e)
+		s.events, s.latest[e.Type] = append(s.events, e), e.raw
 		if gone := e.Rescind.OfferID.Value; gone != "" {
 			s.events = slices.DeleteFunc(s.events, func(e event) bool { return len(e.Offers.Offers) > 0 && e.Offers.Offers[0].ID.Value == gone })
 		}

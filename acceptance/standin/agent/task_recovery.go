@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
+	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
 	"github.com/clusterform/clusterform/acceptance/standin/wire"
 )
@@ -56,6 +57,7 @@ func (a *Agent) recoverTasks() {
 	if a.info.ID == nil {
 		return
 	}
+	a.checkFrameworks()
 	runs, _ := filepath.Glob(filepath.Join(a.meta, "slaves", a.info.ID.Value, "frameworks", "*", "executors", "*", "runs", "latest")) // a good pattern
 	a.mu.Lock()
 	for _, latest := range runs {
@@ -80,6 +82,22 @@ func (a *Agent) recoverTasks() {
 					"" + cmp.Or(a.flags.String("executor_reregistration_timeout"), "2secs")})
 			e.destroy()
 		}
+		a.mu.Unlock()
+	}
+}
+
+// checkFrameworks ends a strict agent if the metadata of a framework is damaged. Another counts the error.
+func (a *Agent) checkFrameworks() {
+	files, _ := filepath.Glob(filepath.Join(a.meta, "slaves", a.info.ID.Value, "frameworks", "*", "framework.info"))
+	for _, file := range files {
+		if data, _ := os.ReadFile(file); json.Valid(data) {
+			continue
+		}
+		if a.flags.Bool("strict") {
+			a.failRecovery(info.Says("Failed to read framework info from '%s': Failed to deserialize message", file))
+		}
+		a.mu.Lock()
+		a.counters["slave/recovery_errors"]++
 		a.mu.Unlock()
 	}
 }

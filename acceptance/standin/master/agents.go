@@ -108,6 +108,9 @@ func (m *Master) admit(in wire.Registration, reached bool) wire.Admission {
 		m.log.Warnf("master.cpp:6500", "Refusing registration of agent at %s because it is not authorized", in.PID)
 		return wire.Admission{Retry: "agent is not authorized"}
 	}
+	if reg := m.registrar.read(); reg.isDown((&agent{info: in.Info, pid: in.PID}).machine()) {
+		return wire.Admission{Shutdown: "Machine is `DOWN`"}
+	}
 	if in.Info.ID != nil {
 		return m.readmit(in, reached)
 	}

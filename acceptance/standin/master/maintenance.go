@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
+	"github.com/clusterform/clusterform/acceptance/standin/wire"
 )
 
 // MachineID names a machine. Two are the same if their addresses are and their host names only
@@ -49,7 +50,7 @@ func (r *Registry) unavailability(id MachineID) *Unavailability {
 func (a *agent) machine() MachineID { return MachineID{a.info.Hostname, a.ip()} }
 
 // maintenance are the endpoints of the schedule; they exist from 0.25.0 on. Machines can be
-// scheduled, but not taken down.
+// taken down, but not brought up again.
 func (m *Master) maintenance() map[string]endpoint.Route {
 	if !m.build.AtLeast("0.25.0") {
 		return nil
@@ -61,6 +62,7 @@ func (m *Master) maintenance() map[string]endpoint.Route {
 	}
 	return map[string]endpoint.Route{
 		"maintenance/schedule": m.setting(m.scheduleView, http.MethodPost, m.setSchedule),
+		"machine/down":         {Realm: "readwrite", Methods: []string{http.MethodPost}, Handle: m.leaderOnly(m.takeDown)},
 		"maintenance/status":   {Realm: "readonly", Handle: m.leaderOnly(status)},
 	}
 }
@@ -110,6 +112,35 @@ func (m *Master) setSchedule(p who, body []byte) error {
 	return nil
 }
 
+func (r *Registry) isDown(id MachineID) bool {
+	return slices.ContainsFunc(r.Down, func(x MachineID) bool { return x.key() == id.key() })
+}
+
+// takeDown ends the agents of scheduled machines, and keeps them away.
+func (m *Master) takeDown(w http.ResponseWriter, r *http.Request) {
+	var ids []MachineID
+	if !endpoint.Decode(w, r, &ids) {
+		return
+	}
+	done(w, m.registrar.attempt(func(reg *Registry) error {
+		for _, id := range ids {
+			if reg.unavailability(id) == nil {
+				return says("Machine '%s' is not part of a maintenance schedule", id)
+			}
+		}
+		reg.Down = append(reg.Down, ids...)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		for id, a := range m.agents {
+			if reg.isDown(a.machine()) {
+				reg.forget(id)
+				m.end(id, takenDown, wire.Command{Type: "shutdown", Message: takenDown.message})
+			}
+		}
+		return nil
+	}))
+}
+
 // scheduleView is the schedule. It looks empty to a caller who may not see it.
 func (m *Master) scheduleView(p who) any {
 	if list := m.registrar.read().Schedule; len(list) > 0 && p.may("get_maintenance_schedules", "") {
@@ -120,14 +151,18 @@ func (m *Master) scheduleView(p who) any {
 
 // maintenanceStatus lists the machines of the schedule, if the caller may see them.
 func (m *Master) maintenanceStatus(p who) any {
-	var list []any
-	for _, w := range m.registrar.read().Schedule {
+	out, reg := map[string][]any{}, m.registrar.read()
+	if !p.may("get_maintenance_statuses", "") {
+		return out
+	}
+	for _, w := range reg.Schedule {
 		for _, id := range w.MachineIDs {
-			list = append(list, map[string]any{"id": id})
+			if reg.isDown(id) {
+				out["down_machines"] = append(out["down_machines"], id)
+			} else {
+				out["draining_machines"] = append(out["draining_machines"], map[string]any{"id": id})
+			}
 		}
 	}
-	if list == nil || !p.may("get_maintenance_statuses", "") {
-		return struct{}{}
-	}
-	return map[string]any{"draining_machines": list}
+	return out
 }

@@ -20,6 +20,7 @@ type Registry struct {
 	Quotas      []Quota                    `json:"quotas,omitempty"`
 	Dynamic     map[string][]task.Resource `json:"dynamic,omitempty"`     // reservations by agent
 	Schedule    []Window                   `json:"schedule,omitempty"`    // of maintenance
+	Down        []MachineID                `json:"down,omitempty"`        // machines of the schedule
 	Draining    map[string]string          `json:"draining,omitempty"`    // by agent: DRAINING or DRAINED
 	Deactivated map[string]bool            `json:"deactivated,omitempty"` // by agent, draining ones too
 	// Drains means that masters need to support draining to read this registry. It is cleared

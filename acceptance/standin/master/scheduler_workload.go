@@ -18,6 +18,7 @@ var (
 	unreachable  = removal{task.Unreachable, "REASON_AGENT_REMOVED", "health check timed out"}
 	markedGone   = removal{task.GoneByOperator, "REASON_AGENT_REMOVED_BY_OPERATOR", "Agent marked gone by operator"}
 	unregistered = removal{task.Gone, "REASON_AGENT_REMOVED", "the agent unregistered"}
+	takenDown    = removal{task.Gone, "REASON_AGENT_REMOVED", "Operator initiated 'Machine DOWN'"}
 	replaced     = removal{task.Gone, "REASON_AGENT_REMOVED", "a new agent registered at the same address"}
 )
 
