@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/process"
@@ -33,6 +35,13 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			Queries: process.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
 			Until: func(f plan.Facts) (bool, string) { return masterWell(f, own) },
 			Hint:  c.ElectionHint(),
+		},
+		before: func(in plan.Input) []plan.Operation {
+			if !c.TLS.On || len(c.Masters.Nodes) < 2 || !operator.HealthOf(in.Facts, own).Leads() {
+				return nil
+			}
+			url, address := secret.New(c.Election.ZK.Reveal()), net.JoinHostPort(n.Reached(c.Masters.Flags))
+			return []plan.Operation{master.ForgetOldReplicas(url, address)}
 		},
 		now: func(in plan.Input, wait steps.WaitFor) steps.WaitFor {
 			// The leader answers only after it has read its registry.
@@ -166,11 +175,11 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 type gate struct {
 	own  steps.HTTP
 	wait steps.WaitFor
-	// now adapts the wait to what the plan has read, and may add questions to other daemons. after
-	// is what the gate waits for in addition. Both may be nil.
-	now   func(plan.Input, steps.WaitFor) steps.WaitFor
-	after func(plan.Input) []plan.Operation
-	watch watch
+	// now adapts the wait to what the plan has read, and may add questions to other daemons. before and
+	// after are the gate's other operations. Each may be nil.
+	now           func(plan.Input, steps.WaitFor) steps.WaitFor
+	before, after func(plan.Input) []plan.Operation
+	watch         watch
 }
 
 func (g gate) Queries() []plan.Query { return []plan.Query{g.own} }
@@ -183,6 +192,9 @@ func (g gate) Diff(in plan.Input) plan.Change {
 			wait = g.now(in, wait)
 		}
 		ops := []plan.Operation{wait}
+		if g.before != nil {
+			ops = append(g.before(in), wait)
+		}
 		if g.after != nil {
 			ops = append(ops, g.after(in)...)
 		}

@@ -1,0 +1,309 @@
+//go:build acceptance
+
+package apps
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/acceptance/harness/traffic"
+	"github.com/clusterform/clusterform/steps/lab"
+)
+
+const gatesHCL = `
+clusterform { name = "gates" }
+
+variable "agent_flags" { default = {} }
+variable "master_flags" { default = {} }
+variable "rack" { default = "r1" }
+variable "instances" { default = 3 }
+variable "drain" {
+  type    = string
+  default = null
+}
+` + mesostest.PackagesHCL + `
+zookeeper "main" {
+  hosts = host.m1
+  heap  = "128MB"
+}
+
+mesos "prod" {
+  version   = %q
+  source    = package_source.mesos
+  zookeeper = zookeeper.main
+
+  masters {
+    hosts = [host.m1, host.m2, host.m3]
+    flags = var.master_flags
+  }
+
+  agents "default" {
+    hosts      = [host.a1, host.a2, host.a3]
+    credential = "agent"
+    launcher   = "posix"
+    isolators  = ["posix/cpu", "posix/mem"]
+    attributes = { rack = var.rack }
+    resources  = { cpus = 2, mem = "1GB", disk = "1GB", ports = "31000-32000" }
+    flags      = merge({ systemd_enable_support = "false" }, var.agent_flags)
+  }
+
+  credential "agent" { secret = sensitive("sesame-agent") }
+  authentication { agents = true }
+
+  rollout { drain = var.drain }
+}
+
+marathon "main" {
+  hosts   = host.m1
+  version = "1.10.26"
+  source  = package_source.marathon
+  mesos   = mesos.prod
+  role    = "apps"
+  heap    = "300MB"
+}
+`
+
+// servedApp is an app block with a name, instances and further lines.
+func servedApp(name, instances, more string) string {
+	_, server, _ := strings.Cut(slowServer, "done; ")
+	return fmt.Sprintf(`
+app %q {
+  platform  = marathon.main
+  command   = %q
+  instances = %s
+  cpus      = 0.1
+  memory    = "64MB"
+  port "http" {}
+  marathon {
+    healthChecks = [{ protocol = "MESOS_HTTP", path = "/", portIndex = 0, delaySeconds = 0, intervalSeconds = 1 }]
+  }
+  %s
+}
+`, name, server, instances, more)
+}
+
+// gated is a cluster of three masters and three agents, with Marathon.
+type gated struct {
+	s *lab.State
+	d harness.Dir
+	*visitor
+}
+
+var gatedAgents = []string{"a1", "a2", "a3"}
+
+func newGated(t *testing.T, name, apps string) gated {
+	suite.InTurn(t)
+	s := suite.NewLab(t, name, suite.JavaBase, "m1", "m2", "m3", "a1", "a2", "a3")
+	mesos, marathon := mesostest.Packages(t)
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(gatesHCL, mesos.File, marathon, mesos.Version),
+		"apps.cf.hcl": apps, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	return gated{s, d, &visitor{marathon: "http://" + suite.Address(t, s, "m1") + ":8080", known: map[string][]string{}}}
+}
+
+// apply runs with these variables, while a client asks apps. It fails the test if one of them doesn't answer.
+func (g gated) apply(t *testing.T, code int, apps []string, variables ...string) harness.Result {
+	t.Helper()
+	args := []string{"apply", "-auto-approve"}
+	for _, v := range variables {
+		args = append(args, "-var="+v)
+	}
+	requests, failed := 0, 0
+	stop := traffic.Repeat(200*time.Millisecond, func() {
+		for _, app := range apps {
+			// A task may have been replaced between the two questions of the first attempt.
+			if requests++; g.answers(app) == 0 && g.answers(app) == 0 {
+				failed++
+			}
+		}
+	})
+	defer stop()
+	began := time.Now()
+	r := suite.Must(t, g.d, code, args...)
+	stop()
+	t.Logf("%v took %s; %d of %d requests failed\n%s", variables, time.Since(began).Round(time.Second), failed, requests,
+		r.Stderr)
+	if failed > 0 {
+		t.Errorf("%d requests failed", failed)
+	}
+	return r
+}
+
+// reject makes a host refuse new connections to a port from some hosts, until the returned function is called.
+func (g gated) reject(t *testing.T, host, port string, from ...string) (allow func()) {
+	var sources []string
+	for _, h := range from {
+		sources = append(sources, suite.Address(t, g.s, h))
+	}
+	rule := func(verb string) {
+		out, err := exec.Command("nsenter", "--net="+filepath.Join(g.s.Dir, "hosts", host, "net"), "iptables", verb,
+			"INPUT", "-p", "tcp", "--syn", "--dport", port, "-s", strings.Join(sources, ","), "-j", "REJECT").CombinedOutput()
+		if err != nil {
+			t.Fatalf("iptables: %v: %s", err, out)
+		}
+	}
+	rule("-A")
+	return func() { rule("-D") }
+}
+
+func (g gated) agentProcesses(t *testing.T) (pids []string) {
+	for _, h := range gatedAgents {
+		pids = append(pids, suite.On(t, g.s, h, "systemctl show -p MainPID --value mesos-slave"))
+	}
+	return pids
+}
+
+// TestAcceptanceUselessMembers makes changes after which a daemon runs, but can't do its job. Each must stop at the
+// first member, name its cause, and cost no request.
+func TestAcceptanceUselessMembers(t *testing.T) {
+	g := newGated(t, "accuseless", servedApp("web", "var.instances", ""))
+	const harmless, needed, idle = `agent_flags={gc_delay="2days"}`, "drain=needed", "instances=0"
+	const noLauncher = `agent_flags={launcher_dir="/usr/lib/mesos"}`
+	masters := []string{"m1", "m2", "m3"}
+	fromMasters := func(t *testing.T) (undo []func()) {
+		for _, h := range gatedAgents {
+			undo = append(undo, g.reject(t, h, "5051", masters...))
+		}
+		return undo
+	}
+	fromAgents := func(t *testing.T) (undo []func()) {
+		for _, h := range masters {
+			undo = append(undo, g.reject(t, h, "5050", gatedAgents...))
+		}
+		return undo
+	}
+	for _, c := range []struct {
+		name, change, mode string
+		firewall           func(*testing.T) []func()
+		cause              string
+	}{
+		{"no launcher", noLauncher, "", nil, "TASK_FAILED"},
+		{"no time for executors", `agent_flags={executor_registration_timeout="1ms"}`, needed, nil, "within 1ms"},
+		{"no shell in PATH", `agent_flags={executor_environment_variables="{\"PATH\":\"/opt/bin\"}"}`, needed, nil,
+			"TASK_FAILED"},
+		{"wrong address", `agent_flags={advertise_ip="127.0.0.1"}`, "", nil, `reach it at 127\.0\.0\.1:5051`},
+		{"masters can't connect", harmless, "", fromMasters, "hasn't registered with the leading master|lost its conn"},
+		{"masters can't connect, in place", harmless, needed, fromMasters, "lost its connection"},
+		{"agents can't connect", harmless, needed, fromAgents, "(?i)connection refused"},
+		{"no launcher, idle", noLauncher, idle, nil, "TASK_FAILED"},
+		{"wrong port", `agent_flags={advertise_port="5999"}`, idle, nil, `reach it at \S+:5999`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			apps, mode := []string{"/web"}, strings.Fields(c.mode)
+			if c.mode == idle {
+				apps = nil
+				g.apply(t, 0, nil, mode...)
+			}
+			var undo []func()
+			if c.firewall != nil {
+				undo = c.firewall(t)
+			}
+			before := g.agentProcesses(t)
+			r := g.apply(t, 1, apps, append(mode, c.change)...)
+			suite.Want(t, suite.OneLine(r.Stderr), c.cause)
+			restarted := slices.DeleteFunc(g.agentProcesses(t), func(pid string) bool { return slices.Contains(before, pid) })
+			if len(restarted) > 1 {
+				t.Errorf("the change has reached %d agents", len(restarted))
+			}
+			if len(restarted) > 0 {
+				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, "Agents +2 of 3 well")
+			}
+			for _, allow := range undo {
+				allow()
+			}
+			g.apply(t, 0, apps, mode...)
+			mesostest.WantAgents(t, g.s, mesostest.Leader(t, g.s, masters...), gatedAgents...)
+		})
+	}
+
+	t.Run("wrong address of the masters", func(t *testing.T) {
+		g.apply(t, 0, nil)
+		leader := mesostest.Leader(t, g.s, masters...)
+		r := g.apply(t, 1, []string{"/web"}, `master_flags={advertise_ip="127.0.0.1"}`)
+		suite.Want(t, suite.OneLine(r.Stderr), `reachable at 127\.0\.0\.1:5050`, "was restored")
+		if now := mesostest.Leader(t, g.s, masters...); now != leader {
+			t.Errorf("%s led, and now %s does", leader, now)
+		}
+		suite.Must(t, g.d, 0, "plan", "-detailed-exitcode")
+	})
+
+	// Standbys make no offers, so this shows only when a changed master leads.
+	t.Run("masters that offer nothing", func(t *testing.T) {
+		r := g.apply(t, 1, []string{"/web"}, `master_flags={min_allocatable_resources="cpus:99"}`)
+		suite.Want(t, suite.OneLine(r.Stderr), "offers it to nobody", "m1 was restored", "m2 was restored",
+			"m3 was restored")
+		suite.Must(t, g.d, 0, "plan", "-detailed-exitcode")
+		suite.Must(t, g.d, 0, "verify")
+	})
+}
+
+// TestAcceptanceMaintenanceWindows changes agents under a database and an app with one instance.
+func TestAcceptanceMaintenanceWindows(t *testing.T) {
+	g := newGated(t, "accwindows", servedApp("web", "3", "")+servedApp("single", "1", ""))
+	suite.Write(t, g.d, "db.cf.hcl", servedApp("db", "1", `volume "data" { size = "20MB" }`))
+	suite.Must(t, g.d, 0, "apply", "-auto-approve")
+	leader := "http://" + suite.Address(t, g.s, mesostest.Leader(t, g.s, "m1", "m2", "m3")) + ":5050"
+	const foreign = `{"windows":[{"machine_ids":[{"hostname":"other","ip":"10.9.9.9"}],` +
+		`"unavailability":{"start":{"nanoseconds":1900000000000000000}}}]}`
+	(&visitor{marathon: leader}).send(t, http.MethodPost, "/maintenance/schedule", foreign)
+	scheduled := func() (addresses []string) {
+		var status struct {
+			Machines []struct{ ID struct{ IP string } } `json:"draining_machines"`
+		}
+		_ = mesostest.GetJSON(leader+"/maintenance/status", &status) // the foreign window shows that it has answered
+		for _, m := range status.Machines {
+			addresses = append(addresses, m.ID.IP)
+		}
+		return addresses
+	}
+	onlyForeign := func(t *testing.T) {
+		if got := scheduled(); !slices.Equal(got, []string{"10.9.9.9"}) {
+			t.Errorf("the schedule has %v", got)
+		}
+	}
+	all := []string{"/web", "/single", "/db"}
+
+	t.Run("a restart costs no request, and each agent has its window", func(t *testing.T) {
+		seen := map[string]bool{}
+		stop := traffic.Repeat(100*time.Millisecond, func() {
+			for _, address := range scheduled() {
+				seen[address] = true
+			}
+		})
+		defer stop()
+		r := g.apply(t, 0, all, `agent_flags={gc_delay="2days"}`)
+		stop()
+		suite.Want(t, suite.OneLine(r.Stdout), "its tasks keep running: /db has one instance")
+		for _, h := range gatedAgents {
+			if !seen[suite.Address(t, g.s, h)] {
+				t.Errorf("%s was never in the schedule, only %v", h, seen)
+			}
+		}
+		onlyForeign(t)
+	})
+
+	t.Run("the run after a killed one ends its window", func(t *testing.T) {
+		restarts := func(e suite.Event) bool { return strings.Contains(suite.Operation(e), "restart mesos-slave") }
+		if r := suite.ApplyAndKill(t, g.d, suite.KillPoint{Event: 1, Of: restarts}); r.Over || len(scheduled()) != 2 {
+			t.Fatalf("the killed run has left the windows %v:\n%s", scheduled(), r.Text)
+		}
+		suite.Must(t, g.d, 0, "apply", "-auto-approve", "-lock-timeout=60s")
+		onlyForeign(t)
+	})
+
+	t.Run("a single task that must move gets its successor first", func(t *testing.T) {
+		suite.Write(t, g.d, "db.cf.hcl", "")
+		suite.Must(t, g.d, 0, "apply", "-auto-approve", "-allow=data-loss")
+		suite.Want(t, g.apply(t, 0, all[:2], "rack=r2").Stdout, "/single +1 of 1 serve")
+		onlyForeign(t)
+	})
+}
