@@ -22,8 +22,14 @@ import (
 const gatesHCL = `
 clusterform { name = "gates" }
 
-variable "agent_flags" { default = {} }
-variable "master_flags" { default = {} }
+variable "agent_flags" {
+  type    = map(string)
+  default = {}
+}
+variable "master_flags" {
+  type    = map(string)
+  default = {}
+}
 variable "rack" { default = "r1" }
 variable "instances" { default = 3 }
 variable "drain" {
@@ -248,7 +254,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 
 // TestAcceptanceMaintenanceWindows changes agents under a database and an app with one instance.
 func TestAcceptanceMaintenanceWindows(t *testing.T) {
-	g := newGated(t, "accwindows", servedApp("web", "3", "")+servedApp("single", "1", ""))
+	g := newGated(t, "accwindows", servedApp("web", "var.instances", "")+servedApp("single", "1", ""))
 	suite.Write(t, g.d, "db.cf.hcl", servedApp("db", "1", `volume "data" { size = "20MB" }`))
 	suite.Must(t, g.d, 0, "apply", "-auto-approve")
 	leader := "http://" + suite.Address(t, g.s, mesostest.Leader(t, g.s, "m1", "m2", "m3")) + ":5050"
