@@ -18,7 +18,10 @@ type Group struct {
 	// Fault says why the peers of a member don't count it, or why it doesn't do its job although it serves by its own
 	// word; "" if nothing speaks against it. lanes has the facts of the member, and those of Shared. May be nil.
 	Fault func(lane string, lanes map[string]Facts) string
-	// Ask returns the queries of a member that Serving and Fault need. With it, the walk checks the members again
+	// Restarts reads how often the service manager has restarted a member's process. If that has happened since its
+	// change, the member no longer serves, even if it runs at the moment. May be nil.
+	Restarts func(Facts) int
+	// Ask returns the queries of a member that these functions need. With it, the walk checks the members again
 	// before each batch but the first, and those that it has changed once more before it ends. May be nil.
 	Ask func(lane string) []Query
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
@@ -19,11 +21,12 @@ import (
 // nothing else is left to do. A member that this run changed and that no longer serves has failed, and is restored.
 // Any other member that doesn't serve only leaves less room for the next batch.
 
-// A member that doesn't serve is asked again, so that a slow answer doesn't stop a rollout. A changed member gets the
-// time of an election, since it is restored otherwise.
+// A member that doesn't serve is asked again, so that a slow answer doesn't stop a rollout. A changed member gets more
+// time, since it is restored otherwise. That of a quorum may have to wait for an election.
 const (
 	lookTries    = 5
 	changedTries = 15
+	quorumTries  = 30
 	lookAgain    = time.Second
 )
 
@@ -45,6 +48,17 @@ type verdict struct {
 	err    error  // of its lane
 }
 
+// because completes a sentence that says that the member doesn't serve.
+func (v verdict) because() string {
+	switch {
+	case v.err != nil:
+		return ": " + strings.TrimSuffix(fleet.ReasonOf(v.err), ".")
+	case v.fault != "":
+		return ": " + v.fault
+	}
+	return ""
+}
+
 // pass notes that a member works after a change: it has passed a gate, or its process serves. A member that the
 // plan stops on purpose does neither.
 func (w *walker) pass(it *planner.Item, after plan.Facts) {
@@ -55,11 +69,16 @@ func (w *walker) pass(it *planner.Item, after plan.Facts) {
 		return
 	}
 	for _, group := range it.Groups() {
-		switch c, m := w.s.Group(group), (member{group, it.Lane}); {
-		case c == nil || !c.Watched:
-		case it.Gate || w.p.Rules(group).Serving(after):
+		if c := w.s.Group(group); c == nil || !c.Watched {
+			continue
+		}
+		g, m := w.p.Rules(group), member{group, it.Lane}
+		if !it.Gate && g.Restarts != nil {
+			w.restarts[m] = g.Restarts(after)
+		}
+		if serves, _ := g.Serves(it.Lane, map[string]plan.Facts{it.Lane: after}); serves || it.Gate {
 			w.passed[m] = it
-		default:
+		} else {
 			delete(w.passed, m)
 		}
 	}
@@ -88,21 +107,43 @@ func (w *walker) lookBetween(ctx context.Context, c *rollout.State, barrier int)
 	}})
 }
 
-// lookLast checks the changed members of all groups, also after a failure: its cause may be an earlier member.
+// lookLast checks the changed members of all groups, also after a failure: its cause may be an earlier member. In a
+// quorum it also checks the others, which the last change may have locked out.
 func (w *walker) lookLast(ctx context.Context) {
+	var peers []member
 	tries := map[member]int{}
 	for _, c := range w.s.Groups {
-		w.addChanged(tries, c)
-	}
-	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) { w.judge(ctx, seen) }})
-}
-
-func (w *walker) addChanged(tries map[member]int, c *rollout.State) {
-	for _, x := range c.Members {
-		if m := (member{c.Name, x.Lane}); w.mustServe(m) {
-			tries[m] = changedTries
+		if !w.addChanged(tries, c) || !c.Together || w.ds.HasErrors() {
+			continue
+		}
+		for _, lane := range c.Counted() {
+			if len(c.Member(lane).Items) == 0 {
+				tries[member{c.Name, lane}], peers = quorumTries, append(peers, member{c.Name, lane})
+			}
 		}
 	}
+	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) {
+		w.judge(ctx, seen)
+		for _, m := range peers {
+			if v := seen[m]; !v.serves && ctx.Err() == nil {
+				w.peerLost(m, v)
+			}
+		}
+	}})
+}
+
+// addChanged adds the members of a group that must serve, and reports whether there are any.
+func (w *walker) addChanged(tries map[member]int, c *rollout.State) (some bool) {
+	n := changedTries
+	if c.Together {
+		n = quorumTries
+	}
+	for _, x := range c.Members {
+		if m := (member{c.Name, x.Lane}); w.mustServe(m) {
+			tries[m], some = n, true
+		}
+	}
+	return some
 }
 
 // ask queues the next try of a look, or ends it.
@@ -173,11 +214,16 @@ func (l *look) lost(shared []string, errs map[string]error) (some bool) {
 func (w *walker) tried(l *look, facts map[string]plan.Facts, errs map[string]error) {
 	l.wait = lookAgain
 	for m := range l.tries {
-		v := verdict{err: errs[m.lane]}
-		v.serves, v.fault = w.p.Rules(m.group).Serves(m.lane, facts)
+		g, v := w.p.Rules(m.group), verdict{err: errs[m.lane]}
+		v.serves, v.fault = g.Serves(m.lane, facts)
 		v.fault = strings.TrimSuffix(v.fault, ".")
+		before, counted := w.restarts[m]
+		crashed := counted && w.mustServe(m) && g.Restarts(facts[m.lane]) > before
+		if crashed {
+			v.serves, v.fault = false, "its process has ended since, and the service manager restarted it"
+		}
 		l.seen[m] = v
-		if l.tries[m]--; v.serves || l.tries[m] == 0 {
+		if l.tries[m]--; v.serves || crashed || l.tries[m] == 0 {
 			delete(l.tries, m)
 		}
 	}
@@ -205,12 +251,7 @@ func (w *walker) judge(ctx context.Context, seen map[member]verdict) {
 
 // relapsed fails a member that no longer serves after its change.
 func (w *walker) relapsed(ctx context.Context, m member, v verdict) {
-	it, why := w.passed[m], "it worked after its change, but no longer serves"
-	if v.err != nil {
-		why += ": " + fleet.ReasonOf(v.err)
-	} else if v.fault != "" {
-		why += ": " + v.fault
-	}
+	it, why := w.passed[m], "it worked after its change, but no longer serves"+v.because()
 	var skipped []int
 	for _, group := range it.Groups() {
 		if c := w.s.Group(group); c != nil {
@@ -226,11 +267,20 @@ func (w *walker) relapsed(ctx context.Context, m member, v verdict) {
 		return
 	}
 	at := w.failures[m]
-	w.queue = append(w.queue, func() bool { // its lane may have a failed member of another group too
+	w.queue = append(w.queue, func() bool { // its lane may be busy with other work
 		idle := !w.s.Busy[m.lane]
 		if idle {
 			w.startRestore(ctx, it, at)
 		}
 		return idle
 	})
+}
+
+// peerLost reports an unchanged member of a quorum that no longer serves. There is nothing to restore on it.
+func (w *walker) peerLost(m member, v verdict) {
+	w.failures[m] = len(w.ds)
+	w.ds = append(w.ds, diag.Diagnostic{Summary: "Quorum has lost a member", Host: m.lane,
+		Subject: w.s.Group(m.group).Source.Ptr(),
+		Detail: fmt.Sprintf("%s: this run didn't change %s, which served before it and no longer does%s.\n\n%s",
+			m.group, m.lane, v.because(), advice)})
 }

@@ -227,3 +227,40 @@ func TestAbortTellsWhatWasBegun(t *testing.T) {
 		}
 	}
 }
+
+// No further batch follows whose look would notice it.
+func TestLastChangeLocksAPeerOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWatched(t, fleet{n: 3, size: 1, need: 2})
+		w.dropsAt("m1", "m3")
+		d := w.declared()
+		d.Groups[0].Together = true
+		p := MustMake(t, d, w.FakeWorld, Options{Limit: []string{"m1", "p1"}})
+		_, ds := apply.Walk(t.Context(), p, w.FakeWorld, apply.Options{})
+		if !ds.HasErrors() || ds[0].Host != "m3" || !strings.Contains(ds[0].Detail, "The change stays on m1.") {
+			t.Errorf("got %v", ds)
+		}
+	})
+}
+
+// Starting it once more with the same files would be no restore.
+func TestMemberThatWasOnlyStartedIsNotRestored(t *testing.T) {
+	d, lanes := Quorum(3, "1", OneByOne)
+	w := NewWorld(lanes...)
+	MustWalk(t, MustMake(t, d, w, Options{}), w)
+	w.Lanes["m1"].Values["svcm1"] = "off"
+	d.Resources[1].Spec = unhealthy{d.Resources[1].Spec.(Thing)}
+	_, ds := apply.Walk(t.Context(), MustMake(t, d, w, Options{}), w, apply.Options{Holder: Holder{Run: "two"}})
+	if len(ds) != 1 || strings.Contains(ds[0].Detail, "restored") {
+		t.Errorf("got %v", ds)
+	}
+}
+
+// unhealthy is a process that starts, and fails afterwards.
+type unhealthy struct{ Thing }
+
+func (u unhealthy) Diff(in Input) Change {
+	c := u.Thing.Diff(in)
+	c.Ops = append(c.Ops, Thing{Name: "gate:check", Value: "passed", Fail: true}.Diff(Input{}).Ops...)
+	return c
+}

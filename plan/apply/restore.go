@@ -58,7 +58,10 @@ func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
 			r.pasts[plan.Key(plan.Addr(addr), it.Lane)] = past
 		}
 	}
-	if len(r.pasts) == 0 {
+	// A member that was down, and whose process was only started, has no other state to return to.
+	past, recorded := r.pasts[it.Key()]
+	onlyStarted := len(r.pasts) == 1 && recorded && it.IsProcess() && !past.Served
+	if len(r.pasts) == 0 || onlyStarted {
 		return
 	}
 	w.readMember(ctx, r, w.p.RestoreQueries(it, r.pasts))
@@ -216,7 +219,7 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 	l := &look{tries: map[member]int{}, then: func(seen map[member]verdict) {
 		w.tellRestore(r, lane+" was restored to its last working configuration and runs again."+w.standing(m, seen[m]))
 	}}
-	if w.s.Group(group).Watched {
+	if w.s.Group(group).Watched && w.out(group, lane) {
 		l.tries[m] = 1
 	}
 	w.ask(ctx, l)
@@ -224,13 +227,11 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 
 // standing says whether a restored member is in service; "" if nothing speaks against that.
 func (w *walker) standing(m member, v verdict) string {
-	switch out := w.out(m.group, m.lane); {
-	case v.fault != "" && out:
-		return " It stays out of service until a run succeeds there: " + v.fault + "."
-	case v.fault != "":
-		return " But it doesn't serve: " + v.fault + "."
-	case !out:
+	switch {
+	case !w.out(m.group, m.lane):
 		return ""
+	case v.fault != "":
+		return " It stays out of service until a run succeeds there: " + v.fault + "."
 	case v.serves || v.err != nil || w.p.Rules(m.group).Fault != nil:
 		// A drained manager still votes, and a drain that failed may have left the member in service.
 		return " If this run drained " + m.lane + ", it stays drained until a run succeeds there."

@@ -77,7 +77,8 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 	w := &walker{p: newRun(again, o.Holder), lanes: locked, o: o, s: again.Schedule(), books: map[string]*book{},
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
-		passed: map[member]*planner.Item{}, failures: map[member]int{}, progress: map[int]plan.Progress{}}
+		passed: map[member]*planner.Item{}, restarts: map[member]int{}, failures: map[member]int{},
+		progress: map[int]plan.Progress{}}
 	w.unnoted = touched
 	removed := w.p.removedHosts()
 	for _, n := range touched {
@@ -139,11 +140,11 @@ type walker struct {
 	// By group and lane: disturbed has the members that this run changed, true for those that it
 	// took down. restored are those whose way back was begun.
 	disturbed, restored map[string]bool
-	// passed has the item with which a changed member was seen to work. failures has the index of the diagnostic of
-	// each member that failed.
-	passed   map[member]*planner.Item
-	failures map[member]int
-	progress map[int]plan.Progress // by node: the last that its lane sent
+
+	passed   map[member]*planner.Item // with which a changed member was seen to work
+	restarts map[member]int           // Group.Restarts after the change of its process
+	failures map[member]int           // the index of its diagnostic
+	progress map[int]plan.Progress    // by node: the last that its lane sent
 }
 
 // batchResult is what a lane's goroutine sends back: progress while it runs,
@@ -426,7 +427,7 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 // flush writes the ledgers that changed since they were last written. It has its own deadline,
 // so that even an interrupted run leaves correct ledgers.
 func (w *walker) flush(ctx context.Context) {
-	settled := w.res.Failed+w.res.Skipped+w.s.Remaining() == 0
+	settled := w.res.Failed+w.res.Skipped+len(w.failures)+w.s.Remaining() == 0
 	w.endHistories(ctx, settled)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
 	defer cancel()

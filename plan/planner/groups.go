@@ -26,6 +26,8 @@ type member struct {
 	stays bool  // some of its resources are still declared
 	away  bool  // it is no member any more, and was not reached
 	lost  bool  // it was not reached
+	// fault is set if it serves only by its own word; see Group.Fault.
+	fault string
 	// shared: a change takes it down together with members of other groups.
 	shared bool
 }
@@ -59,7 +61,7 @@ func (p *Plan) rollouts() diag.List {
 		turn, more := ms.turn(d)
 		ds = append(ds, more...)
 		if !p.Options.Destroy {
-			turn.Apps, ds = d.Apps, append(ds, d.Problems...)
+			turn.Apps, ds = d.Apps, slices.Concat(ds, d.Problems, ms.faults())
 		}
 		p.groups = append(p.groups, turn)
 		turn.Tie(p.ix.Edges, p.rows, func(name string) int { return int(p.ix.Barrier(name)) })
@@ -119,7 +121,10 @@ func (p *Plan) groupMembers() map[string]*members {
 		for lane, m := range ms.lane {
 			_, lost := p.Read.Errs[lane]
 			if !lost && !p.Read.Drained[lane] && m.Facts != nil {
-				m.Serving, _ = ms.Serves(lane, p.Read.Facts)
+				m.Serving, m.fault = ms.Serves(lane, p.Read.Facts)
+			}
+			if m.fault != "" && !ms.Serving(m.Facts) {
+				m.fault = "" // its own resources tell
 			}
 			m.Leaving = m.away || len(m.nodes) > 0 && !m.stays
 			m.lost = lost && !m.away
@@ -185,6 +190,22 @@ func (ms *members) decide(lanes map[string]plan.Facts) plan.Decision {
 		return plan.Decision{Batches: [][]string{changing}}
 	}
 	return ms.Decide(list, lanes)
+}
+
+// faults warns of the members that only seem to serve, and that the plan doesn't change.
+func (ms *members) faults() diag.List {
+	var list []string
+	for _, lane := range ms.names {
+		if m := ms.lane[lane]; m.fault != "" && !m.Changing {
+			list = append(list, fmt.Sprintf("%s (%s)", lane, strings.TrimSuffix(m.fault, ".")))
+		}
+	}
+	if list == nil {
+		return nil
+	}
+	return diag.List{{Severity: diag.Warning, Summary: "Members don't serve", Subject: ms.Source.Ptr(),
+		Detail: fmt.Sprintf("%s: these members run, but count as down: %s. This plan doesn't change them. "+
+			"Run clusterform status.", ms.Name, diag.Listed(list, 5))}}
 }
 
 // turn makes the rollout of a group from the decision of its rules.
