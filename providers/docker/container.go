@@ -195,7 +195,7 @@ func (s image) Diff(in plan.Input) plan.Change {
 // container is the Client for a container block.
 type container struct{ service daemon.Service }
 
-func (x container) Queries() []plan.Query { return x.service.StatusQueries() }
+func (x container) Queries() []plan.Query { return x.service.HealthQueries() }
 
 // EngineRestarts implements Client: the next engine waits until the container is back. A container
 // that wasn't healthy before can't fail the engine's step.

@@ -235,6 +235,9 @@ func (s Service) stop(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	}
 }
 
+// probation is the Settle of a service that keeps crashing.
+const probation = 20 * time.Second
+
 func (s Service) start(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	before := "false"
 	if have.Active != "" && have.Active != "inactive" {
@@ -249,6 +252,9 @@ func (s Service) start(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	verb := steps.Start
 	if len(in.Changed)+len(in.Earlier) > 0 {
 		verb = steps.RestartIt
+	} else if why := s.Crashes(in.Facts); why != "" { // nothing has changed, so it will probably crash again
+		s.Settle = max(s.Settle, probation)
+		c.Notes = append(c.Notes, fmt.Sprintf("%s; it must now keep running for %s", why, s.Settle))
 	}
 	c.Ops = append(c.Ops, s.do(verb))
 }

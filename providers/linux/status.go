@@ -2,6 +2,7 @@ package linux
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -25,12 +26,29 @@ func Unwell(f plan.Facts, unit, why string) []plan.Finding {
 	return nil
 }
 
-func (s Service) StatusQueries() []plan.Query { return []plan.Query{steps.Service{Name: s.Name}} }
+// A service keeps crashing if its service manager has restarted it more than once, and the last time was recently.
+const recently = 5 * time.Minute
+
+// Crashes says that the service keeps crashing, "" if it doesn't. It needs the answers to StatusQueries.
+func (s Service) Crashes(f plan.Facts) string {
+	have, _ := steps.Service{Name: s.Name}.In(f)
+	clock, timed := steps.Clock{}.In(f)
+	young := timed && have.Running() && clock.Now.Sub(have.StartedAt) < recently
+	if s.Exits || have.Restarts < 2 || !young && have.Sub != "auto-restart" {
+		return ""
+	}
+	return fmt.Sprintf("the service %s keeps crashing: the service manager has restarted it %d times", s.Name,
+		have.Restarts)
+}
+
+func (s Service) StatusQueries() []plan.Query {
+	return []plan.Query{steps.Service{Name: s.Name}, steps.Clock{}}
+}
 
 // Status reports a service that is to run.
 func (s Service) Status(in plan.Input) []plan.Report {
 	if !is(s.Running) {
 		return nil
 	}
-	return []plan.Report{{Kind: "service", Name: s.Name, Findings: Unwell(in.Facts, s.Name, "")}}
+	return []plan.Report{{Kind: "service", Name: s.Name, Findings: Unwell(in.Facts, s.Name, s.Crashes(in.Facts))}}
 }

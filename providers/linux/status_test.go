@@ -166,3 +166,26 @@ func TestEndOfSecretChain(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestServiceThatKeepsCrashing(t *testing.T) {
+	now, s := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC), Service{Name: "x", Running: On()}
+	facts := func(unit steps.ServiceFact) plan.Input {
+		unit.Loaded, unit.Unit = true, "x"
+		return plan.Input{Facts: plan.Facts{steps.Service{Name: "x"}.Key(): unit,
+			steps.Clock{}.Key(): steps.ClockFact{Now: now}}}
+	}
+	for _, c := range []struct {
+		restarts int
+		age      time.Duration
+		found    bool
+	}{{3, 5 * time.Second, true}, {1, 5 * time.Second, false}, {3, time.Hour, false}} {
+		in := facts(steps.ServiceFact{Active: "active", Restarts: c.restarts, StartedAt: now.Add(-c.age)})
+		if got := problems(s.Status(in)); strings.Contains(got, "has restarted it 3 times") != c.found {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+	c := s.Diff(facts(steps.ServiceFact{Active: "activating", Sub: "auto-restart", Restarts: 3}))
+	if start := c.Ops[0].(steps.ServiceDo); start.Settle != probation {
+		t.Errorf("it is watched for %s", start.Settle)
+	}
+}

@@ -116,6 +116,11 @@ func (k Check) String() string {
 	return "it runs"
 }
 
+// HealthQueries are what Healthy must know.
+func (s Service) HealthQueries() []plan.Query {
+	return append([]plan.Query{steps.Service{Name: s.Name}}, s.Check.Queries()...)
+}
+
 // Healthy reports whether the service runs and passes its check.
 func (s Service) Healthy(f plan.Facts) (ok bool, why string) {
 	if have, _ := (steps.Service{Name: s.Name}).In(f); !have.Running() {
@@ -126,7 +131,7 @@ func (s Service) Healthy(f plan.Facts) (ok bool, why string) {
 
 // Wait returns the operation that waits until the service is healthy.
 func (s Service) Wait() steps.WaitFor {
-	return steps.WaitFor{What: fmt.Sprintf("%s to be healthy (%s)", s.Name, s.Check), Queries: s.StatusQueries(),
+	return steps.WaitFor{What: fmt.Sprintf("%s to be healthy (%s)", s.Name, s.Check), Queries: s.HealthQueries(),
 		Until: s.Healthy, Timeout: cmp.Or(s.Check.Timeout, time.Minute), Logs: s.Name}
 }
 

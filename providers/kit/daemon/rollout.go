@@ -54,7 +54,8 @@ func fleetOf(in *providers.Instance, service string, b *rolling.Block, x *provid
 	f = &fleet{policy: policy, service: steps.Service{Name: service},
 		services: map[string]Service{}, checks: map[string]Service{}}
 	f.group = &plan.Group{Name: name, Source: in.Range, What: "healthy hosts",
-		Serving: f.serving, Ask: f.ask, Decide: f.decide, Budget: policy.Failures, Pause: policy.Pause}
+		Serving: f.serving, Fault: f.fault, Restarts: Restarts(service), Ask: f.ask, Decide: f.decide,
+		Budget: policy.Failures, Pause: policy.Pause}
 	in.World.Handles["fleet of "+name], x.Groups = f, append(x.Groups, f.group)
 	return f, ds
 }
@@ -79,6 +80,27 @@ func (f *fleet) serving(facts plan.Facts) bool {
 		}
 	}
 	return false
+}
+
+// fault says why a host doesn't serve. A service that keeps crashing doesn't, even if it passes its check now.
+func (f *fleet) fault(host string, lanes map[string]plan.Facts) string {
+	s, declared := f.services[host]
+	if !declared {
+		return ""
+	}
+	if why := s.Crashes(lanes[host]); why != "" || f.serving(lanes[host]) {
+		return why
+	}
+	_, why := s.Healthy(lanes[host])
+	return why
+}
+
+// Restarts returns the plan.Group.Restarts of members that run a service.
+func Restarts(service string) func(plan.Facts) int {
+	return func(f plan.Facts) int {
+		have, _ := steps.Service{Name: service}.In(f)
+		return have.Restarts
+	}
 }
 
 // decide starts stopped services all at once. Services that run but fail their check come next, and

@@ -313,3 +313,31 @@ func TestLongHistory(t *testing.T) {
 		}
 	}
 }
+
+func (f *fleet) crashes(host string, times int) {
+	s := f.hosts[host].Services["web"]
+	s.Restarts, s.Started = times, f.hosts[host].Now
+	f.hosts[host].Services["web"] = s
+}
+
+// The service runs and passes its check whenever it is asked.
+func TestServiceThatCrashesAfterItsCheck(t *testing.T) {
+	f := newFleet(t, web)
+	f.apply("80", "one", "a+b+c")
+	p, _ := planner.Make(t.Context(), f.declare("80", "two"), f.hosts, plan.Options{})
+	_, ds := apply.Walk(t.Context(), p, f.hosts, apply.Options{Events: func(e plan.Event) {
+		if e.Type == plan.ApplyDone && e.Lane == "a" && e.Addr.Block() == "service.web" {
+			f.crashes("a", 1)
+		}
+	}})
+	if got := fmt.Sprint(ds); !strings.Contains(got, "restarted it") || !strings.Contains(got, "a was restored") {
+		t.Errorf("got %s", got)
+	}
+	f.has("80 one")
+
+	f.crashes("b", 3)
+	_, ds = planner.Make(t.Context(), f.declare("80", "one"), f.hosts, plan.Options{})
+	if len(ds) != 1 || !strings.Contains(ds[0].Detail, "b (the service web keeps crashing") {
+		t.Errorf("the next plan says %v", ds)
+	}
+}

@@ -107,6 +107,9 @@ func index(ops []plan.Operation, verbs ...steps.ServiceVerb) int {
 
 func (s Service) Queries() []plan.Query {
 	qs := append(s.Service.Queries(), s.Check.Queries()...)
+	if s.group != "" { // see fleet.fault
+		qs = append(qs, steps.Clock{})
+	}
 	if s.WithoutSystemd != nil {
 		qs = append(qs, steps.System{})
 	}

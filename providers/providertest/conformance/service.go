@@ -15,6 +15,7 @@ import (
 type Service struct {
 	Active, Enabled string
 	Started         time.Time
+	Restarts        int  // by the service manager
 	Dirty           bool // unit files changed since they were read
 	// Targets are the systemd targets that start it at boot, if its unit file is on the host.
 	Targets []string
@@ -52,7 +53,8 @@ func (h *Host) serviceFact(name string) steps.ServiceFact {
 		name = own
 	}
 	s, ok := h.Services[name]
-	f := steps.ServiceFact{Loaded: ok, Unit: name, Active: s.Active, Enabled: s.Enabled, NeedsReload: s.Dirty}
+	f := steps.ServiceFact{Loaded: ok, Unit: name, Active: s.Active, Enabled: s.Enabled, NeedsReload: s.Dirty,
+		Restarts: s.Restarts}
 	if !ok {
 		f.Active = "inactive"
 	}
@@ -114,6 +116,7 @@ func (h *Host) start(name string) {
 	}
 	s := h.Services[name]
 	s.Active, s.Started, s.Runs = "active", h.Now, s.Read+" "+h.contents(h.Reads[name])
+	s.Restarts = 0
 	h.Services[name] = s
 }
 
