@@ -59,8 +59,7 @@ func (e *ensemble) files() steps.Output {
 df -Pk ` + dirs + ` | awk 'NR == 2 || NR > 2 && $4 < free { free = $4 } END { print free }'`}
 }
 
-// mntr asks a server for its metrics. It only answers if four_letter_words allows that.
-func (g gate) mntr() steps.TCP { return steps.TCP{Address: g.own.Address, Send: "mntr"} }
+func (g gate) mntr() steps.TCP { return mntr(g.own.Address) }
 
 const (
 	// logChunk is the space that a server allocates for its log at a time (preAllocSize).

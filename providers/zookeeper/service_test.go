@@ -255,3 +255,24 @@ func TestRollbackDoesNotMoveData(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderCountsItsFollowers(t *testing.T) {
+	e := ensembleOf(3)
+	for leader, want := range map[string]string{
+		"zk_server_state\tleader\nzk_synced_followers\t2\n":          "",
+		"zk_server_state\tleader\nzk_synced_followers\t1\n":          "the leader on s1 counts only 1 of 2 followers",
+		"mntr is not executed because it is not in the whitelist.\n": "",
+	} {
+		f := answers(e, "follower", "leader", "follower")
+		for i, text := range []string{"zk_server_state\tfollower\n", leader, "zk_server_state\tfollower\n"} {
+			f[mntr(e.servers[i].client).Key()] = steps.TCPFact{Open: true, Answer: []byte(text)}
+		}
+		_, gate := e.healthy(e.servers[0])
+		if ok, last := gate(f); ok != (want == "") || !ok && last != want {
+			t.Errorf("%q: the gate says %v, %s", leader, ok, last)
+		}
+		if got := e.fault("s0", map[string]plan.Facts{"s0": f}); got != want {
+			t.Errorf("%q: the fault is %q", leader, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -96,12 +97,48 @@ func (e *ensemble) electing(ms []plan.Member) string {
 	return fmt.Sprintf("%d of its servers run, and none of them leads.", waiting)
 }
 
-// ask is what serving must know of one member.
+// ask is what serving and fault must know of one member.
 func (e *ensemble) ask(host string) []plan.Query {
 	if s, ok := e.member(host); ok {
-		return []plan.Query{srvr(s.client)}
+		return append(e.askMetrics(), srvr(s.client), e.asksService())
 	}
 	return []plan.Query{e.asksService()}
+}
+
+// mntr asks a server for its metrics. It only answers if four_letter_words allows that.
+func mntr(address string) steps.TCP { return steps.TCP{Address: address, Send: "mntr"} }
+
+func (e *ensemble) askMetrics() []plan.Query {
+	return providers.Map(e.servers, func(m member) plan.Query { return mntr(m.client) })
+}
+
+// uncounted says that the leader has fewer followers than say that they follow it; "" if it has all, or may not tell.
+// It doesn't name them, so this speaks against each follower.
+func (e *ensemble) uncounted(f plan.Facts) string {
+	leader, synced, followers := "", 0.0, 0
+	for _, m := range e.servers {
+		a, _ := mntr(m.client).In(f)
+		if Mode(said(a.Answer, "zk_server_state")) == Follower {
+			followers++
+		} else if n, err := strconv.ParseFloat(said(a.Answer, "zk_synced_followers"), 64); err == nil && n >= synced {
+			leader, synced = m.host, n
+		}
+	}
+	if leader == "" || int(synced) >= followers {
+		return ""
+	}
+	return fmt.Sprintf("the leader on %s counts only %d of %d followers", leader, int(synced), followers)
+}
+
+// fault says why the ensemble doesn't count a server.
+func (e *ensemble) fault(host string, lanes map[string]plan.Facts) string {
+	switch a, asked := e.own(lanes[host]); {
+	case asked && !ParseMode(a.Answer).serves():
+		return lastSeen(a)
+	case ParseMode(a.Answer) == Follower:
+		return e.uncounted(lanes[host])
+	}
+	return ""
 }
 
 // hasData reports whether a server keeps transactions or a snapshot of some. A server that
@@ -122,10 +159,10 @@ func hasData(f plan.Facts, versionDirs []string) (data, lost bool) {
 	return false, false
 }
 
-// healthy is the gate of one server: it serves; and where all servers are asked,
-// exactly one of them leads. Servers that are not up yet do not count against it.
+// healthy is the gate of one server: it serves, exactly one server leads, and the leader counts it. Servers that are
+// not up yet do not count against it.
 func (e *ensemble) healthy(s member) (qs []plan.Query, until func(plan.Facts) (bool, string)) {
-	return e.askAll(), func(f plan.Facts) (bool, string) {
+	return append(e.askAll(), e.askMetrics()...), func(f plan.Facts) (bool, string) {
 		own, leaders, up, silent := Mode(""), 0, 0, false
 		seen := ""
 		for _, m := range e.servers {
@@ -147,6 +184,8 @@ func (e *ensemble) healthy(s member) (qs []plan.Query, until func(plan.Facts) (b
 			return false, fmt.Sprintf("%s; %d of %d serving, quorum %d", seen, up, len(e.servers), rolling.Quorum(len(e.servers)))
 		case leaders != 1 && !(leaders == 0 && silent):
 			return false, fmt.Sprintf("this server is %s, and %d servers lead", own, leaders)
+		case own == Follower && e.uncounted(f) != "":
+			return false, e.uncounted(f)
 		}
 		return true, string(own)
 	}
@@ -155,9 +194,8 @@ func (e *ensemble) healthy(s member) (qs []plan.Query, until func(plan.Facts) (b
 // rejoined waits for the servers that served before and run without a quorum now: after an
 // election one may try to follow the wrong leader until initLimit is over, and the next
 // step would begin with one server less than the plan counts on. A server that is lost
-// isn't waited for. One that doesn't come back is no fault of the changed server, which
-// would be restarted once more if the gate failed; the next one looks at the others before
-// it stops (see spare).
+// isn't waited for. A timeout doesn't fail the gate, because the changed server can't be spared
+// for a restore then. The walk looks at all servers next, and fails the run.
 func (e *ensemble) rejoined(s member) func(lanes map[string]plan.Facts) []plan.Operation {
 	return func(lanes map[string]plan.Facts) []plan.Operation {
 		var others []member
