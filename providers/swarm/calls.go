@@ -27,7 +27,7 @@ type operator struct {
 func (m member) operator(lanes map[string]plan.Facts) operator { return operator{m, m.view(lanes).api} }
 
 func (o operator) info() steps.Ask  { return o.local("/info") }
-func (o operator) nodes() steps.Ask { return Get(o.api, "/nodes") }
+func (o operator) nodes() steps.Ask { return askNodes(o.api) }
 
 // toEngine returns a request to the node's own engine.
 func (o operator) toEngine(path string, body any) *steps.Ask {

@@ -77,7 +77,7 @@ type draining struct {
 	mustMove   []service
 }
 
-func (d draining) own() steps.Ask { return Get(d.api, "/tasks"+filter("node", d.id)) }
+func (d draining) own() steps.Ask { return askTasksOn(d.api, d.id) }
 
 func (d draining) next(f plan.Facts, _ info, all nodes) steps.Move {
 	w, err := readWorkload(f, d.api)

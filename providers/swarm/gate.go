@@ -49,7 +49,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 	if !disturbs && was.Spec.Availability != drained {
 		return c
 	}
-	before := w.shortfalls()
+	before, history := w.shortfalls(), askTasksOn(o.api, own.Swarm.NodeID)
 	complete := func(f plan.Facts) (bool, string) {
 		now, err := readWorkload(f, o.api)
 		all, other := Read[nodes](f, o.nodes())
@@ -61,11 +61,31 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		if disturbs {
 			state = cmp.Or(state, now.missingOn(me, w), now.regressed(before), now.unscheduled(w.movable(all)))
 		}
-		return state == "", state
+		if state == "" {
+			return true, ""
+		}
+		return false, state + lastFailure(f, history)
 	}
 	c.Ops = append(c.Ops, steps.WaitFor{What: "the services to have all their tasks", Until: complete,
-		Queries: append(askWorkload(o.api), o.nodes()), Settle: 2 * time.Second, Timeout: o.rules.drainTimeout})
+		Queries: append(askWorkload(o.api), o.nodes(), history), Settle: 2 * time.Second,
+		Timeout: o.rules.drainTimeout})
 	return c
+}
+
+// lastFailure completes a sentence with the message of the task that failed last on a node; "" for none.
+func lastFailure(f plan.Facts, history steps.Ask) (text string) {
+	type status struct {
+		Timestamp  time.Time
+		State, Err string
+	}
+	tasks, _ := Read[[]struct{ Status status }](f, history) // the other queries report an error
+	var last time.Time
+	for _, t := range tasks {
+		if s := t.Status; (s.State == "failed" || s.State == "rejected") && s.Timestamp.After(last) {
+			last, text = s.Timestamp, "; the last task that failed on the node said: "+s.Err
+		}
+	}
+	return text
 }
 
 func (n Node) lacksLabels(have node) bool {

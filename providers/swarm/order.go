@@ -14,10 +14,10 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 	shared := []*plan.Resource{tasks}
 	managers := &plan.Group{Name: s.managersGroup(), Source: in.Range, What: "quorum", Size: len(s.Managers),
 		Shared: shared, First: true, Together: true, Pause: policy.Pause, Serving: s.manages, Decide: s.orderManagers,
-		Ask: func(string) []plan.Query { return s.ask(true) }}
+		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(true) }}
 	workers := &plan.Group{Name: s.workersGroup(), Source: in.Range, What: "available workers", Size: size,
 		Shared: shared, First: true, Reads: []string{managers.Name}, Pause: policy.Pause, Budget: policy.Failures,
-		Ask: func(string) []plan.Query { return s.ask(false) }}
+		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(false) }}
 	workers.Serving = func(f plan.Facts) bool {
 		own, _ := Read[info](f, s.local("/info"))
 		return isActive(own)
@@ -30,6 +30,33 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 func (s *Swarm) manages(f plan.Facts) bool {
 	answer, _ := s.local("/nodes").In(f)
 	return answer.Succeeded()
+}
+
+// fault says why the managers don't count a node. An engine stays active when it has lost them. After an election the
+// state of all nodes is unknown for a moment, which is no fault.
+func (s *Swarm) fault(host string, lanes map[string]plan.Facts) string {
+	own, err := s.engine(host, lanes[host])
+	if err != nil {
+		return "its engine doesn't answer"
+	}
+	if !isActive(own) {
+		return "its engine is " + own.state()
+	}
+	for _, manager := range s.Managers {
+		all, err := cached[nodes](s, manager, lanes[manager], askNodes(s.API()))
+		if err != nil {
+			continue
+		}
+		switch me, listed := all.of(Node{}, own); {
+		case !listed:
+			return "the managers don't list the node"
+		case me.Status.State == "down":
+			return "the managers list the node as down"
+		case me.votes() && !me.reachable():
+			return "the other managers can't reach it"
+		}
+	}
+	return ""
 }
 
 // orderManagers refuses a plan in which the swarm would lose its quorum.

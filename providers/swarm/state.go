@@ -202,7 +202,7 @@ func cached[T any](s *Swarm, host string, f plan.Facts, q steps.Ask) (T, error) 
 	if len(answer.Body) == 0 {
 		return Read[T](f, q)
 	}
-	key := [2]string{host, q.Path}
+	key := [2]string{host, q.Key()}
 	if e, ok := s.decoded.Load(key); ok && e.(entry).body == &answer.Body[0] {
 		return e.(entry).value, nil
 	}

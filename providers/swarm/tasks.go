@@ -144,6 +144,11 @@ func askTasks(api steps.API) steps.Ask {
 	return Get(api, "/tasks"+filter("desired-state", "running", "ready"))
 }
 
+// askTasksOn also lists the tasks that have ended.
+func askTasksOn(api steps.API, node string) steps.Ask { return Get(api, "/tasks"+filter("node", node)) }
+
+func askNodes(api steps.API) steps.Ask { return Get(api, "/nodes") }
+
 func askWorkload(api steps.API) []plan.Query {
 	return []plan.Query{Get(api, "/services"), askTasks(api)}
 }
@@ -165,7 +170,10 @@ func readWorkload(f plan.Facts, api steps.API) (workload, error) {
 // taskList only has the queries of a workload. Plans that disturb no node don't ask them.
 type taskList struct{ swarm *Swarm }
 
-func (l taskList) Queries() []plan.Query     { return askWorkload(l.swarm.API()) }
+func (l taskList) Queries() []plan.Query {
+	return append(askWorkload(l.swarm.API()), askNodes(l.swarm.API()))
+}
+
 func (taskList) Claim() plan.Claim           { return plan.Claim{} }
 func (taskList) Diff(plan.Input) plan.Change { return plan.NoChange() }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -257,6 +258,23 @@ func TestRestoreRejectsPendingSettings(t *testing.T) {
 		f := plan.Facts{recordFile.Key(): file(indented(r)), kubeletFile.Key(): file("")}
 		if why := m.store().Rejects(f, ""); (why != "") != refused {
 			t.Errorf("version %s: %q", version, why)
+		}
+	}
+}
+
+// The Node object is still ready when a restarted kubelet can't reach the API server.
+func TestGateWaitsForTheRestartedKubelet(t *testing.T) {
+	const lines = `control_planes = [k1]; workers = [w1]; version = "1.33.4"`
+	c, _, _ := evaluate(t, lines)
+	f := running(t, lines).facts["w1"]
+	f[ownNode.Key()] = printed(`{"status": {"nodeInfo": {"kubeletVersion": "v1.33.4"}, ` +
+		`"conditions": [{"type": "Ready", "status": "True"}]}}`)
+	f[ownKubelet.Key()] = steps.ServiceFact{Active: "active", StartedAt: time.Date(2026, 1, 1, 10, 0, 5, 0, time.UTC)}
+	n, _ := c.Node("w1")
+	for renewed, want := range map[string]bool{"10:00:01.123456": false, "10:00:06.123456": true} {
+		f[ownLease.Key()] = printed(`{"spec": {"renewTime": "2026-01-01T` + renewed + `Z"}}`)
+		if ok, why := (member{c, n}).healthy().Until(f); ok != want {
+			t.Errorf("renewed at %s: %v, %s", renewed, ok, why)
 		}
 	}
 }

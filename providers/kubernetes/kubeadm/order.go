@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -21,13 +22,21 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 		Shared: shared, First: true, Together: true, Pause: policy.Pause, Decide: c.orderPlanes,
 		Reads:   []string{c.workersGroup()},
 		Ask:     func(string) []plan.Query { return queries(true) },
-		Serving: func(f plan.Facts) bool { return stateOf(f).unhealthy() == "" }}
+		Serving: func(f plan.Facts) bool { return stateOf(f).unhealthy() == "" },
+		Fault:   func(host string, lanes map[string]plan.Facts) string { return stateOf(lanes[host]).unhealthy() }}
 	workers := &plan.Group{Name: c.workersGroup(), Source: in.Range, What: "available workers", Size: size,
 		Shared: shared, First: true, Reads: []string{planes.Name}, Pause: policy.Pause, Budget: policy.Failures,
 		Ask: func(string) []plan.Query { return queries(false) }}
 	workers.Serving = func(f plan.Facts) bool {
 		cordoned, _ := stateOf(f).cordoned()
 		return stateOf(f).unready() == "" && !cordoned
+	}
+	workers.Fault = func(host string, lanes map[string]plan.Facts) string {
+		s := stateOf(lanes[host])
+		if cordoned, byUs := s.cordoned(); cordoned && byUs {
+			return cmp.Or(s.unready(), "it is cordoned")
+		}
+		return s.unready()
 	}
 	order := rolling.Workers(policy, size)
 	workers.Decide = func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {

@@ -70,8 +70,9 @@ var (
 	joiningFile = steps.File{Path: etc + "/clusterform.joining"}
 	kubeletFile = steps.File{Path: etc + "/kubelet.conf"}
 	caFile      = steps.File{Path: etc + "/pki/ca.crt", Content: 64 << 10}
-	ownNode     = steps.Output{Script: kubectl + "--kubeconfig=" + kubeletFile.Path +
-		` get --raw "/api/v1/nodes/$(sed -n '2s/.*: "\(.*\)",$/\1/p' ` + recordPath + `)"`}
+	ownNode     = ownObject("/api/v1/nodes")
+	ownLease    = ownObject("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases")
+	ownKubelet  = steps.Service{Name: "kubelet"}
 
 	serverFile  = steps.File{Path: etc + "/pki/apiserver.crt", Content: 64 << 10}
 	renewalMark = steps.File{Path: etc + "/clusterform.renewing"}
@@ -80,6 +81,12 @@ var (
 	etcdMembers = steps.Output{Script: toEtcd + "create --raw /v3/cluster/member/list -f /dev/null"}
 	etcdStatus  = steps.Output{Script: toEtcd + "create --raw /v3/maintenance/status -f /dev/null"}
 )
+
+// ownObject asks the API server for the object of a collection that has the node's name.
+func ownObject(collection string) steps.Output {
+	return steps.Output{Script: kubectl + "--kubeconfig=" + kubeletFile.Path +
+		` get --raw "` + collection + `/$(sed -n '2s/.*: "\(.*\)",$/\1/p' ` + recordPath + `)"`}
+}
 
 func queries(controlPlane bool) []plan.Query {
 	qs := []plan.Query{recordFile, joiningFile, kubeletFile, caFile, ownNode}
@@ -170,6 +177,22 @@ func (s state) unready() string {
 	case s.Fixed["network"] == "none" && strings.Contains(ready.Text("message"), "NetworkPluginNotReady"):
 	default:
 		return "it isn't ready: " + ready.Text("message")
+	}
+	return ""
+}
+
+// unheard says that the API server hasn't heard from the running kubelet. The Node object stays ready for most of a
+// minute without one. A kubelet renews its lease every few seconds, with the time of its own host.
+func (s state) unheard() string {
+	var lease struct{ Spec struct{ RenewTime time.Time } }
+	text, _ := answer(s.facts, ownLease)
+	_ = json.Unmarshal([]byte(text), &lease) // a failure has no text
+	kubelet, asked := ownKubelet.In(s.facts)
+	switch renewed := lease.Spec.RenewTime; {
+	case asked && !kubelet.Running():
+		return "its kubelet isn't running"
+	case !renewed.IsZero() && renewed.Before(kubelet.StartedAt):
+		return "its kubelet hasn't reported to the API server since it started"
 	}
 	return ""
 }

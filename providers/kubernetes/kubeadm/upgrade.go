@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -168,9 +169,9 @@ func (m member) wait(what string, problem func(state) string) steps.WaitFor {
 
 func (m member) serving() steps.WaitFor { return m.wait("the control plane to serve", state.unhealthy) }
 
-// healthy waits until the node runs the declared version.
+// healthy waits until the node runs the declared version, and the API server has heard from it since it restarted.
 func (m member) healthy() steps.WaitFor {
-	return m.wait("the node to be ready", func(s state) string {
+	w := m.wait("the node to be ready", func(s state) string {
 		node, _ := s.node()
 		switch running := node.Text("status.nodeInfo.kubeletVersion"); {
 		case m.ControlPlane && s.unhealthy() != "":
@@ -178,6 +179,8 @@ func (m member) healthy() steps.WaitFor {
 		case s.unready() == "" && running != "v"+s.Version:
 			return "its kubelet has the version " + running
 		}
-		return s.unready()
+		return cmp.Or(s.unready(), s.unheard())
 	})
+	w.Queries = append(w.Queries, ownLease, ownKubelet)
+	return w
 }
