@@ -264,3 +264,20 @@ func (u unhealthy) Diff(in Input) Change {
 	c.Ops = append(c.Ops, Thing{Name: "gate:check", Value: "passed", Fail: true}.Diff(Input{}).Ops...)
 	return c
 }
+
+// A trial fails at the last member, because an earlier one has taken over with the new configuration.
+func TestFailedTrialRestoresAllChangedMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWatched(t, fleet{n: 3, size: 1, need: 2})
+		w.fail = map[string]string{"m3": "gate"}
+		d := w.declared()
+		for _, r := range d.Resources {
+			r.Trial = r.Gate
+		}
+		p := MustMake(t, d, w.FakeWorld, Options{})
+		r, ds := apply.Walk(t.Context(), p, w.FakeWorld, apply.Options{Holder: Holder{Run: "two"}})
+		if len(ds) != 1 || w.files() != "111" || !slices.Equal(r.PutBack, []string{"m3", "m2", "m1"}) {
+			t.Errorf("the files are %s, after restoring %v: %v", w.files(), r.PutBack, ds)
+		}
+	})
+}

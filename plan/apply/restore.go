@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/rollout"
 )
@@ -65,6 +66,28 @@ func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
 		return
 	}
 	w.readMember(ctx, r, w.p.RestoreQueries(it, r.pasts))
+}
+
+// suspect notes the members that were changed before a gate failed, if that is a trial of them all. diag is as for
+// startRestore.
+func (w *walker) suspect(failed *planner.Item, diag int) {
+	if !failed.Trial {
+		return
+	}
+	for _, lane := range slices.Concat(w.s.Group(failed.Group).Batches...) {
+		if m := (member{failed.Group, lane}); w.mustServe(m) {
+			w.suspects, w.failures[m] = append(w.suspects, m), diag
+		}
+	}
+}
+
+// restoreSuspect begins the way back of the suspect that changed last. They still serve, so only one goes down at a time.
+func (w *walker) restoreSuspect(ctx context.Context) {
+	last := len(w.suspects) - 1
+	m := w.suspects[last]
+	w.suspects = w.suspects[:last]
+	w.books[m.lane].history.end(w.passed[m], ledger.Failed)
+	w.startRestore(ctx, w.passed[m], w.failures[m])
 }
 
 func (w *walker) readMember(ctx context.Context, r *restore, qs []plan.Query) {

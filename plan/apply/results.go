@@ -50,6 +50,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 		w.worked(it)
 		if it.Group != "" && r.err == nil && w.p.Options.Maintenance == "" {
 			failed, at = it, len(w.ds)-1
+			w.suspect(it, at)
 		}
 		if back := w.newRevert(it, len(w.ds)-1); back != nil && r.err == nil {
 			reverts = append(reverts, back)

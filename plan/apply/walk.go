@@ -131,11 +131,13 @@ type walker struct {
 	noting  int                     // ledgers that are being written by themselves
 	looking map[int]bool            // barriers before which the members are looked at
 	queue   []func() (started bool) // looks and restores that wait for their lanes
-	closing bool                    // the last look was begun
-	all     plan.Lanes
-	current bool            // the facts of the plan were read just now
-	decided map[int]bool    // items that were decided anew just now
-	silent  map[string]bool // lanes that didn't answer the queries of Shared resources
+	// suspects are the changed members that a failed trial concerns, and that have yet to be restored.
+	suspects []member
+	closing  bool // the last look was begun
+	all      plan.Lanes
+	current  bool            // the facts of the plan were read just now
+	decided  map[int]bool    // items that were decided anew just now
+	silent   map[string]bool // lanes that didn't answer the queries of Shared resources
 
 	// By group and lane: disturbed has the members that this run changed, true for those that it
 	// took down. restored are those whose way back was begun.
@@ -266,6 +268,9 @@ func (w *walker) dispatch(ctx context.Context) {
 	switch {
 	case w.running > 0 || len(w.pauses) > 0:
 		w.note(ctx, most)
+	case len(w.suspects) > 0:
+		w.restoreSuspect(ctx)
+		w.dispatch(ctx)
 	case w.refused():
 		w.dispatch(ctx)
 	case !w.closing:

@@ -60,14 +60,14 @@ func (c *deployment) agentsRules() *plan.Group {
 	return out
 }
 
-// agentFault says why an agent is of no use: the leading master doesn't count it, or tasks fail there. A master that
-// was elected just now still lacks most agents, which says nothing about any of them.
+// agentFault says why an agent is of no use: the leading master doesn't count it, a run has left it out of service, or
+// tasks fail there. A master that was elected just now still lacks most agents, which says nothing about any.
 func (c *deployment) agentFault(connection agent.Connection, own plan.Facts, lanes map[string]plan.Facts) string {
 	listing, known := connection.Listing(own, lanes)
 	if !known || listing.Returning && c.view.Electing(lanes) {
 		return ""
 	}
-	return cmp.Or(listing.Absent(), c.apps.Failures(lanes, connection.ID(own, lanes)))
+	return cmp.Or(listing.Absent(), c.view.LeftOut(listing, own, lanes), c.apps.Failures(lanes, connection.ID(own, lanes)))
 }
 
 // decideAgents orders the agents as the rollout block says, and finds out what that costs the apps.

@@ -79,6 +79,18 @@ func (o *MastersView) ours(f plan.Facts) bool {
 	return way != ""
 }
 
+// LeftOut says how the masters have an agent out of service that a run took out; "" if they don't.
+func (o *MastersView) LeftOut(a View, own plan.Facts, lanes map[string]plan.Facts) string {
+	switch {
+	case !o.ours(own):
+	case a.Deactivated:
+		return "it is " + a.Service()
+	case o.mode(lanes, a.Machine) != "":
+		return "its machine is in the maintenance schedule"
+	}
+	return ""
+}
+
 // All are the agents that the masters list, by id; nil when that is not known.
 func (o *MastersView) All(lanes map[string]plan.Facts) map[string]View {
 	q := AskAgents(o.Masters, "")
