@@ -26,6 +26,7 @@ import (
 // --authenticate_frameworks is set.
 type session struct {
 	url, id string
+	secret  string // the real one reads it once for each registration
 	client  *http.Client
 	roles   []string
 	calls   chan []byte
@@ -103,6 +104,7 @@ func (m *Marathon) register() {
 }
 
 func (m *Marathon) subscribe(ctx context.Context, s *session) error {
+	s.secret = m.secret()
 	m.mu.Lock()
 	s.roles = m.roles()
 	f := task.Framework{User: m.flags.text("mesos_user"), Name: m.flags.text("framework_name"), FailoverTimeout: info.Number(m.flags.number("failover_timeout")),
@@ -123,6 +125,10 @@ func (m *Marathon) subscribe(ctx context.Context, s *session) error {
 		return err
 	}
 	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusUnauthorized {
+		m.log("WARN", "Error: %s", m.refusal())
+		m.exit(106, "shutting down with exit code 106")
+	}
 	if resp.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(resp.Body) // only shown
 		return fmt.Errorf("%s: %s", resp.Status, text)
@@ -178,17 +184,29 @@ func (m *Marathon) post(ctx context.Context, s *session, body []byte) (*http.Res
 		req.Header.Set("Mesos-Stream-Id", s.id)
 	}
 	if m.flags.on("mesos_authentication") {
-		secret := m.flags.text("mesos_authentication_secret")
-		if path := m.flags.text("mesos_authentication_secret_file"); path != "" {
-			text, err := os.ReadFile(path)
-			if err != nil {
-				return nil, err
-			}
-			secret = string(text)
-		}
-		req.SetBasicAuth(m.flags.text("mesos_authentication_principal"), secret)
+		req.SetBasicAuth(m.flags.text("mesos_authentication_principal"), s.secret)
 	}
 	return s.client.Do(req)
+}
+
+func (m *Marathon) secret() string {
+	path := m.flags.text("mesos_authentication_secret_file")
+	if path == "" {
+		return m.flags.text("mesos_authentication_secret")
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		m.exit(107, "java.io.FileNotFoundException: %s", err)
+	}
+	return string(text)
+}
+
+// refusal is what libmesos reports when a master requires another credential.
+func (m *Marathon) refusal() string {
+	if m.flags.on("mesos_authentication") {
+		return "Master refused authentication"
+	}
+	return "Framework at scheduler@" + m.address + " is not authenticated"
 }
 
 // call sends a call on the current subscription. Without one, the call is lost, and the
@@ -228,7 +246,7 @@ func (m *Marathon) event(s *session, e *event) {
 		switch {
 		case strings.Contains(e.Error.Message, "has been removed"):
 			m.exit(110, "shutting down with exit code 110")
-		case strings.Contains(e.Error.Message, "principal"):
+		case !strings.Contains(e.Error.Message, "failed over"): // that is its own next subscription; see revive
 			m.exit(106, "shutting down with exit code 106")
 		}
 	}

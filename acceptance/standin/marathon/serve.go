@@ -134,7 +134,9 @@ func (m *Marathon) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (m *Marathon) proxy(w http.ResponseWriter, r *http.Request, leader string) {
 	_, address, _ := strings.Cut(leader, "://")
 	limit := time.Duration(m.flags.number("leader_proxy_read_timeout")) * time.Millisecond
+	w.Header().Set("X-Marathon-Via", "1.1 "+m.address)
 	Forward(w, r, strings.TrimSuffix(m.url(), "://"+m.address), address, limit, func(err error) {
+		w.Header().Del("X-Marathon-Via")
 		if failed := new(net.OpError); errors.As(err, &failed) && failed.Op == "dial" {
 			page(w, r, http.StatusBadGateway, "Connection to leader refused.")
 			return
