@@ -161,7 +161,7 @@ func (q Ask) In(f plan.Facts) (HTTPFact, bool) { return fact[HTTPFact](q, f) }
 // Request returns the query to send to one of the servers.
 func (q Ask) Request(server string) HTTP {
 	h := HTTP{Method: q.Method, URL: server + q.Path, Body: q.Body, Headers: q.Headers, Timeout: q.Timeout,
-		TLS: q.API.TLS, Authorization: q.API.Authorization}
+		TLS: q.API.TLS, Authorization: q.API.Authorization, Credentials: q.API.Credentials}
 	if q.ContentType != "" {
 		h.Headers = map[string]string{"Content-Type": q.ContentType, "Accept": "application/json"}
 		maps.Copy(h.Headers, q.Headers)

@@ -370,7 +370,7 @@ type HTTP struct {
 	// no key, and on the host it travels on standard input only.
 	Authorization secret.Text
 	// Credentials is a file on the host with the credentials that its daemon was started with.
-	// If Authorization is refused, the secret of the same principal in that file is tried.
+	// If Authorization is refused, that file's secret of the same principal, or its only login, is tried.
 	Credentials string `json:"-"`
 	TLS         TLS
 	Timeout     time.Duration // 0 means 5 s

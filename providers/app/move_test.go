@@ -126,3 +126,13 @@ func TestDeltasHidePasswordHashes(t *testing.T) {
 		}
 	}
 }
+
+// The values of an app whose platform doesn't answer are unknown, not missing.
+func TestUnreadAppShowsNoDifferences(t *testing.T) {
+	s := State{Asked: true, Unread: "401", Deltas: []plan.Delta{{Field: "cmd", After: "sleep 1"}}}
+	for owned, want := range map[*plan.Claim]int{nil: 1, {}: 0} {
+		if c, _ := (managed{}).begin(knownApp{}, plan.Input{Owned: owned}, s); len(c.Deltas) != want || !c.Blind {
+			t.Errorf("with the claim %v: %+v", owned, c)
+		}
+	}
+}

@@ -64,6 +64,8 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 		c.Blind = true
 		if in.Owned == nil {
 			c.Action = plan.Create
+		} else {
+			c.Deltas = nil // its present values are unknown, not missing
 		}
 	case m.foreign(s):
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(

@@ -90,20 +90,19 @@ func (h *lane) curl(ctx context.Context, qs []plan.Query) (plan.Facts, error) {
 // daemon was started with.
 func (h *lane) retryRefused(ctx context.Context, qs []plan.Query, f plan.Facts) error {
 	var refused, files []plan.Query
+	requests := map[string]steps.HTTP{} // by the path of their credentials
 	for _, q := range qs {
-		path := ""
-		switch q := q.(type) {
-		case steps.HTTP:
-			path = q.Credentials
-		case steps.Ask:
-			path = q.API.Credentials
+		request, _ := q.(steps.HTTP)
+		if ask, ok := q.(steps.Ask); ok {
+			request = ask.Request("")
 		}
+		path := request.Credentials
 		if answer, _ := f[q.Key()].(steps.HTTPFact); path == "" || answer.Status != http.StatusUnauthorized {
 			continue
 		}
 		refused = append(refused, q)
 		if _, read := h.credentials.LoadOrStore(path, true); !read {
-			files = append(files, steps.File{Path: path, Content: 1 << 20})
+			files, requests[path] = append(files, steps.File{Path: path, Content: 1 << 20}), request
 		}
 	}
 	if len(files) > 0 {
@@ -112,8 +111,9 @@ func (h *lane) retryRefused(ctx context.Context, qs []plan.Query, f plan.Facts) 
 			return err
 		}
 		for _, q := range files {
+			path := q.(steps.File).Path
 			file, _ := q.(steps.File).In(got.Facts)
-			h.all.client.Learn(file.Content)
+			h.all.client.Learn(requests[path], file.Content)
 		}
 	}
 	again, err := h.route.Read(ctx, refused)
