@@ -25,6 +25,8 @@ type Pass struct {
 	// Resources are those of the block as they are in this pass. Declared ones
 	// that are missing here are held: nothing happens to them in this pass.
 	Resources []*Resource
+	// Others take the place of declared resources of other blocks, by key. A nil one is held.
+	Others map[string]*Resource
 	// Groups take the place of declared ones of the same name.
 	Groups []*Group
 	// First makes this a pass for everything outside the block: nothing of the block changes,

@@ -128,6 +128,9 @@ type Input struct {
 	Partial bool
 	// Successor is, for the removal of a predecessor, the declared object that replaces it.
 	Successor Spec
+	// Removals are the specs with which the plan removes shared objects, on any lane. A gate must not
+	// wait for these objects.
+	Removals []Spec
 }
 
 // Spec is the kind-specific part of a resource: what must be known, and the pure

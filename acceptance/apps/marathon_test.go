@@ -170,6 +170,15 @@ func TestAcceptanceMarathon(t *testing.T) {
 		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 
+	t.Run("new secrets take one run", func(t *testing.T) {
+		for _, old := range []string{"open-sesame-mesos", "open-sesame-jobs", "open-sesame-http"} {
+			suite.Edit(t, d, "main.cf.hcl", old, old+"-new")
+		}
+		r := suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Want(t, r.Stdout, `new secrets distributed to m\w+\.main and m\w+\.main`)
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	})
+
 	t.Run("another principal is refused", func(t *testing.T) {
 		back := suite.Edit(t, d, "main.cf.hcl", "  credential \"marathon\" {", "  credential \"other\" {\n    secret = \"x\"\n  }\n  credential \"marathon\" {")
 		again := suite.Edit(t, d, "main.cf.hcl", "  credential = \"marathon\"", "  credential = \"other\"")

@@ -69,6 +69,7 @@ type Plan struct {
 	differs plan.Baseline       // see Plan.Baseline
 
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
+	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
 	former        []*formerEntry // see inherited
 }
@@ -178,8 +179,12 @@ func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
 	p.Items = make([]*Item, 0, cap(all))
 	all = append(all, gateOtherGroups(kept)...)
+	p.removals = nil
 	for _, it := range orphans {
 		all = append(all, it.Resource)
+		if it.Entry.Shared {
+			p.removals = append(p.removals, it.Spec)
+		}
 	}
 	p.ix = depend.New(all)
 	order, ok := p.ix.Edges.Topo()
@@ -226,7 +231,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 		return
 	}
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
-		Successor: it.Replacement}
+		Successor: it.Replacement, Removals: p.removals}
 	it.Predecessors = p.predecessors[it.Key()]
 	in.Predecessors, in.Partial = it.Predecessors, !p.whole()
 	l := p.Read.Ledgers[it.Lane]

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -20,6 +21,7 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 	d := p.Desired
 	instead := map[string]*plan.Resource{}
 	held := map[string]bool{} // blocks whose declared resources wait for a later pass
+	others := map[string]*plan.Resource{}
 	var order []*plan.Resource
 	groups := map[string]*plan.Group{}
 	ds := p.readBlocks(ctx, d, kept)
@@ -51,6 +53,7 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 			instead[r.Key()] = r
 			order = append(order, r)
 		}
+		maps.Copy(others, passes[0].Others)
 		for _, g := range passes[0].Groups {
 			groups[g.Name] = g
 		}
@@ -69,7 +72,7 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 	}
 	p.Desired = &now
 	extra, _ = depend.Select(p.Options, extra)
-	kept = append(replaced(kept, instead, held), extra...)
+	kept = append(withOthers(replaced(kept, instead, held), others), extra...)
 	return kept, append(ds, p.Read.ReadMore(ctx, kept)...)
 }
 
@@ -152,6 +155,18 @@ func replaced(list []*plan.Resource, instead map[string]*plan.Resource, held map
 		if !slices.ContainsFunc(r.In, func(name string) bool { return held[name] }) {
 			out = append(out, r)
 		} else if x := instead[r.Key()]; x != nil {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// withOthers applies Pass.Others to a list.
+func withOthers(list []*plan.Resource, others map[string]*plan.Resource) (out []*plan.Resource) {
+	for _, r := range list {
+		if x, named := others[r.Key()]; !named {
+			out = append(out, r)
+		} else if x != nil {
 			out = append(out, x)
 		}
 	}

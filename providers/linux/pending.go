@@ -31,6 +31,13 @@ func (s Service) Edit(edit func(*Service)) plan.Spec {
 // files are those that the process reads at its start.
 func (s Service) files() []string { return union(s.Watch, s.started.Paths) }
 
+// Unwatch keeps the service from restarting because a file is newer than its process.
+func (s *Service) Unwatch(path string) {
+	is := func(p string) bool { return p == path }
+	s.Watch = slices.DeleteFunc(slices.Clone(s.Watch), is)
+	s.started.Paths = slices.DeleteFunc(slices.Clone(s.started.Paths), is)
+}
+
 func (s Service) packages() []string { return union(s.WatchPackages, s.started.Packages) }
 
 func union(a, b []string) []string {

@@ -52,6 +52,7 @@ func newMarathon(in *providers.Instance, b *Block) (*marathon, diag.List) {
 	if ds.HasErrors() {
 		return m, ds
 	}
+	f.API.Credentials = f.PasswordPath()
 	f.Migrates, f.Older, f.Former = m.migrates, m.older, m.formerRole
 	if b.LoggingLevel.Set {
 		f.Flags.Set("logging_level", b.LoggingLevel.V)

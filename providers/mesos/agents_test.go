@@ -226,8 +226,8 @@ func TestExecutorsSettle(t *testing.T) {
 // The gate also waits for the frameworks that were connected: Marathon exits when the leading
 // master does.
 func TestFrameworksAreBack(t *testing.T) {
-	var client connectedFrameworks
-	q := agent.AskFrameworks(client.masters)
+	client := connectedFrameworks{deployed(t, []string{"m1"}, args{})}
+	q := client.Queries()[0]
 	at := func(connected map[string]bool) plan.Facts {
 		var list []string
 		for id, is := range connected {
@@ -235,10 +235,10 @@ func TestFrameworksAreBack(t *testing.T) {
 		}
 		return plan.Facts{q.Key(): steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"type":"GET_FRAMEWORKS","get_frameworks":{"frameworks":[%s]}}`, strings.Join(list, ","))}}
 	}
-	if op := client.Back(at(map[string]bool{"f": false})); op != nil {
+	if op := client.Back(at(map[string]bool{"f": false}), plan.Input{}); op != nil {
 		t.Errorf("it waits for one that wasn't connected: %+v", op)
 	}
-	op := client.Back(at(map[string]bool{"f": true, "g": false}))[0].(steps.WaitFor)
+	op := client.Back(at(map[string]bool{"f": true, "g": false}), plan.Input{})[0].(steps.WaitFor)
 	for _, x := range []struct {
 		now map[string]bool
 		bad string
@@ -250,7 +250,7 @@ func TestFrameworksAreBack(t *testing.T) {
 }
 
 func TestHiddenFrameworksAreBack(t *testing.T) {
-	wait := asManyFrameworks("frameworks", 2, operator.Masters{}).(steps.WaitFor)
+	wait := asManyFrameworks("frameworks", 2, operator.Masters{})
 	for n, want := range map[int]bool{1: false, 2: true} {
 		answer := steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"master/frameworks_connected":%d}`, n)}
 		if ok, last := wait.Until(plan.Facts{wait.Queries[0].Key(): answer}); ok != want {
@@ -264,13 +264,13 @@ func TestMastersLeadAgain(t *testing.T) {
 	client := soleServerMasters{"mesos.prod", steps.Ask{Path: "/api/v1"}}
 	leading := plan.Facts{client.ask.Key(): steps.HTTPFact{Status: 200, Body: []byte("{}")}}
 	down := plan.Facts{client.ask.Key(): steps.HTTPFact{Error: "connection refused"}}
-	if client.Restarts(down) != "" || client.Back(down) != nil {
+	if client.Restarts(down) != "" || client.Back(down, plan.Input{}) != nil {
 		t.Error("the step depends on masters that were down before it")
 	}
 	if name := client.Restarts(leading); !strings.Contains(name, "mesos.prod") {
 		t.Errorf("the timeline names %q", name)
 	}
-	wait := client.Back(leading)[0].(steps.WaitFor)
+	wait := client.Back(leading, plan.Input{})[0].(steps.WaitFor)
 	if ok, why := wait.Until(down); ok || why != "connection refused" {
 		t.Errorf("without a leader: %v, %q", ok, why)
 	}

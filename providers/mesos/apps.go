@@ -74,17 +74,18 @@ func (c *deployment) exitWithLeader(m plan.Member, lanes map[string]plan.Facts) 
 
 // connectedFrameworks are the frameworks of a cluster, declared or not, as clients of its ZooKeeper
 // ensemble: many keep their state there. Others end by themselves, so none is waited for long.
-type connectedFrameworks struct{ masters operator.Masters }
+type connectedFrameworks struct{ of *deployment }
 
 func (k connectedFrameworks) Queries() []plan.Query {
-	return []plan.Query{agent.AskFrameworks(k.masters)}
+	return []plan.Query{agent.AskFrameworks(k.of.RunningLeader())}
 }
 
 func (k connectedFrameworks) Restarts(plan.Facts) string { return "" }
 
-func (k connectedFrameworks) Back(before plan.Facts) []plan.Operation {
-	q := agent.AskFrameworks(k.masters)
-	return frameworksBack("the frameworks to be connected again", agent.ReadRegistered(before, q), q)
+func (k connectedFrameworks) Back(before plan.Facts, in plan.Input) []plan.Operation {
+	q := agent.AskFrameworks(k.of.RunningLeader())
+	staying := withoutNames(agent.ReadRegistered(before, q), k.of.removedFrameworks(in))
+	return frameworksBack("the frameworks to be connected again", staying, q)
 }
 
 // soleServerMasters are the masters as clients of an ensemble of one server. They have no other
@@ -108,7 +109,7 @@ func (m soleServerMasters) Restarts(before plan.Facts) string {
 	return "the leading master of " + m.name + " if its session times out"
 }
 
-func (m soleServerMasters) Back(before plan.Facts) []plan.Operation {
+func (m soleServerMasters) Back(before plan.Facts, _ plan.Input) []plan.Operation {
 	if ok, _ := m.leads(before); !ok {
 		return nil
 	}

@@ -52,6 +52,7 @@ type Handle struct {
 
 	// See frameworks.go for these.
 	apps      *workload.Cluster
+	declared  *[]Framework
 	cluster   *cluster.Cluster
 	libraries map[string][]string
 	limits    state.Limits
@@ -70,6 +71,8 @@ type deployment struct {
 	// view is nil where the masters don't accept clusterform's requests.
 	view *agent.MastersView
 	apps *workload.Cluster
+	// declared are the frameworks whose blocks refer to this one.
+	declared []Framework
 }
 
 func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
@@ -108,13 +111,13 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	x.Gone = c.gone()
 	x.Aliases = c.Aliases()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
-		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps}
+		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps, declared: &c.declared}
 	h.limits = state.NewLimits(c.RunningLeader(), release.QuotaLimits.In(c.Version), b.Parts)
 	if c.Election.Clients != nil && c.AcceptsOperator() {
 		if len(c.Election.Servers) == 1 {
 			c.Election.Clients.Add(soleServerMasters{h.Name, agent.AskFrameworks(c.RunningLeader())})
 		}
-		c.Election.Clients.Add(connectedFrameworks{c.RunningLeader()})
+		c.Election.Clients.Add(connectedFrameworks{c})
 	}
 	x.Handle = h
 	return x, ds

@@ -14,7 +14,6 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -33,14 +32,7 @@ func (c *deployment) masterTrial(n cluster.Node) trial {
 		}
 		masters := c.leaderNow(in.Lanes)
 		ops = append(ops, c.agentsBack(in.Lanes, masters)...)
-		const what = "the frameworks to register with the new leading master"
-		// The restart may bring rules that hide a framework, which then seems never to return.
-		listed := func(f message.Registered) bool { return c.ListsFrameworks(f.User) }
-		before := providers.Filter(c.view.Frameworks(in.Lanes), listed)
-		ops = append(ops, frameworksBack(what, before, agent.AskFrameworks(masters))...)
-		if n := h.Metrics[connectedMetric]; int(n) > len(agent.ConnectedNames(before)) && c.HasRules() {
-			ops = append(ops, asManyFrameworks(what, n, masters))
-		}
+		ops = append(ops, c.frameworksAfterLeader(in, h, masters)...)
 		test, notes := c.leaderTest(in)
 		return append(ops, test...), notes
 	}

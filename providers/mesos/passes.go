@@ -30,6 +30,7 @@ import (
 // be read.
 type observed struct {
 	masters, agents []seen
+	frameworks      []foundFramework // the declared ones
 }
 
 // seen is one running daemon whose command line and variables could be read.
@@ -46,7 +47,7 @@ type seen struct {
 func (s seen) has(flag string) bool { _, set := s.flags[flag]; return set }
 
 func (c *deployment) observe(facts map[string]plan.Facts) observed {
-	var out observed
+	out := observed{frameworks: c.found(facts)}
 	look := func(n cluster.Node, g *cluster.Group, service string) (seen, bool) {
 		f := facts[n.Host.Name]
 		proc, ok := (steps.Process{Service: service}).In(f)
@@ -139,8 +140,15 @@ var switches = []switched{
 		needed: func(c *deployment, o observed) bool {
 			d := c.newDemands(o)
 			unknown := slices.ContainsFunc(o.masters, func(s seen) bool { return !s.has("credentials") })
-			without := slices.ContainsFunc(o.agents, func(s seen) bool { return s.g.Principal != "" && !s.has("credential") })
-			return len(d) > 0 && unknown || slices.ContainsFunc(d, func(d cluster.Demand) bool { return d.From == cluster.FromAgents }) && without
+			demands := func(from string) bool {
+				return slices.ContainsFunc(d, func(d cluster.Demand) bool { return d.From == from })
+			}
+			agent := slices.ContainsFunc(o.agents, func(s seen) bool { return s.g.Principal != "" && !s.has("credential") })
+			framework := slices.ContainsFunc(o.frameworks, func(f foundFramework) bool {
+				return f.Planned && f.Runs && f.Secret == plan.Create
+			})
+			return len(d) > 0 && unknown ||
+				demands(cluster.FromAgents) && agent || demands(cluster.FromFrameworks) && framework
 		},
 		// Access rules are tightened once everybody authenticates.
 		first: func(c *deployment, b *cluster.Block, o observed) *cluster.Block {
@@ -174,19 +182,20 @@ func (c *deployment) ruled(o observed) bool {
 	})
 }
 
-// frameworks names the frameworks that are connected to the leading master, or counts them where
-// the master doesn't tell their names; "" for none.
+// frameworks names the undeclared frameworks that are connected to the leading master, or counts them
+// where the master doesn't tell their names; "" for none.
 func (c *deployment) frameworks(o observed, facts map[string]plan.Facts) string {
-	return cmp.Or(strings.Join(agent.ConnectedNames(c.view.Frameworks(facts)), ", "), c.unnamed(o))
+	return cmp.Or(strings.Join(agent.ConnectedNames(c.undeclared(facts)), ", "), c.unnamed(o))
 }
 
-// unnamed says how many frameworks are connected, "" for none.
+// unnamed says how many undeclared frameworks are connected, "" for none.
 func (c *deployment) unnamed(o observed) string {
 	n := 0
 	for _, s := range o.masters {
-		n = max(n, operator.Metric(s.f, c.Metrics(s.n), "master/frameworks_connected"))
+		n = max(n, operator.Metric(s.f, c.Metrics(s.n), connectedMetric))
 	}
-	if n == 0 {
+	n -= len(providers.Filter(o.frameworks, func(f foundFramework) bool { return f.Planned && f.Runs }))
+	if n <= 0 {
 		return ""
 	}
 	return providers.Count(n, "framework")
@@ -197,15 +206,12 @@ func (c *deployment) unnamed(o observed) string {
 func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 	return &plan.Sequence{Block: c.in.Addr, Source: c.in.Range, Passes: func(facts map[string]plan.Facts) ([]plan.Pass, diag.List) {
 		o, b := c.observe(facts), c.block
-		var out []plan.Pass
+		out := c.rotation(o, facts, x.Resources)
 		var ds diag.List
 		add := func(b *cluster.Block, title, why string, stop bool) {
 			p, more := c.variant(b)
 			p.Title, p.Why, p.Stop = title, why, stop
 			out, ds = append(out, p), append(ds, more...)
-		}
-		if p := c.rotation(o, facts, x.Resources); p != nil {
-			out = append(out, *p)
 		}
 		rebuilds := c.Masters.Rebuild && slices.ContainsFunc(o.masters, func(s seen) bool {
 			return (master.State{WorkDir: c.Masters.WorkDir, Quorum: c.Masters.Quorum}).Alone(s.flags, s.f)
@@ -265,7 +271,7 @@ func (c *deployment) variant(b *cluster.Block) (plan.Pass, diag.List) {
 		return plan.Pass{}, ds
 	}
 	// Its warnings were already shown when the block was expanded.
-	v.apps.Frameworks = c.apps.Frameworks
+	v.apps.Frameworks, v.declared = c.apps.Frameworks, c.declared
 	x := v.onHosts()
 	return plan.Pass{Resources: x.Resources, Groups: x.Groups}, nil
 }

@@ -88,6 +88,8 @@ type role struct {
 	is     process.Role
 	gate   gate
 	before []string // what must be done before the daemon starts
+
+	noWayBack func(plan.Facts) string // see process.Daemon
 	// connection is that of an agent.
 	connection agent.Connection
 }
@@ -119,9 +121,10 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 		ro.d.Service = ro.d.Service.With(store, c.in.World.Name)
 	}
 	ro.libraries()
+	ro.noWayBack = c.rotated
 	svc, gate := c.run(r, ro)
 	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
-	svc.In = append(svc.In, c.mastersRestarted())
+	svc.In, svc.Asks = append(svc.In, c.mastersRestarted()), append(svc.Asks, c.askSecrets()...)
 	svc.Refuse = func(facts map[string]plan.Facts) string {
 		return cmp.Or(state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts)), c.tooOld(facts))
 	}
@@ -227,6 +230,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	process := process.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
 		Dirs: []string{flags.Dir}, Plain: c.Plain(ro.Daemons), Host: c.Preflight(ro.Daemons, ro.node),
 		Cluster: c.about, Jump: c.jumpOf(ro.node, r.from)}
+	process.NoWayBack = ro.noWayBack
 	process.Want, process.Secret = c.CommandLine(ro.Daemons, ro.node)
 	for _, sub := range slices.Sorted(maps.Keys(flags.Sub)) {
 		process.Dirs = append(process.Dirs, flags.Dir+"/"+sub)

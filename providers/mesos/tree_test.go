@@ -46,6 +46,9 @@ type world struct {
 	frameworks int
 	// named are the principals of frameworks, where the master tells them.
 	named map[string]string
+	// beside are blocks of further providers.
+	beside    []string
+	providers []providers.Provider
 }
 
 func newWorld(t *testing.T) *world {
@@ -105,15 +108,21 @@ func (w *world) desired(change func(agents args)) (*plan.Desired, diag.List) {
 		blocks = append(blocks, nestedBlock("credential", "agent", args{"secret": hidden("sesame-open" + w.secret)}),
 			nestedBlock("acl", "register_agents", args{"principals": str("agent"), "agents": str("ANY")}))
 	}
-	res, ds := evaluate(w.t, nestedBlock("zookeeper", "main", args{"hosts": hostObject("m1")}),
-		nestedBlock("mesos", "prod", args{"version": str(w.version), "zookeeper": "zookeeper.main", "zk_path": str(cmp.Or(w.zkPath, "/mesos"))}, blocks...))
+	own := []string{nestedBlock("zookeeper", "main", args{"hosts": hostObject("m1")}),
+		nestedBlock("mesos", "prod", args{"version": str(w.version), "zookeeper": "zookeeper.main", "zk_path": str(cmp.Or(w.zkPath, "/mesos"))}, blocks...)}
+	res, ds := evaluateWith(w.t, w.providers, append(own, w.beside...))
 	return res.Desired, ds
 }
 
 // evaluate is what blocks declare for the hosts of a world.
 func evaluate(t *testing.T, blocks ...string) (*eval.Result, diag.List) {
+	return evaluateWith(t, nil, blocks)
+}
+
+func evaluateWith(t *testing.T, more []providers.Provider, blocks []string) (*eval.Result, diag.List) {
 	ps := []providers.Provider{linux.Provider(), source.Provider(), zookeeper.Provider(), docker.Provider(), Provider()}
-	return conformance.Evaluate(t, t.TempDir(), ps, map[string]string{"m1": "10.0.0.11", "a1": "10.0.0.21"}, blocks...)
+	hosts := map[string]string{"m1": "10.0.0.11", "a1": "10.0.0.21"}
+	return conformance.Evaluate(t, t.TempDir(), append(ps, more...), hosts, blocks...)
 }
 
 func (w *world) plan(change func(args), o plan.Options) (*planner.Plan, diag.List) {

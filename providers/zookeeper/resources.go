@@ -186,7 +186,7 @@ func (g gate) Claim() plan.Claim     { return plan.Claim{} }
 
 func (g gate) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) > 0 {
-		ops := slices.Concat([]plan.Operation{g.wait}, g.others(in.Lanes), g.ensemble.clients.Back(in.Lanes))
+		ops := slices.Concat([]plan.Operation{g.wait}, g.others(in.Lanes), g.ensemble.clients.Back(in))
 		return plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its server changes"}}
 	}
 	have, ok := g.own.In(in.Facts)

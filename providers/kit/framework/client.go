@@ -49,12 +49,7 @@ func (c client) working(facts plan.Facts) []Instance {
 	return slices.DeleteFunc(slices.Clone(c.Instances), func(i Instance) bool { return c.down(i, facts) != "" })
 }
 
-func (c client) registered(facts plan.Facts) (bool, string) {
-	if c.Mesos == nil {
-		return true, ""
-	}
-	return c.connected(facts, c.Mesos.Summary(), "")
-}
+func (c client) registered(facts plan.Facts) (bool, string) { return c.connected(facts, "") }
 
 func (c client) Restarts(before plan.Facts) string {
 	if len(c.working(before)) == 0 {
@@ -63,7 +58,7 @@ func (c client) Restarts(before plan.Facts) string {
 	return c.Addr
 }
 
-func (c client) Back(before plan.Facts) []plan.Operation {
+func (c client) Back(before plan.Facts, _ plan.Input) []plan.Operation {
 	worked := c.working(before)
 	if len(worked) == 0 {
 		return nil

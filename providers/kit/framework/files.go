@@ -175,6 +175,14 @@ func readable(path, text string, secrets bool) linux.File {
 // PasswordVariables has the variables for flags with passwords, by flag.
 var PasswordVariables = map[string]string{"http_credentials": "MESOSPHERE_HTTP_CREDENTIALS", "ssl_keystore_password": "MESOSPHERE_KEYSTORE_PASS"}
 
+// PasswordPath is the file that has the password of the API.
+func (f *Framework) PasswordPath() string {
+	if f.directory() {
+		return f.EnvironmentPath()
+	}
+	return f.SecretsPath()
+}
+
 // flagFiles returns the files of versions that read flags from a directory. Their start scripts
 // pass the flags as arguments, which everybody on the host can see, so passwords are passed in
 // variables.

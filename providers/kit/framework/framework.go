@@ -11,6 +11,7 @@ package framework
 import (
 	"cmp"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -238,7 +239,10 @@ func (f *Framework) Expand(in *providers.Instance) providers.Expansion {
 	for _, i := range f.Instances {
 		x.Resources = append(x.Resources, f.resources(in, i)...)
 	}
-	kept := in.Resource(f.Keeps, f.Hosts()[0], stored{f.Software, f.Path(), f.failover})
+	if f.Mesos != nil {
+		f.Mesos.Declare(declared{f, slices.Clone(x.Resources)})
+	}
+	kept := in.Resource(f.Keeps, f.Hosts()[0], stored{f.Software, f.Path(), f.frameworkName(), f.failover})
 	kept.Via, kept.Needs = f.Hosts()[1:], []string{f.Ready()}
 	x.Resources = append(x.Resources, kept)
 	x.Exports, x.Deferred = f.exports(in)

@@ -8,25 +8,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// waits until an instance answers, one leads, and the masters list the framework. An instance that
-// is cut off from the leader only needs to answer.
+// waits until an instance works, and fails as soon as its process shows that it won't. An instance
+// that is cut off from the leader only needs to answer.
 func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
-	info := f.info(i)
 	w := steps.WaitFor{
-		What: fmt.Sprintf("%s on %s to answer and to be registered", f.Title, i.Host.Name), Queries: f.asked(info), Timeout: f.start, Logs: f.Name,
-		Hint: "The exit status of the service gives the cause: 1 a flag is wrong; 106 Mesos doesn't allow another principal; 107 libmesos is missing; 108 and 110 Mesos removed the framework, for instance because nothing was connected for failover_timeout. " +
-			"After 108 or 110 stop all instances, delete state/framework-id and state/instance below " + f.Path() + " in ZooKeeper, and apply again: the " + f.Keeps + " are still defined, and their tasks start again.",
-	}
-	var masters steps.Ask
-	if f.Mesos != nil {
-		masters = f.Mesos.Summary()
-		w.Queries = append(w.Queries, masters)
+		What:    fmt.Sprintf("%s on %s to answer and to be registered", f.Title, i.Host.Name),
+		Queries: f.askWorks(i), Fails: f.fails, Timeout: f.start, Logs: f.Name,
 	}
 	alive := f.ask(i, "/ping") // Metronome answers this itself; Marathon fails to pass it on
 	if cutOff {
@@ -34,25 +28,64 @@ func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
 	}
 	w.Until = func(facts plan.Facts) (bool, string) {
 		own, _ := alive.In(facts)
-		answers := own.Status != 0 && !own.Denied()
-		switch said, why := f.answer(i, facts, info); {
-		case answers && f.Mesos == nil:
-			return true, "it answers"
-		case answers:
-			return f.connected(facts, masters, "")
-		case why != "":
-			return false, why + f.ended(facts)
-		case said.Leader == "":
-			return false, "no instance leads"
-		case said.FrameworkID == "" && !f.Headers:
-			return false, said.Leader + " leads and has not registered with the masters yet"
-		case f.Mesos == nil:
-			return true, said.Leader + " leads"
-		default:
-			return f.connected(facts, masters, said.FrameworkID)
+		if own.Status != 0 && !own.Denied() || f.leaderRejectsLogin(i, facts) {
+			return f.connected(facts, "")
 		}
+		ok, why := f.works(i, facts)
+		return ok, why + f.ended(facts)
 	}
 	return w
+}
+
+// askWorks returns the queries of works and lastExit.
+func (f *Framework) askWorks(i Instance) []plan.Query {
+	qs := append(f.asked(f.info(i)), f.askExit())
+	if f.Mesos != nil {
+		qs = append(qs, f.Mesos.Summary())
+	}
+	return qs
+}
+
+// works reports whether an instance leads or reaches the leader, and the masters count the framework.
+func (f *Framework) works(i Instance, facts plan.Facts) (bool, string) {
+	switch said, why := f.answer(i, facts, f.info(i)); {
+	case why != "":
+		return false, why
+	case said.Leader == "":
+		return false, "no instance leads"
+	case said.FrameworkID == "" && !f.Headers, string(said.Config.Master) == "null":
+		return false, said.Leader + " leads, but hasn't registered with the masters"
+	default:
+		return f.connected(facts, said.FrameworkID)
+	}
+}
+
+// leaderRejectsLogin reports whether the instance has accepted the declared login and reached the
+// leader, which has the old one until its own turn.
+func (f *Framework) leaderRejectsLogin(i Instance, facts plan.Facts) bool {
+	a, _ := f.info(i).In(facts)
+	return a.Status == http.StatusUnauthorized && a.Header.Get("X-Marathon-Via") != ""
+}
+
+// reached waits until another instance can connect to this one under the name that it announces:
+// once it leads, the others forward their requests there.
+func (f *Framework) reached(i Instance, lanes map[string]plan.Facts) []plan.Operation {
+	peer, found := providers.First(f.Hosts(), func(host string) bool {
+		return host != i.Host.Name && f.active(lanes[host])
+	})
+	if !found {
+		return nil
+	}
+	q := steps.TCP{Address: f.API.Servers[f.index(i)].Names[0]}
+	w := steps.WaitFor{
+		What: fmt.Sprintf("%s to reach %s on %s", peer, f.Title, i.Host.Name), Queries: []plan.Query{q},
+		Timeout: 15 * time.Second, Hint: "Correct hostnames, or let the instances reach each other.",
+		Until: func(facts plan.Facts) (bool, string) {
+			a, _ := q.In(facts)
+			return a.Open, a.Error
+		},
+	}
+	return []plan.Operation{steps.Delegate{What: w.Describe(), Lane: peer, Ops: []plan.Operation{w}, Optional: true}}
 }
 
 // ended says that the service manager had to restart the program, "" if it hadn't. Without
@@ -69,10 +102,13 @@ func (s *Software) ended(facts plan.Facts) string {
 }
 
 // connected reports whether the masters list the framework as connected, by its id or, if that
-// isn't known, by its name. If the masters don't let clusterform list frameworks, the framework
-// counts as connected.
-func (f *Framework) connected(facts plan.Facts, masters steps.Ask, id string) (bool, string) {
-	a, _ := masters.In(facts)
+// isn't known, by its name. If the masters aren't declared, or don't let clusterform list frameworks,
+// the framework counts as connected.
+func (f *Framework) connected(facts plan.Facts, id string) (bool, string) {
+	if f.Mesos == nil {
+		return true, "the masters aren't declared"
+	}
+	a, _ := f.Mesos.Summary().In(facts)
 	if a.Denied() || !f.Tenant.Listed() {
 		return true, "the masters don't show their frameworks"
 	}
@@ -119,7 +155,8 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		}
 	} else if len(in.Changed) > 0 {
 		cutOff := g.cutOff(in)
-		c := plan.Change{Action: plan.Wait, Ops: []plan.Operation{g.f.waits(g.i, cutOff)}, Why: []string{"its service changes"}}
+		ops := append([]plan.Operation{g.f.waits(g.i, cutOff)}, g.f.reached(g.i, in.Lanes)...)
+		c := plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its service changes"}}
 		if cutOff {
 			c.Notes = []string{"requests to this instance fail until the leader has also changed between HTTP and HTTPS. Tasks keep running"}
 		}

@@ -2,6 +2,7 @@ package framework
 
 import (
 	"net/url"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/reach"
@@ -34,17 +35,25 @@ func (g gate) CheckQueries() []plan.Query { return g.f.ports(g.i).Queries() }
 
 func (g gate) Check(in plan.Input) []plan.Report { return g.f.ports(g.i).Check(in) }
 
-func (g gate) StatusQueries() []plan.Query { return append(g.Queries(), g.f.asksVersion()...) }
+func (g gate) StatusQueries() []plan.Query {
+	return slices.Concat(g.Queries(), g.f.askWorks(g.i), g.f.asksVersion())
+}
 
-// Status reports one instance.
+// Status reports one instance. The leader is well only if the masters count the framework.
 func (g gate) Status(in plan.Input) []plan.Report {
 	r := plan.Report{Kind: g.f.Title}
 	role := "standby"
-	switch _, why := g.f.answer(g.i, in.Facts, g.f.leader(g.i)); {
+	_, why := g.f.answer(g.i, in.Facts, g.f.leader(g.i))
+	switch exit := g.f.lastExit(in.Facts); {
+	case exit.down:
+		role, r.Findings = "down", []plan.Finding{g.f.explain(exit)}
 	case why != "":
 		role, r.Findings = "down", linux.Unwell(in.Facts, g.f.Name, why)
 	case g.f.leads(g.i.Host.Name, in.Facts):
 		role = "leads"
+		if ok, why := g.f.works(g.i, in.Facts); !ok {
+			r.Findings = linux.Unwell(in.Facts, g.f.Name, why)
+		}
 	}
 	v := linux.UpstreamVersion(g.f.runs(in.Facts))
 	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role}, {Name: "version", Value: v, Text: v}}

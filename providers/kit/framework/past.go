@@ -33,7 +33,8 @@ func withoutLogin(zk string) string {
 func pastFile(p string) steps.File { return steps.File{Path: p, Content: 32 << 10} }
 
 // kept are the flags whose former values matter.
-var kept = []string{"http_port", "https_port", "ssl_keystore_path", "mesos_authentication_principal", "mesos_role", "failover_timeout", "?disable_http", "zk"}
+var kept = []string{"http_port", "https_port", "ssl_keystore_path", "mesos_authentication_principal", "mesos_role",
+	"failover_timeout", "?disable_http", "zk", "master", "framework_name"}
 
 func (s *Software) asksPast() []plan.Query {
 	qs := []plan.Query{pastFile(s.EnvironmentPath()), pastFile(s.SecretsPath()), steps.Service{Name: s.Name}}

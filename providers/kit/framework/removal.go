@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 type stored struct {
 	of       *Software
 	path     string
+	name     string // under which it registers
 	failover time.Duration
 }
 
@@ -21,7 +23,11 @@ func (s stored) Queries() []plan.Query       { return nil }
 func (s stored) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 func (s stored) Claim() plan.Claim {
-	return plan.Claim{Kind: s.of.Name, ID: s.path, Shared: true, Data: map[string]string{"failover_timeout": providers.Days(s.failover)}}
+	data := map[string]string{"failover_timeout": providers.Days(s.failover)}
+	if s.name != s.of.Name {
+		data["framework_name"] = s.name
+	}
+	return plan.Claim{Kind: s.of.Name, ID: s.path, Shared: true, Data: data}
 }
 
 // left is the removal of the block: tasks go on without their framework.
@@ -32,6 +38,9 @@ type left struct {
 
 func (s left) Queries() []plan.Query { return nil }
 func (s left) Claim() plan.Claim     { return s.claim }
+
+// FrameworkName implements mesos.RemovedFramework.
+func (s left) FrameworkName() string { return cmp.Or(s.claim.Data["framework_name"], s.of.Name) }
 
 func (s left) Diff(plan.Input) plan.Change {
 	ends := []plan.End{{Kind: s.of.Name, ID: s.of.Title, Shared: true, Users: s}}

@@ -14,6 +14,9 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+// secretPart is the part of an instance that has its secret for the masters.
+const secretPart = "mesos_secret"
+
 // resources describes one instance.
 func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resource {
 	host := i.Host.Name
@@ -50,7 +53,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		_, own = f.Mesos.TLS(f.tlsDir(), f.user())
 	}
 	if f.secret {
-		own["mesos_secret"] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400,
+		own[secretPart] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400,
 			Owner: f.user(), Group: f.user(), Parents: true}
 	}
 	if f.pluginConf != nil {
@@ -79,6 +82,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	service := d.Run("service", libraries...)
 	f.account(i, d.Resources(), service)
 	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
+		service.Needs = append(service.Needs, f.Mesos.Restarted)
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
 	}
 	return d.Resources()

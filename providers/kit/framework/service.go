@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -43,6 +44,7 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 	if c.Risk.Level >= plan.Restart && !s.f.directory() && !s.f.contained() {
 		c.Finders = append(c.Finders, overrides(s))
 	}
+	s.refuseLockout(c, in)
 	leads := s.f.leads(s.i.Host.Name, in.Facts)
 	if leads && c.Risk.Level >= plan.Restart {
 		s.outlast(c, in.Facts)
@@ -52,6 +54,20 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 		c.Final = true
 		c.Notes = append(c.Notes, fmt.Sprintf("point of no return: the first instance of %s %s that leads rewrites what is kept below %s, and %s can't read it afterwards. %s. Tasks keep running", s.f.Title, s.f.Version, s.f.Path(), have, s.f.backupAdvice()))
 		c.Risk = plan.Risk{Level: plan.Irreversible}
+	}
+}
+
+// refuseLockout refuses a new secret in a plan that leaves out the masters, if they don't have it. No
+// gate would notice that on a standby.
+func (s Role) refuseLockout(c *plan.Change, in plan.Input) {
+	isSecret := func(key string) bool { return strings.HasSuffix(key, "."+secretPart+"@"+s.i.Host.Name) }
+	if !in.Partial || !slices.ContainsFunc(in.Changed, isSecret) || slices.Contains(in.Earlier, s.f.Mesos.Restarted) {
+		return
+	}
+	var host string
+	if host, c.Wants = s.f.Mesos.OldSecret(s.f.principal, in.Lanes); host != "" {
+		c.Refusal = plan.Unsafef("The master on %s would refuse the new secret of %s, and this plan doesn't change it. "+
+			"Apply without -target and -limit.", host, s.f.Title)
 	}
 }
 

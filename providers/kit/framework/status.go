@@ -69,7 +69,8 @@ func (f *Framework) ask(i Instance, path string) steps.HTTP {
 	} else {
 		address = server.URL
 	}
-	return steps.HTTP{URL: address + path, Authorization: f.API.Authorization, TLS: f.API.TLS, Daemon: listener{f.Software, secured}}
+	return steps.HTTP{URL: address + path, Authorization: f.API.Authorization, Credentials: f.API.Credentials,
+		TLS: f.API.TLS, Daemon: listener{f.Software, secured}}
 }
 
 func (f *Framework) index(i Instance) int {
@@ -80,6 +81,11 @@ func (f *Framework) index(i Instance) int {
 type said struct {
 	Leader      string `json:"leader"` // host:port
 	FrameworkID string `json:"frameworkId"`
+	// Master is null until a master has accepted the registration of the leader's present process.
+	// The id proves nothing, because it is kept in ZooKeeper.
+	Config struct {
+		Master json.RawMessage `json:"mesos_leader_ui_url"`
+	} `json:"marathon_config"`
 }
 
 // answer reads what an instance said; why says what is wrong with it.

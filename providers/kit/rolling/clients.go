@@ -8,8 +8,8 @@ type Client interface {
 	Queries() []plan.Query
 	// Restarts returns its name if it runs and would exit, "" otherwise.
 	Restarts(before plan.Facts) string
-	// Back waits until it works as it did before.
-	Back(before plan.Facts) []plan.Operation
+	// Back waits until it works as it did before. in is the input of the member's gate.
+	Back(before plan.Facts, in plan.Input) []plan.Operation
 }
 
 // Clients are those of one group. Blocks that refer to the group add themselves. As a plan.Spec it
@@ -47,9 +47,9 @@ func (c *Clients) Restarts(m plan.Member, lanes map[string]plan.Facts) (names []
 }
 
 // Back waits for the clients that worked when the lanes were read.
-func (c *Clients) Back(lanes map[string]plan.Facts) (ops []plan.Operation) {
+func (c *Clients) Back(in plan.Input) (ops []plan.Operation) {
 	for _, x := range c.list {
-		ops = append(ops, x.Back(c.facts(x, lanes))...)
+		ops = append(ops, x.Back(c.facts(x, in.Lanes), in)...)
 	}
 	return ops
 }

@@ -48,6 +48,8 @@ type Daemon struct {
 	Jump    *VersionChange
 	Cluster any
 	Role    Role
+	// NoWayBack says why a rollback can't undo the restart, "" if it can. May be nil.
+	NoWayBack func(plan.Facts) string `json:"-"`
 }
 
 // Role is what a daemon is to its cluster: an agent with its tasks, or a master with the log.

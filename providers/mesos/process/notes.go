@@ -42,6 +42,9 @@ func (s Daemon) Note(in plan.Input) map[string]string {
 	if other := s.otherService(in.Facts); other != "" {
 		out[daemon.NotedService] = other
 	}
+	if s.NoWayBack != nil && s.NoWayBack(in.Facts) != "" {
+		out[plan.NoWayBack] = s.NoWayBack(in.Facts)
+	}
 	if SpeaksTLS(now.Env) {
 		out[NotedTLS] = "true"
 	}

@@ -133,6 +133,10 @@ func (h *Host) do(op plan.Operation) error {
 		return h.call(o)
 	case steps.Upgrade: // see Upgrades
 	case steps.Tunnel: // there is no network here
+	case steps.Delegate:
+		if !o.Optional {
+			return fmt.Errorf("%s: this host reaches no other", o.What)
+		}
 	case steps.WaitFor:
 		if ok, last := o.Until(h.await(o.Queries)); !ok {
 			return fmt.Errorf("waited for %s, last seen: %s", o.What, last)
