@@ -193,7 +193,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 		cause              string
 	}{
 		{"no launcher", noLauncher, "", nil, "TASK_FAILED"},
-		{"no time for executors", `agent_flags={executor_registration_timeout="1ms"}`, needed, nil, "within 1ms"},
+		{"no time for executors", `agent_flags={executor_registration_timeout="1ms"}`, needed, nil, "TASK_FAILED"},
 		{"no shell in PATH", `agent_flags={executor_environment_variables="{\"PATH\":\"/opt/bin\"}"}`, needed, nil,
 			"TASK_FAILED"},
 		{"wrong address", `agent_flags={advertise_ip="127.0.0.1"}`, "", nil, `reach it at 127\.0\.0\.1:5051`},

@@ -285,7 +285,10 @@ func (t *trial) apply(expected result, at cut) {
 		return slices.Contains(t.retired, k.of) && slices.Contains(t.declared.agents, k.of) && ofMesos(k.of)(k)
 	}
 	// The original files of a retired agent may have settings that were never declared.
-	if slices.ContainsFunc(t.handEdits, func(edit snapshot) bool { return len(edit.where(rejoins)) > 0 }) {
+	undeclared := slices.ContainsFunc(t.handEdits, func(edit snapshot) bool { return len(edit.where(rejoins)) > 0 })
+	// So may an adopted agent whose first change was killed: a flag that this run wrote looks like one that it found.
+	leftOver := func(k key) bool { return k.kind == fileOf && t.seen[k] == brokenValue }
+	if undeclared || t.declared.adopted != "" && len(t.seen.where(leftOver)) > 0 {
 		c = t.command("apply", "-allow=drops")
 	}
 	t.applyWith(c, expected, at)

@@ -51,7 +51,8 @@ var (
 // defaultTask takes as little as the masters offer (min_allocatable_resources).
 var defaultTask = scheduler.Task{Command: "true", CPUs: 0.01}
 
-const switchOff = "To change agents and masters without a test, set task = false in the rollout block."
+const testHint = "The daemon's log has the details. If the test itself doesn't suit this cluster, " +
+	"set task = false in the rollout block"
 
 // agentTest returns the test of the agent on n; nil if the block switches it off.
 func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
@@ -59,7 +60,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 		return nil
 	}
 	own, connection := c.Metrics(n), c.connection(g, n)
-	target := CanaryAgent{Host: n.Host.Name, address: net.JoinHostPort(n.Reached(g.Flags)), role: g.OfferedTo()}
+	target := CanaryAgent{n.Host.Name, c.URL(n), net.JoinHostPort(n.Reached(g.Flags)), g.OfferedTo()}
 	return func(in plan.Input) (ops []plan.Operation, notes []string) {
 		if c.Rollout.Task == "" && !c.runs(in.Lanes) {
 			return nil, nil // nothing is at stake in a new cluster
@@ -122,7 +123,7 @@ func (c *deployment) testOf(a CanaryAgent, task scheduler.Task) steps.Tunnel {
 	if written {
 		limits = ownLimits
 	}
-	return steps.Tunnel{What: what, Timeout: limits.Most(), Optional: !written, Hint: switchOff,
+	return steps.Tunnel{What: what, Timeout: limits.Most(), Optional: !written, Hint: testHint,
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
 			r, err := c.canary.run(ctx, dial, say, a, task, limits)
 			if err != nil || task.Docker && lacksShell(r) {
@@ -159,7 +160,7 @@ func (c *deployment) leaderTest(in plan.Input) (ops []plan.Operation, notes []st
 		return nil, []string{"no task tests the changed masters: " + why}
 	}
 	return []plan.Operation{steps.Tunnel{
-		What: "a test task through the leading master", Timeout: defaultLimits.Most(), Optional: true, Hint: switchOff,
+		What: "a test task through the leading master", Timeout: defaultLimits.Most(), Optional: true, Hint: testHint,
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
 			r, err := c.canary.run(ctx, dial, say, targets[0], defaultTask, defaultLimits)
 			if err != nil || r.State == "TASK_FAILED" {

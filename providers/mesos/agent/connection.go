@@ -47,7 +47,10 @@ func (c Connection) Renewed(in plan.Input, masters operator.Masters, backoff tim
 		wait.Queries = append(wait.Queries, agents)
 	}
 	wait.Until = func(f plan.Facts) (bool, string) {
+		unit, _ := c.Service.In(f)
 		switch now := idOf(c.Latest, f); {
+		case unit.MainPID != 0 && unit.MainPID == was.MainPID && unit.StartedAt.Equal(was.StartedAt):
+			return true, "" // it wasn't restarted
 		case now == "":
 			return false, "no master has given it an id"
 		case now != id || !asks: // only the leader's answer gives an agent a new id
@@ -55,13 +58,12 @@ func (c Connection) Renewed(in plan.Input, masters operator.Masters, backoff tim
 		}
 		all, why := ReadAgents(f, agents)
 		v := viewOf(all, id)
-		unit, _ := c.Service.In(f)
 		switch {
 		case why != "":
 			return false, "the masters don't answer its host: " + why
 		case v.Absent() != "":
 			return false, v.Absent()
-		case v.Since > 0 && v.Since == before.Since && unit.MainPID != was.MainPID:
+		case v.Since > 0 && v.Since == before.Since:
 			return false, "it hasn't registered with the leading master since its restart"
 		}
 		return true, ""

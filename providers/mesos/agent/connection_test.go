@@ -34,7 +34,7 @@ func TestConnectionIsRenewed(t *testing.T) {
 	}{
 		{"registered again", "S1", 8, listing(`"active":true,"reregistered_time":200`), ""},
 		{"drained, and registered again", "S1", 8, listing(`"deactivated":true,"reregistered_time":200`), ""},
-		{"not restarted", "S1", 7, listing(`"active":true`), ""},
+		{"not restarted", "S1", 7, steps.HTTPFact{Error: "connection refused"}, ""},
 		{"a new agent", "S2", 8, listing(`"active":false`), ""},
 		{"disconnected", "S1", 8, listing(`"active":false,"reregistered_time":200`), "lost its connection"},
 		{"drained, and not heard of", "S1", 8, listing(`"deactivated":true`), "since its restart"},

@@ -59,9 +59,11 @@ func (j *job) enter(p phase) { j.phase, j.since, j.last = p, time.Now(), "" }
 type called struct {
 	job    *job
 	err    error
-	output *string         // what the task printed, when that was asked for
-	agents *message.Agents // the answer to a look
-	stream *Stream         // the subscription that sent it
+	output *string // what the task printed, when that was asked for
+	// complaint is the same from the stderr of a task that has failed.
+	complaint string
+	agents    *message.Agents // the answer to a look
+	stream    *Stream         // the subscription that sent it
 }
 
 type runner struct {
@@ -249,7 +251,7 @@ func (r *runner) update(ctx context.Context, s Status) {
 	if !j.running.IsZero() {
 		j.result.Took = time.Since(j.running)
 	}
-	if j.agent.URL == "" || j.running.IsZero() && j.phase == launched && s.State != finished {
+	if j.agent.URL == "" || j.running.IsZero() && j.phase == launched && s.State != finished && s.State != "TASK_FAILED" {
 		j.enter(over)
 		return
 	}
@@ -273,6 +275,9 @@ func again(j *job, s Status) bool {
 // carried out, so the loop asks for the state of the task.
 func (r *runner) called(c called) {
 	j := c.job
+	if c.complaint != "" {
+		j.result.Complaint = c.complaint
+	}
 	switch {
 	case c.agents != nil:
 		r.looked(c.agents.Slaves)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -126,17 +127,35 @@ var executorLines = []string{"Received SUBSCRIBED event", "Subscribed executor o
 
 // read gets the task's output from its agent, beside the loop.
 func (r *runner) read(ctx context.Context, j *job) {
-	framework, task, agent := r.stream.Framework, j.task, j.agent.URL
+	framework, task, agent, failed := r.stream.Framework, j.task, j.agent.URL, j.result.State != finished
 	r.pending.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, r.spec.Limits.Output)
+		limited, cancel := context.WithTimeout(ctx, r.spec.Limits.Output)
 		defer cancel()
-		text, err := output(ctx, r.agentClient(), agent, framework, task)
-		if err != nil {
-			r.tell(ctx, called{job: j, err: fmt.Errorf("the task's output could not be read: %w", err)})
-			return
+		c := called{job: j}
+		if failed {
+			text, _ := output(limited, r.agentClient(), agent, framework, task, "stderr") // it may have no sandbox
+			c.complaint = complaint(text)
 		}
-		r.tell(ctx, called{job: j, output: &text})
+		if text, err := output(limited, r.agentClient(), agent, framework, task, "stdout"); err == nil {
+			c.output = &text
+		} else {
+			c.err = fmt.Errorf("the task's output could not be read: %w", err)
+		}
+		r.tell(ctx, c)
 	})
+}
+
+// routine matches the lines of stderr that executors write in any case: those of their log, and traces of the stack.
+var routine = regexp.MustCompile(`^([IW]\d{4,8} |WARNING: Logging before|\*\*\* |PC: |\s+@ |\s*$)`)
+
+// complaint returns the last line of a task's stderr that may say why it has failed.
+func complaint(stderr string) string {
+	for _, line := range slices.Backward(strings.Split(stderr, "\n")) {
+		if !routine.MatchString(line) {
+			return strings.ToValidUTF8(line[:min(len(line), 300)], "")
+		}
+	}
+	return ""
 }
 
 // agentClient asks agents.
@@ -146,11 +165,11 @@ func (r *runner) agentClient() *Client {
 	return c
 }
 
-// output reads the file stdout of a task's sandbox. Agents provide the latest run of an executor at
+// output reads a file in a task's sandbox. Agents provide the latest run of an executor at
 // a path that doesn't depend on where they keep their files. Agents that don't support this path
 // report the directory in their state.
-func output(ctx context.Context, c *Client, agent, framework, task string) (string, error) {
-	text, err := readAll(ctx, c, agent, "/frameworks/"+framework+"/executors/"+task+"/runs/latest/stdout")
+func output(ctx context.Context, c *Client, agent, framework, task, file string) (string, error) {
+	text, err := readAll(ctx, c, agent, "/frameworks/"+framework+"/executors/"+task+"/runs/latest/"+file)
 	var a *Answer
 	if !errors.As(err, &a) || a.Status != http.StatusNotFound {
 		return text, err
@@ -163,7 +182,7 @@ func output(ctx context.Context, c *Client, agent, framework, task string) (stri
 	if dir == "" {
 		return "", errors.New("the agent no longer knows the task")
 	}
-	return readAll(ctx, c, agent, dir+"/stdout")
+	return readAll(ctx, c, agent, dir+"/"+file)
 }
 
 // readAll reads a file in pieces: the agent gives a few pages at a time.

@@ -150,6 +150,8 @@ type Result struct {
 	// OutputErr why that is not known.
 	Output    string
 	OutputErr error
+	// Complaint is the line of a failed task's stderr that is most likely to say why.
+	Complaint string
 	// Withheld: the agent was connected and had room, but the masters didn't offer that to anybody.
 	Withheld bool
 	// Err says why there is no final state of the task.
@@ -167,6 +169,9 @@ func (r Result) Problem() error {
 	end := error(nil)
 	if r.State != "" {
 		end = errors.New(strings.TrimSuffix("the task ended with "+strings.TrimSpace(r.State+" "+r.Reason)+": "+r.Message, ": "))
+	}
+	if end != nil && r.Complaint != "" {
+		end = fmt.Errorf("%w; its stderr ends with %q", end, r.Complaint)
 	}
 	switch {
 	case r.Err == nil:

@@ -372,3 +372,16 @@ func TestProbe(t *testing.T) {
 		t.Errorf("%s", out)
 	}
 }
+
+func TestComplaint(t *testing.T) {
+	const cause = "Failed to execute 'sh': No such file or directory"
+	for stderr, want := range map[string]string{
+		"I0102 02:53:23.7 1430 exec.cpp:164] Version: 1.11.0\n" + cause + "\nW20270102 02:53:24.1 process.cpp:1] Gone\n": cause,
+		cause + "\n*** Aborted at 1798858403\nPC: @ 0x7f (unknown)\n    @     0x7f abort\n":                              cause,
+		"I0102 02:53:23.7 1430 exec.cpp:164] Version: 1.11.0\n":                                                          "",
+	} {
+		if got := complaint(stderr); got != want {
+			t.Errorf("%q: %q", stderr, got)
+		}
+	}
+}
