@@ -188,7 +188,7 @@ func TestMarathon(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	m.call(http.MethodDelete, "/v2/leader", "", 200)
-	if s := m.nodes[2].status(10 * time.Second); s != 0 {
+	if s := m.nodes[2].status(10 * time.Second); s != 103 {
 		t.Errorf("the old leader ended with %d", s)
 	}
 	waitFor(t, "the first one to lead again", func() bool { return m.app(1, "/web").Running == 1 })

@@ -194,6 +194,8 @@ func (f *finder) visit(n ast.Node) bool {
 		if n.Op == token.EQL || n.Op == token.NEQ {
 			f.compared(n.X, n.Y)
 		}
+	case *ast.KeyValueExpr:
+		f.row(n)
 	case *ast.BasicLit:
 		f.named(n)
 	}
@@ -245,6 +247,14 @@ func (f *finder) compared(x, y ast.Expr) {
 	}
 	if v := f.info.Types[y].Value; v != nil && v.Kind() == constant.Int && len(v.String()) == 3 {
 		f.add(ofStatus, y.Pos(), v.String())
+	}
+}
+
+// row notes the exit status in a row of a table, such as that of the causes for which frameworks exit.
+func (f *finder) row(member *ast.KeyValueExpr) {
+	v := f.info.Types[member.Value].Value
+	if types.ExprString(member.Key) == "status" && v != nil && v.Kind() == constant.Int {
+		f.add(ofExit, member.Pos(), v.String())
 	}
 }
 

@@ -109,6 +109,7 @@ func playMarathon(s *stage) {
 	r.fault("its task fails the health check", r.apps)
 
 	r.startAgent(agent, "--launcher_dir="+r.dir, "--executor_reregistration_timeout=4secs")
+	r.apps = r.apps.withoutLauncher()
 	send(http.MethodPut, "/v2/apps/web", `{"instances":2}`)
 	r.await(r.apps, "apps.lastTaskFailure.state", "TASK_FAILED")
 	r.fault("a second instance can't start, so the deployment locks the app", killAndScale(old), r.apps, groups)
@@ -126,20 +127,40 @@ func playMarathon(s *stage) {
 	r.fault("ZooKeeper is down", exit("marathon", r.p), r.leader)
 }
 
+func playMarathonStarts(s *stage) {
+	r := newMarathonRig(s)
+	refused := func(title string, env ...string) {
+		s.t.Helper()
+		r.runMarathon(env...)
+		r.fault(title, exit("marathon", r.p))
+	}
+	refused("a flag has a wrong type", "MARATHON_HTTP_PORT=none")
+	refused("a feature is unknown", "MARATHON_ENABLE_FEATURES=unknown")
+
+	all := write(s.t, filepath.Join(r.dir, "credentials"), `{"credentials":[{"principal":"apps","secret":"right"}]}`)
+	r.startMaster("--credentials="+all, "--authenticate_frameworks")
+	credential := func(secret string) []string {
+		return []string{"MARATHON_MESOS_AUTHENTICATION=", "MARATHON_MESOS_AUTHENTICATION_PRINCIPAL=apps",
+			"MARATHON_MESOS_AUTHENTICATION_SECRET_FILE=" + write(s.t, filepath.Join(r.dir, secret), secret)}
+	}
+	refused("its port is in use", append(credential("right"), "MARATHON_HTTP_PORT="+strconv.Itoa(r.masterPort))...)
+	refused("its secret is wrong", credential("wrong")...)
+
+	if r.standInsStop() {
+		return
+	}
+	refused("ZooKeeper is down (the stand-in waits for it)",
+		fmt.Sprintf("MARATHON_ZK=zk://127.0.0.1:%d/marathon", freePort(s.t)))
+	refused("libmesos is missing (the stand-in doesn't load it)", "MESOS_NATIVE_JAVA_LIBRARY="+r.dir+"/missing.so")
+}
+
 func playMarathonExits(s *stage) {
 	r := newMarathonRig(s)
-	r.runMarathon("MARATHON_HTTP_PORT=none")
-	r.fault("a flag is wrong", exit("marathon", r.p))
-
 	r.startMaster()
 	r.runMarathon()
 	r.awaitRegistration()
 	id := r.value(r.info, "frameworkId")
-	stop(r.p)
-	r.fault("Marathon is stopped", exit("marathon", r.p))
-
-	r.runMarathon("MARATHON_MESOS_AUTHENTICATION_PRINCIPAL=other")
-	r.fault("it has another principal", exit("marathon", r.p))
+	r.fault("the leader abdicates", r.marathon.send(http.MethodDelete, "/v2/leader", ""), exit("marathon", r.p))
 
 	subscribe(s.t, r.master.url, id, "").call(`"type":"TEARDOWN"`)
 	r.runMarathon()
@@ -148,9 +169,6 @@ func playMarathonExits(s *stage) {
 	if r.standInsStop() {
 		return
 	}
-	r.runMarathon("MESOS_NATIVE_JAVA_LIBRARY="+r.dir+"/missing.so", "LD_LIBRARY_PATH=")
-	r.fault("libmesos is missing (the stand-in doesn't load it)", exit("marathon", r.p))
-
 	r.runMarathon("MARATHON_ZK=" + r.zk + "/second")
 	r.awaitRegistration()
 	r.startMaster()

@@ -20,6 +20,7 @@ var scenarios = []struct {
 	play func(*stage)
 }{
 	{"marathon", playMarathon},
+	{"marathon-starts", playMarathonStarts},
 	{"marathon-exits", playMarathonExits},
 	{"masters", playMasters},
 	{"agents", playAgents},
@@ -47,11 +48,12 @@ func zooKeeper(s *stage) (url string, stop func()) {
 	return "zk://127.0.0.1:" + strconv.Itoa(port), zookeeper(s.t, port, s.t.TempDir())
 }
 
-// behindFirewall are the flags of an agent that keeps its identity, but refuses connections at its address.
-func (r *rig) behindFirewall() (args []string, metrics source) {
+// runBehindFirewall is runAgent for an agent that keeps its identity, but refuses connections at its address.
+func (r *rig) runBehindFirewall(args ...string) (metrics source) {
+	r.t.Helper()
 	port := freePort(r.t)
-	return []string{"--port=" + strconv.Itoa(port), "--advertise_port=" + strconv.Itoa(r.agentPort)},
-		serverAt("agent", port).get("/metrics/snapshot")
+	r.runAgent(append(args, "--port="+strconv.Itoa(port), "--advertise_port="+strconv.Itoa(r.agentPort))...)
+	return serverAt("agent", port).get("/metrics/snapshot")
 }
 
 func playMasters(s *stage) {
@@ -88,7 +90,8 @@ func playMasters(s *stage) {
 	r.startMaster("--zk="+zk+"/other", "--quorum=1", "--advertise_ip=127.0.0.9")
 	r.runAgent("--master=" + zk + "/other")
 	r.a.says("New master detected")
-	r.fault("a single master advertises a wrong address", r.masterMetrics, r.master.v1("GET_HEALTH"), r.slaves, r.agentMetrics)
+	r.fault("a single master advertises a wrong address", r.masterMetrics, r.master.v1("GET_HEALTH"), r.slaves,
+		r.agentMetrics)
 }
 
 func playAgents(s *stage) {
@@ -105,8 +108,7 @@ func playAgents(s *stage) {
 	r.well("the agent is back", all...)
 
 	before := r.value(r.slaves, "slaves.reregistered_time")
-	flags, metrics := r.behindFirewall()
-	r.runAgent(flags...)
+	metrics := r.runBehindFirewall()
 	waitFor(s.t, "an attempt to register", func() bool { return r.value(r.slaves, "slaves.reregistered_time") != before })
 	r.await(r.slaves, "slaves.active", "false")
 	r.fault("the master can't reach the restarted agent", r.masterMetrics, r.slaves, metrics)
@@ -145,19 +147,24 @@ func playUselessAgents(s *stage) {
 	atMaster, _ := r.tasks("sound")
 	r.well("a task has finished", f.event("UPDATE"), atMaster, r.agentMetrics)
 
-	for _, c := range []struct{ task, title, flag string }{
-		{"launcher", "launcher_dir is wrong", "--launcher_dir=" + r.dir},
-		{"timeout", "executor_registration_timeout is 1ms", "--executor_registration_timeout=1ms"},
-		{"path", "the PATH of executors lacks sh", r.executorPath("/nonexistent")},
-	} {
+	fail := func(task, flag string) (atMaster source) {
+		s.t.Helper()
 		r.await(r.agentMetrics, "slave/frameworks_active", "0")
-		r.startAgent(c.flag)
-		f.place(c.task, shell("true"))
-		f.state(c.task, "TASK_FAILED")
+		r.startAgent(flag)
+		f.place(task, shell("true"))
+		f.state(task, "TASK_FAILED")
 		r.await(r.agentMetrics, "slave/frameworks_active", "0")
-		atMaster, _ := r.tasks(c.task)
-		r.fault(c.title, f.event("UPDATE"), atMaster, r.agentMetrics)
+		atMaster, _ = r.tasks(task)
+		return atMaster
 	}
+	atMaster = fail("launcher", "--launcher_dir="+r.dir)
+	r.fault("launcher_dir is wrong", f.event("UPDATE").withoutLauncher(), atMaster.withoutLauncher(), r.agentMetrics)
+
+	atMaster = fail("timeout", "--executor_registration_timeout=1ms")
+	r.fault("executor_registration_timeout is 1ms", f.event("UPDATE"), atMaster, r.agentMetrics)
+
+	atMaster = fail("path", r.executorPath("/nonexistent"))
+	r.fault("the PATH of executors lacks sh", f.event("UPDATE"), atMaster, r.agentMetrics)
 }
 
 func playLostAgents(s *stage) {
@@ -285,7 +292,7 @@ func playRecovery(s *stage) {
 
 	signalTasks(r.work, syscall.SIGSTOP)
 	r.startAgent("--executor_shutdown_grace_period=10mins")
-	f.state("kept", "TASK_FAILED")
+	f.state("kept", "TASK_GONE")
 	r.await(r.agentMetrics, "slave/frameworks_active", "0")
 	r.fault("its executor hangs during the next restart", atAgent, r.agentMetrics)
 
@@ -346,8 +353,8 @@ func playMaintenance(s *stage) {
 	r.fault("it is deactivated first, and then scheduled", answer, set(window), r.slaves, schedule, offers, inverse)
 
 	answer = r.operate("REACTIVATE_AGENT")
-	r.await(inverse, "type", "INVERSE_OFFERS")
-	r.fault("it is reactivated, but still scheduled", answer, r.slaves, inverse)
+	r.await(offers, "type", "OFFERS")
+	r.fault("it is reactivated, but still scheduled", answer, r.slaves, offers, inverse)
 
 	set(`{}`)
 	answer = r.operate("DRAIN_AGENT")
@@ -363,10 +370,14 @@ func playMaintenance(s *stage) {
 
 	r.stopAgent()
 	r.await(r.masterMetrics, "master/slaves_disconnected", "1")
-	r.fault("the drained agent is stopped", r.slaves)
+	r.fault("the drained agent is stopped", r.slaves, r.masterMetrics)
+
+	metrics := r.runBehindFirewall()
+	waitFor(s.t, "an attempt to register", func() bool { return r.value(r.slaves, "slaves.reregistered_time") != "" })
+	r.fault("the master can't reach the restarted, drained agent", r.slaves, r.masterMetrics, metrics)
 
 	r.startAgent()
-	r.fault("the drained agent is back", r.slaves)
+	r.fault("the drained agent is back", r.slaves, r.masterMetrics)
 
 	answer = r.operate("REACTIVATE_AGENT")
 	r.await(offers, "type", "OFFERS")
@@ -403,8 +414,7 @@ func playAccess(s *stage) {
 	r.fault("a request has no password, isn't allowed, or is unknown", stranger.get("/metrics/snapshot"),
 		stranger.v1("GET_TASKS"), r.operate("DRAIN_AGENT"), r.master.get("/unknown"), r.master.v1("UNKNOWN_CALL"))
 
-	flags, metrics := r.behindFirewall()
-	r.runAgent(append(flags, credential("right"))...)
+	metrics := r.runBehindFirewall(credential("right"))
 	r.a.says("New master detected")
 	r.fault("the master can't reach the restarted agent", r.slaves, metrics)
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -160,6 +161,22 @@ func (s source) only(text string) source {
 	}}
 }
 
+// Without its launcher, the real agent notices the end of a container during the launch or after it, by chance.
+var (
+	lostMessage = regexp.MustCompile(`Executor terminated|Failed to launch container: Container is being [\w ]+`)
+	lostReason  = regexp.MustCompile(`REASON_(EXECUTOR_TERMINATED|CONTAINER_LAUNCH_FAILED)`)
+)
+
+// withoutLauncher names both ends of a task in place of the one that it had.
+func (s source) withoutLauncher() source {
+	return source{s.name, func() (facts, string) {
+		own, body := s.ask()
+		body = lostMessage.ReplaceAllString(body,
+			"Executor terminated, or Failed to launch container: Container is being destroyed during PHASE")
+		return own, lostReason.ReplaceAllString(body, "REASON_EXECUTOR_TERMINATED or REASON_CONTAINER_LAUNCH_FAILED")
+	}}
+}
+
 // exit waits for the end of a process.
 func exit(name string, p *process) source {
 	p.t.Helper()
@@ -172,7 +189,16 @@ func (s *scheduler) event(kind string) source {
 	return source{"scheduler " + kind, func() (facts, string) { return nil, s.newest(kind) }}
 }
 
+// catchUp waits until the scheduler has read all that the master has sent so far.
+func (s *scheduler) catchUp() {
+	s.t.Helper()
+	s.call(`"type":"RECONCILE","reconcile":{"tasks":[{"task_id":{"value":"marker"}}]}`)
+	s.wait("the marker", func(e event) bool { return e.Update.Status.TaskID.Value == "marker" })
+}
+
 func (s *scheduler) forget() {
+	s.t.Helper()
+	s.catchUp()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.latest)
@@ -181,6 +207,7 @@ func (s *scheduler) forget() {
 // place launches a task with these members on the next offer.
 func (s *scheduler) place(task, members string) {
 	s.t.Helper()
+	s.catchUp() // with rescinded offers
 	o := s.wait("an offer", func(e event) bool { return len(e.Offers.Offers) > 0 }).Offers.Offers[0]
 	s.placeOn(o.ID.Value, o.AgentID.Value, task, members)
 }

@@ -32,7 +32,7 @@ func TestRecord(t *testing.T) {
 	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
-			s := &stage{cast: cast, t: t, known: map[string]facts{}, order: map[string][]string{}}
+			s := &stage{cast: cast, t: t, known: map[string]facts{}, order: map[string][]string{}, last: time.Now()}
 			writing.Lock()
 			s.recorded = r.paragraphs(scenario.name)
 			writing.Unlock()
@@ -78,7 +78,6 @@ func castOf(t *testing.T, r record) *cast {
 		name, version, _ := strings.Cut(strings.TrimSpace(line), " ")
 		c.versions[name] = version
 	}
-	if os.Getenv("DRY") != "" { c.real = true; c.names = leaves(productReads(t), r.gaps()); write(t, filepath.Join(c.launcherDir(), "mesos-containerizer"), ""); return c } //DRY
 	if c.real = os.Getenv("CLUSTERFORM_ACCEPTANCE_MESOS") != ""; !c.real {
 		for _, o := range r.observations() {
 			c.names = append(c.names, slices.Collect(maps.Keys(o.facts))...)
@@ -97,7 +96,8 @@ func castOf(t *testing.T, r record) *cast {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if out, err := exec.CommandContext(t.Context(), "dpkg-deb", "--extract", p.File, c.root).CombinedOutput(); err != nil {
+		unpack := exec.CommandContext(t.Context(), "dpkg-deb", "--extract", p.File, c.root)
+		if out, err := unpack.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 		c.versions[name] = p.Version
@@ -108,9 +108,10 @@ func castOf(t *testing.T, r record) *cast {
 
 // telling are facts that explain scenes. They are recorded even if the product doesn't read them.
 var telling = []string{
-	"slaves.registered_time", "slaves.reregistered_time", "get_frameworks.frameworks.framework_info.capabilities.type",
+	"slaves.registered_time", "slaves.reregistered_time", "master/slaves_connected",
 	"get_tasks.tasks.statuses.state", "get_tasks.completed_tasks.statuses.state",
 	"apps.lasttaskfailure.state", "apps.lasttaskfailure.message", "apps.lasttaskfailure.slaveid",
+	"marathon_config.mesos_leader_ui_url",
 }
 
 // leaves are those, and the names of the metrics and of the innermost members that the product reads.
@@ -148,6 +149,7 @@ type stage struct {
 	scenes   []string
 	cut      bool                // the stand-ins can't play the rest
 	known    map[string]facts    // by source
+	last     time.Time           // of the scene before
 	order    map[string][]string // of the times and ids that the scenes had, by kind
 }
 
@@ -155,7 +157,6 @@ type stage struct {
 func (s *stage) run(name string, env []string, args ...string) *process {
 	s.t.Helper()
 	project, _, _ := strings.Cut(name, "-")
-	if os.Getenv("DRY") != "" { return startVersion(s.t, s.versions[project], name, env, args...) } //DRY
 	if !s.real {
 		return startVersion(s.t, s.versions[project], name, env, args...)
 	}
@@ -194,13 +195,13 @@ func (s *stage) scene(title string, sources []source) {
 		want = s.recorded[n]
 	}
 	for since, end := time.Now(), time.Now().Add(patience()); ; time.Sleep(100 * time.Millisecond) {
-		v := view{names: s.names, known: maps.Clone(s.known), order: maps.Clone(s.order)}
+		v := view{names: s.names, known: maps.Clone(s.known), order: maps.Clone(s.order), last: s.last}
 		text := title
 		for _, from := range sources {
 			text += v.changes(from)
 		}
 		if text == want && (!s.real || time.Since(since) > rest) {
-			s.scenes, s.known, s.order = append(s.scenes, text), v.known, v.order
+			s.scenes, s.known, s.order, s.last = append(s.scenes, text), v.known, v.order, time.Now()
 			return
 		}
 		if time.Now().After(end) {
@@ -229,6 +230,7 @@ type view struct {
 	names []string
 	known map[string]facts
 	order map[string][]string
+	last  time.Time
 }
 
 // changes asks a source, and returns the lines that say how it differs from the scene before.
@@ -352,7 +354,8 @@ var (
 		{regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-O\d+)?|^[\w+/]{22}==$`), "ID"},
 		{regexp.MustCompile(`^\d{10}(\.\d+)?$|\d{4}-\d\d-\d\dT[\d:.]+Z`), "TIME"},
 		{regexp.MustCompile(`/\S*/TestRecord\w+/\d+`), "DIR"},
-		{regexp.MustCompile(`(^|\b)\d{5}$`), "PORT"},
+		{regexp.MustCompile(`(provisioning|preparing|isolating|fetching)$`), "PHASE"}, // of a container
+		{regexp.MustCompile(`\b\d{5}\b`), "PORT"},
 	}
 )
 
@@ -366,6 +369,12 @@ func (v view) steady(name, value string) string {
 	}
 	if strings.HasSuffix(name, "registered_time") {
 		return "TIME " + number(name, value)
+	}
+	if strings.HasSuffix(name, "/uptime_secs") {
+		if seconds, _ := strconv.ParseFloat(value, 64); seconds < time.Since(v.last).Seconds() {
+			return "began after the last scene"
+		}
+		return "began earlier"
 	}
 	value = instanceID.ReplaceAllStringFunc(value, func(id string) string { return "instance-" + number("instance", id) })
 	for _, u := range unsteady {

@@ -206,6 +206,7 @@ func TestReadsHaveFailingCases(t *testing.T) {
 // The finder and the judgement, on code and a record of their own.
 func TestUncovered(t *testing.T) {
 	const code = `package p
+var causes = []struct{ status int }{{status: 106}, {status: 110}}
 func decode(body []byte, into any)
 func gate(answer struct{ Status int; Body []byte }, metrics map[string]float64) bool {
 	var list struct {
@@ -243,6 +244,8 @@ fault: it is drained
 fault: no leader
   master
     status = 503
+  marathon process
+    exit = 106
 `
 	f := newFinder()
 	file, err := parser.ParseFile(f.fset, "providers/p.go", code, 0)
@@ -257,7 +260,8 @@ fault: no leader
 	for _, r := range uncovered(f.found(), record{txtar.Parse([]byte(scenes))}.observations()) {
 		got = append(got, r.String())
 	}
-	want := []string{"DRAINING", "slave/registered", "slave/tasks_killing", "status 401", "slaves.connected"}
+	slices.Sort(got)
+	want := []string{"DRAINING", "exit 110", "slave/registered", "slave/tasks_killing", "slaves.connected", "status 401"}
 	if !slices.Equal(got, want) {
 		t.Errorf("without a failing case: %q, want %q", got, want)
 	}

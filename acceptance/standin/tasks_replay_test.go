@@ -19,7 +19,7 @@ func TestTaskAnswers(t *testing.T) {
 	one := func(name string) capture {
 		return captured[slices.IndexFunc(captured, func(c capture) bool { return c.name == name })]
 	}
-	info := `,"name":"mesos-execute instance","failover_timeout":0.0,"capabilities":[{"type":"RESERVATION_REFINEMENT"},{"type":"TASK_KILLING_STATE"},{"type":"REVOCABLE_RESOURCES"},{"type":"PARTITION_AWARE"}]`
+	info := `,"name":"mesos-execute instance","failover_timeout":0.0,"role":"*","capabilities":[{"type":"RESERVATION_REFINEMENT"},{"type":"TASK_KILLING_STATE"},{"type":"REVOCABLE_RESOURCES"},{"type":"PARTITION_AWARE"}]`
 	s := subscribe(t, base, "", info)
 	s.noAcks = true
 	s.launch("t", "echo hi")

@@ -49,7 +49,11 @@ func (a *Agent) state() any {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now, done := a.frameworkViews((*framework).view)
-	return info.Object{{Name: "version", Value: a.build.Version}, {Name: "hostname", Value: a.info.Hostname},
+	id := ""
+	if a.info.ID != nil {
+		id = a.info.ID.Value
+	}
+	return info.Object{{Name: "version", Value: a.build.Version}, {Name: "id", Value: id}, {Name: "hostname", Value: a.info.Hostname},
 		{Name: "frameworks", Value: now}, {Name: "completed_frameworks", Value: done}}
 }
 

@@ -34,6 +34,13 @@ func (a *Agent) run(in wire.Run) {
 	if f == nil {
 		f = &framework{executors: map[string]*executor{}}
 		a.frameworks[fid] = f
+		a.past = slices.DeleteFunc(a.past, func(old *framework) bool { // it is no longer completed
+			back := old.info.ID.Value == fid
+			if back {
+				f.done = append(f.done, old.done...)
+			}
+			return back
+		})
 	}
 	f.info = in.Framework
 	e := &executor{framework: f, info: in.Task, task: task.New(fid, in.Task), hello: wire.Hello{Framework: fid,
@@ -92,11 +99,13 @@ func (a *Agent) startExecutor(e *executor, runs string) error {
 			return err
 		}
 	}
-	if !a.hasLauncher() {
-		go a.gone(e, "terminated with signal Aborted")
-		return nil
-	}
 	patience := a.flags.Duration("executor_registration_timeout")
+	switch { // the real messages don't name these causes either
+	case patience < launchTime:
+		return info.Says("Container is being destroyed during preparing")
+	case !a.hasLauncher():
+		return info.Says("Container is being destroyed during isolating")
+	}
 	e.due = time.Now().Add(patience)
 	time.AfterFunc(patience, func() {
 		a.mu.Lock()
@@ -124,6 +133,9 @@ func (a *Agent) startExecutor(e *executor, runs string) error {
 	}()
 	return nil
 }
+
+// launchTime is the least that the real containerizer takes for a launch.
+const launchTime = 10 * time.Millisecond
 
 // hasLauncher reports whether --launcher_dir is right. The double is its own launcher, so the
 // directory of the packages always is.

@@ -77,7 +77,11 @@ func (a *Agent) recoverTasks() {
 	for _, e := range waiting {
 		a.mu.Lock()
 		if e.recovering {
-			a.status(e, task.Status{State: task.Failed, Source: task.FromAgent, Reason: "REASON_EXECUTOR_REREGISTRATION_TIMEOUT",
+			state := task.Lost
+			if e.framework.info.Can("PARTITION_AWARE") {
+				state = task.Gone
+			}
+			a.status(e, task.Status{State: state, Source: task.FromAgent, Reason: "REASON_EXECUTOR_REREGISTRATION_TIMEOUT",
 				Message: "Executor did not reregister within " +
 					"" + cmp.Or(a.flags.String("executor_reregistration_timeout"), "2secs")})
 			e.destroy()

@@ -192,7 +192,7 @@ func (m *Marathon) whoLeads(*request) (*reply, error) {
 }
 
 func (m *Marathon) abdicate(*request) (*reply, error) {
-	time.AfterFunc(300*time.Millisecond, func() { m.exit(0, "Leadership abdicated") }) // the answer goes out first
+	time.AfterFunc(300*time.Millisecond, func() { m.exit(103, "Leadership abdicated") }) // the answer goes out first
 	return ok(info.Object{{Name: "message", Value: "Leadership abdicated"}, {Name: "details", Value: []any{}}})
 }
 

@@ -13,10 +13,10 @@ func (m *Marathon) describe(g *Group, r *request) info.Object {
 			if r.embeds("group.pods") {
 				pods = append(pods, m.podStatus(a))
 			}
-		case all:
-			apps = append(apps, a)
-		case r.embeds("group.apps"):
+		case r.embeds("group.apps.counts"):
 			apps = append(apps, m.show(a, r, ""))
+		case all || r.embeds("group.apps"):
+			apps = append(apps, a)
 		}
 	}
 	for _, o := range m.state.groups {
@@ -25,7 +25,7 @@ func (m *Marathon) describe(g *Group, r *request) info.Object {
 		}
 	}
 	return info.Object{{Name: "id", Value: g.ID}, {Name: "apps", Value: apps}, {Name: "pods", Value: pods}, {Name: "groups", Value: groups},
-		{Name: "enforceRole", Value: g.EnforceRole}}
+		{Name: "version", Value: stamp(m.last)}, {Name: "enforceRole", Value: g.EnforceRole}}
 }
 
 func (m *Marathon) showGroups(r *request) (*reply, error) {

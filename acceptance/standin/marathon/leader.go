@@ -83,7 +83,7 @@ func (m *Marathon) contend() {
 		m.election.leader = ""
 		m.election.mu.Unlock()
 		if own {
-			m.exit(0, "Lost leadership")
+			m.exit(103, "Lost leadership")
 		}
 		g.Close()
 	}

@@ -28,7 +28,7 @@ func (m *Marathon) listen() {
 	}
 	serve := func(l net.Listener, err error) {
 		if err != nil {
-			m.exit(107, "Binding: %s", err)
+			m.exit(111, "java.net.BindException: %s", err)
 		}
 		s := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
 		go func() { m.exit(107, "Serving: %s", s.Serve(l)) }()

@@ -18,12 +18,13 @@ func window(u *Unavailability) string {
 
 // makeInverse sends an inverse offer to every framework with tasks or offers on a scheduled
 // machine, and repeats it as if the answer had the default filter. Answers are only advice.
-// There are none for an agent that is drained or deactivated (Mesos src/master/master.cpp, inverseOffer).
+// One for an agent that is drained, deactivated or disconnected is dropped, and there is no other
+// until the schedule is set again (Mesos src/master/master.cpp, inverseOffer).
 func (m *Master) makeInverse() {
 	reg := m.registrar.read()
 	for _, a := range m.sortedAgents() {
 		u := reg.unavailability(a.machine())
-		if u == nil || !a.active() {
+		if u == nil {
 			continue
 		}
 		agentID := a.info.ID.Value
@@ -32,6 +33,10 @@ func (m *Master) makeInverse() {
 				continue
 			}
 			if time.Since(f.asked[agentID+window(u)]) < defaultRefusal {
+				continue
+			}
+			if !a.active() {
+				f.asked[agentID+window(u)] = time.Now().AddDate(1, 0, 0) // no answer will come
 				continue
 			}
 			f.asked[agentID+window(u)] = time.Now()

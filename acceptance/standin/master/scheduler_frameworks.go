@@ -67,9 +67,6 @@ func (m *Master) subscribe(s *stream, i task.Framework) {
 		s.fail(why)
 		return
 	}
-	if i.Role == "" && !i.Can("MULTI_ROLE") {
-		i.Role = "*"
-	}
 	f := m.sched.frameworks[id(i.ID)]
 	switch {
 	case f == nil:

@@ -16,7 +16,7 @@ type removal struct{ state, reason, message string }
 
 var (
 	unreachable  = removal{task.Unreachable, "REASON_AGENT_REMOVED", "health check timed out"}
-	markedGone   = removal{task.GoneByOperator, "REASON_AGENT_REMOVED_BY_OPERATOR", "Agent marked gone by operator"}
+	markedGone   = removal{task.GoneByOperator, "REASON_AGENT_REMOVED_BY_OPERATOR", "Agent has been marked gone"}
 	unregistered = removal{task.Gone, "REASON_AGENT_REMOVED", "the agent unregistered"}
 	takenDown    = removal{task.Gone, "REASON_AGENT_REMOVED", "Operator initiated 'Machine DOWN'"}
 	replaced     = removal{task.Gone, "REASON_AGENT_REMOVED", "a new agent registered at the same address"}
@@ -139,7 +139,8 @@ func (m *Master) changed(agentID string) {
 		for _, f := range m.sched.frameworks {
 			for _, name := range slices.Sorted(maps.Keys(f.tasks)) {
 				if t := f.tasks[name]; t.Agent.Value == agentID && !f.info.Checkpoint {
-					m.loseTask(f, t, aware(f, task.Gone), "REASON_AGENT_DISCONNECTED", "Agent disconnected")
+					m.loseTask(f, t, aware(f, task.Gone), "REASON_AGENT_DISCONNECTED",
+						"Agent "+a.info.Hostname+" disconnected")
 				}
 			}
 		}
@@ -159,6 +160,9 @@ func (m *Master) dropOffers(agentID string) {
 // new one.
 func (m *Master) scheduled() {
 	reg := m.registrar.read()
+	for _, f := range m.sched.frameworks {
+		clear(f.asked)
+	}
 	for _, o := range m.sched.offers {
 		if a := m.agents[o.agent]; a == nil || window(reg.unavailability(a.machine())) != o.window {
 			m.rescind(o)

@@ -59,7 +59,9 @@ func (m *Master) slave(reg *Registry, a *agent, long bool) info.Object {
 	}
 	o = append(o, info.Object{
 		{Name: "resources", Value: info.Summary(a.info.Resources)},
-		{Name: "used_resources", Value: info.Summary(task.Plain(used))}, {Name: "reserved_resources", Value: reserved},
+		{Name: "used_resources", Value: info.Summary(task.Plain(used))},
+		{Name: "offered_resources", Value: info.Summary(task.Plain(m.offered(id, nil)))},
+		{Name: "reserved_resources", Value: reserved},
 		{Name: "unreserved_resources", Value: info.Summary(task.Plain(byRole[""]))},
 		{Name: "active", Value: a.active()},
 	}...)
@@ -92,7 +94,7 @@ func (m *Master) slaves(only string, long bool) info.Object {
 	for _, id := range slices.Sorted(maps.Keys(m.returning)) {
 		if a := m.returning[id]; only == "" || only == id {
 			back = append(back, info.Object{{Name: "id", Value: id}, {Name: "hostname", Value: a.Hostname},
-				{Name: "port", Value: a.Port}})
+				{Name: "port", Value: a.Port}, {Name: "attributes", Value: info.AttributeMap(a.Attributes)}})
 		}
 	}
 	return info.Object{{Name: "slaves", Value: list}, {Name: "recovered_slaves", Value: back}}

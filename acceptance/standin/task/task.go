@@ -245,7 +245,7 @@ type Task struct {
 
 // New is the record of a task that was just asked for.
 func New(framework string, i Info) *Task {
-	return &Task{Name: i.Name, ID: i.ID, Framework: info.ID{Value: framework}, Agent: i.Agent, State: Staging, Resources: i.Resources,
+	return &Task{User: i.User(Framework{}), Name: i.Name, ID: i.ID, Framework: info.ID{Value: framework}, Agent: i.Agent, State: Staging, Resources: i.Resources,
 		Container: i.Container, Check: i.Check}
 }
 
