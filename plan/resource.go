@@ -201,6 +201,9 @@ type Resource struct {
 	// and says in a full sentence why the plan cannot be carried out; "" where it
 	// can, or where those lanes were not read. May be nil.
 	Refuse func(facts map[string]Facts) string
+	// Verify returns operations that follow those of a change, and fail it if it brought something
+	// unfit. It is for what no plan can read, such as the files of a download. It is pure, and may be nil.
+	Verify func(Input) []Operation
 	// Audit accounts for the settings of an object that clusterform didn't make, given its change. It
 	// is pure, and may be nil.
 	Audit func(Input, Change) Audit
@@ -220,6 +223,31 @@ type Resource struct {
 	BaselineEnded bool
 	// BaselineKey is the key of that digest where it covers secrets.
 	BaselineKey secret.Text
+}
+
+// AlsoRefuse adds a check to Refuse, with the queries that it needs. Earlier checks come first.
+func (r *Resource) AlsoRefuse(check func(facts map[string]Facts) string, asks ...Query) {
+	earlier := r.Refuse
+	r.Asks = append(r.Asks, asks...)
+	r.Refuse = func(facts map[string]Facts) string {
+		if earlier != nil {
+			if why := earlier(facts); why != "" {
+				return why
+			}
+		}
+		return check(facts)
+	}
+}
+
+// AlsoVerify adds operations to those of Verify.
+func (r *Resource) AlsoVerify(more func(Input) []Operation) {
+	earlier := r.Verify
+	r.Verify = func(in Input) (ops []Operation) {
+		if earlier != nil {
+			ops = earlier(in)
+		}
+		return append(ops, more(in)...)
+	}
 }
 
 // Groups returns Group and OtherGroups.

@@ -146,3 +146,22 @@ func TestUnpackAnew(t *testing.T) {
 		is("one")
 	})
 }
+
+func TestUnpackPackage(t *testing.T) {
+	if _, err := exec.LookPath("dpkg-deb"); err != nil {
+		t.Skip("no dpkg-deb")
+	}
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, nil)
+		h.write(t, "src/DEBIAN/control", "Package: x\nVersion: 1\nArchitecture: all\n", 0o644)
+		h.write(t, "src/usr/lib/libx.so", "packed", 0o644)
+		op := Unpack{Archive: h.root + "/x.deb", Dir: h.root + "/opt/x", Anew: true, Mark: "m"}
+		if out, err := exec.Command("dpkg-deb", "-b", h.root+"/src", op.Archive).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		must(t, h.do(t, sh, op, op))
+		if got := mustRead(t, op.Dir+"/usr/lib/libx.so"); got != "packed" {
+			t.Errorf("%q", got)
+		}
+	})
+}

@@ -203,7 +203,7 @@ func (o Unpack) script() (string, error) {
 	kind := ""
 	for _, k := range []struct{ suffix, kind string }{
 		{".tar", "''"}, {".tar.gz", "-z"}, {".tgz", "-z"}, {".tar.xz", "-J"}, {".txz", "-J"},
-		{".tar.bz2", "-j"}, {".tbz2", "-j"}, {".zip", "zip"}, {".jar", "zip"},
+		{".tar.bz2", "-j"}, {".tbz2", "-j"}, {".zip", "zip"}, {".jar", "zip"}, {".deb", "deb"}, {".rpm", "rpm"},
 	} {
 		if strings.HasSuffix(o.Archive, k.suffix) {
 			kind = k.kind

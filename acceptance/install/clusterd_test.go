@@ -42,7 +42,10 @@ func TestAcceptanceClusterD(t *testing.T) {
 		t.Fatal(err)
 	}
 	older, newer := mesostest.ClusterDPackage(t, "0.7.1"), mesostest.ClusterDPackage(t, "0.9.0")
-	s := suite.NewLab(t, "accclusterd", suite.JavaBase, "m1", "a1", "a2")
+	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "a1"}, {Name: "a2"}}
+	spec := suite.LabSpec(t, "accclusterd", suite.JavaBase, hosts...)
+	spec.Cgroup1 = true // ClusterD's agents don't start on hosts with both versions
+	s := suite.NewLabFrom(t, spec)
 	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	apply := func(code int, deb, flags string) string {
 		t.Helper()

@@ -12,11 +12,15 @@ import (
 // archive writes a source installation of Mesos as a tar.gz. The agent only looks for its launcher there.
 func archive(o Options, bin, out string) error {
 	root := "mesos-" + o.Version + "/"
-	if err := os.WriteFile(filepath.Join(bin, "mesos-containerizer"), []byte("#!/bin/sh\n"), 0o755); err != nil {
-		return err
+	for name, text := range map[string]string{"mesos-containerizer": "#!/bin/sh\n", "libmesos.so": libraryText} {
+		if err := os.WriteFile(filepath.Join(bin, name), []byte(text), 0o755); err != nil {
+			return err
+		}
 	}
-	return tarball(bin, out, []string{root, root + "bin/", root + "etc/mesos/", root + "libexec/mesos/", root + "sbin/"},
-		[]string{root + "libexec/mesos/mesos-containerizer", root + "sbin/mesos-agent", root + "sbin/mesos-master"},
+	return tarball(bin, out,
+		[]string{root, root + "bin/", root + "etc/mesos/", root + "lib/", root + "libexec/mesos/", root + "sbin/"},
+		[]string{root + "lib/libmesos.so", root + "libexec/mesos/mesos-containerizer", root + "sbin/mesos-agent",
+			root + "sbin/mesos-master"},
 		map[string]string{root + "sbin/mesos-slave": "mesos-agent"})
 }
 

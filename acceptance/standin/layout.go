@@ -37,6 +37,9 @@ var (
 		"/usr/sbin/mesos-master", "-n 16384", "/usr/lib/systemd/system", "/usr/lib64/libmesos.so"}
 )
 
+// libraryText stands in for libmesos. It isn't a shared object, so clusterform doesn't judge its bindings.
+const libraryText = "A stand-in for the library: it can't be loaded.\n"
+
 //go:embed layout
 var templates embed.FS
 
@@ -85,7 +88,7 @@ func (f family) layout() layout {
 			{path: "/usr/bin/mesos-init-wrapper", from: "mesos-init-wrapper", mode: 0o755},
 			{path: f.UnitDir + "/mesos-master.service", from: "mesos-master.service", mode: 0o644},
 			{path: f.UnitDir + "/mesos-slave.service", from: "mesos-slave.service", mode: 0o644},
-			{path: f.Library, text: "A stand-in for the library: it can't be loaded.\n", mode: 0o644},
+			{path: f.Library, text: libraryText, mode: 0o644},
 			{path: "/etc/mesos/zk", text: "zk://localhost:2181/mesos\n", mode: 0o644, config: true},
 			{path: "/etc/mesos-master/work_dir", text: "/var/lib/mesos\n", mode: 0o644, config: true},
 			{path: "/etc/mesos-master/quorum", text: "1\n", mode: 0o644, config: true},

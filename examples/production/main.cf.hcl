@@ -1,6 +1,7 @@
 # Three masters, twenty agents in two groups, TLS, a framework with a secret and
-# an access rule. Put in your own addresses, repository and files of tls/ (those
-# here are for show: their key is public), then:
+# an access rule. This is ClusterD 0.9.0 on Ubuntu 24.04 with its own Docker, a
+# row of the table in docs/platforms/packages.md. Put in your own addresses,
+# repository and files of tls/ (those here are for show: their key is public), then:
 #
 #   export CLUSTERFORM_VAR_marathon_secret=...
 #   clusterform plan
@@ -48,8 +49,14 @@ package_source "clusterd" {
 }
 
 locals {
-  # On hosts with only cgroups v2, agents start only without systemd support.
-  agent_flags = { executor_registration_timeout = "5mins", systemd_enable_support = "false" }
+  agent_flags = {
+    executor_registration_timeout = "5mins"
+
+    # On hosts with only cgroups v2, agents start only without systemd support,
+    # and crash at their first task without agent_subsystems.
+    systemd_enable_support = "false"
+    agent_subsystems       = "cpu,memory"
+  }
 }
 
 zookeeper "main" {
@@ -102,6 +109,8 @@ mesos "prod" {
     ca          = file("tls/cert.pem")
   }
 
+  # ClusterD's libmesos has no Java bindings, so a marathon block for this
+  # cluster needs libmesos, or a container as its source.
   credential "marathon" {
     secret = var.marathon_secret
   }

@@ -7,7 +7,7 @@
 # The trap of the recipe: what was built runs only where release and libraries
 # are the same. A host of a kind that nobody builds for is refused by the plan.
 #
-# Put in your own addresses, the address of the release and its digest, then:
+# Put in your own addresses, compare the digest with the release's signature, then:
 #
 #   clusterform apply
 
@@ -37,8 +37,8 @@ host "build" {
 
 package_source "mesos" {
   source {
-    url       = "https://mirror.example.com/mesos-1.11.0.tar.gz"
-    sha256    = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+    url       = "https://archive.apache.org/dist/mesos/1.11.0/mesos-1.11.0.tar.gz"
+    sha256    = "ce08cb648a21502a4a0c45d240a596d9ac860fcaf717f9a3dc986da9d406fe34"
     builders  = [host.build]
     configure = ["--enable-ssl", "--enable-libevent"]
     jobs      = 8

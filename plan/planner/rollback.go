@@ -163,7 +163,7 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		switch {
 		case changed:
 			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
-			c.Preinstall, c.PreventDestroy = false, false
+			c.Preinstall, c.PreventDestroy, c.Verify = false, false, nil
 			if plan.TraitsOf(c.Spec).Early {
 				early[c.Lane] = append(early[c.Lane], c.Key())
 				c.Needs, c.Triggers = nil, nil

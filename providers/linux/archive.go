@@ -3,6 +3,7 @@ package linux
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -133,8 +134,13 @@ func (s Archive) name() string { return FileName(s.Source, s.URL) }
 // archiveSuffixes are the formats steps.Unpack knows, longest first.
 var archiveSuffixes = []string{".tar.bz2", ".tar.gz", ".tar.xz", ".tgz", ".tar", ".zip"}
 
+// packageSuffixes are formats that steps.Unpack also knows, for an Archive that is Exclusive. Such a
+// package isn't installed: none of its scripts runs.
+var packageSuffixes = []string{".deb", ".rpm"}
+
 func archiveSuffix(name string) string {
-	suffix, _ := providers.First(archiveSuffixes, func(s string) bool { return strings.HasSuffix(name, s) })
+	known := slices.Concat(archiveSuffixes, packageSuffixes)
+	suffix, _ := providers.First(known, func(s string) bool { return strings.HasSuffix(name, s) })
 	return suffix
 }
 
@@ -197,7 +203,7 @@ func expandArchive(in *providers.Instance, b *archiveBlock) (providers.Expansion
 		up, more := verifiedAttr(in, b.File, b.SHA256)
 		s.Source, ds = up, append(ds, more...)
 	}
-	if name != "" && archiveSuffix(name) == "" {
+	if name != "" && !slices.Contains(archiveSuffixes, archiveSuffix(name)) {
 		ds = append(ds, diag.Errorf(at, "Not an archive", "The name of an archive must end with its format, %s; this is %s.", strings.Join(archiveSuffixes, ", "), name)...)
 	}
 	if b.Strip.V < 0 {

@@ -252,6 +252,12 @@ func (s Package) Expected(f plan.Facts, newLists bool) string {
 	return cmp.Or(Newest(have.Available, s.Version), Newest(have.Available, ""))
 }
 
+// Offered returns the newest version in a host's lists that meets the declaration, however old they are.
+func (s Package) Offered(f plan.Facts) string {
+	have, _ := s.query().In(f)
+	return Newest(have.Available, s.Version)
+}
+
 func (s Package) decideFile(have steps.PackageFact, in plan.Input, why string) (string, string, string) {
 	switch {
 	case have.Version == "":

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"compress/bzip2"
 	"compress/gzip"
 	"encoding/binary"
 	"errors"
@@ -91,27 +92,34 @@ func readDeb(r io.Reader) (PackageMeta, error) {
 
 // debMember goes on to the archive that is the member with that prefix.
 func debMember(members *ar.Reader, prefix string) (*tar.Reader, error) {
+	plain, err := plainMember(members, prefix)
+	if err != nil {
+		return nil, err
+	}
+	return tar.NewReader(io.LimitReader(plain, contentMost)), nil
+}
+
+// plainMember is debMember without a limit, before the archive is read.
+func plainMember(members *ar.Reader, prefix string) (io.Reader, error) {
 	for {
 		h, err := members.Next()
 		if err != nil {
 			return nil, err
 		}
 		if name := strings.TrimSuffix(strings.TrimSpace(h.Name), "/"); strings.HasPrefix(name, prefix) {
-			plain, err := decompress(name, members)
-			if err != nil {
-				return nil, err
-			}
-			return tar.NewReader(io.LimitReader(plain, contentMost)), nil
+			return decompress(name, members)
 		}
 	}
 }
 
 func decompress(name string, r io.Reader) (io.Reader, error) {
 	switch path.Ext(name) {
-	case ".gz":
+	case ".gz", ".tgz":
 		return gzip.NewReader(r)
+	case ".bz2":
+		return bzip2.NewReader(r), nil
 	case ".xz":
-		return xz.NewReader(r)
+		return xz.NewReader(bufio.NewReader(r))
 	case ".zst":
 		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
 	case ".tar":

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -25,6 +26,7 @@ type host struct {
 	reads      []plan.Query // of the evacuators
 	gates      []*plan.Resource
 	upgrade    steps.Upgrade
+	limits     []*minimum.Pair // of its daemons
 }
 
 // service is declared to run.
@@ -160,8 +162,14 @@ func (h *host) drain(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.None, Notes: []string{fmt.Sprintf("it is skipped: the unfinished run of %s "+
 			"has done this here", p.At.Format(time.RFC3339))}}
 	}
-	if _, err := h.upgrade.Pending(in.Facts); err != nil {
+	pending, err := h.upgrade.Pending(in.Facts)
+	if err != nil {
 		return plan.Change{Action: plan.None, Refusal: plan.Impossiblef("Its upgrades are unknown: %v.", err)}
+	}
+	for _, pair := range h.limits {
+		if why := pair.RefuseUpgrades(pending); why != "" {
+			return plan.Change{Action: plan.None, Refusal: plan.Impossible(why)}
+		}
 	}
 	if !h.active(in.Facts) || h.rebooted(in.Facts) {
 		return plan.NoChange()
@@ -199,6 +207,10 @@ func (h *host) missing(f plan.Facts) string {
 		if have, _ := (steps.Service{Name: s.Name}).In(f); s.member && !have.Loaded {
 			return fmt.Sprintf("The service %s is declared, but isn't installed. Apply the configuration first, or "+
 				"skip the host: -limit='!%s'.", s.Name, h.name)
+		}
+		// A command may be the repair.
+		if role, ok := s.Role.(minimum.Dependent); ok && h.Operation != Exec && role.RefuseStart(f) != "" {
+			return role.RefuseStart(f)
 		}
 	}
 	if id, _ := steps.BootOf(f); id == "" && h.Reboot != Never {

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -136,6 +137,9 @@ func (j *job) take(r *plan.Resource) bool {
 	}
 	if p, ok := r.Spec.(linux.Package); ok && p.Pinned() {
 		h.upgrade.Keep = append(append(h.upgrade.Keep, p.Name), p.Alternatives...)
+	}
+	if pair := minimum.LimitOf(r.Spec); pair != nil {
+		h.limits = append(h.limits, pair)
 	}
 	if c := r.Spec.Claim(); !c.Shared {
 		h.upgrade.Files = append(h.upgrade.Files, c.Paths()...)

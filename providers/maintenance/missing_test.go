@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -16,6 +17,21 @@ func TestMemberNeedsItsService(t *testing.T) {
 		why := h.missing(plan.Facts{steps.Service{Name: s.Name}.Key(): steps.ServiceFact{Loaded: loaded}})
 		if strings.Contains(why, "zookeeper is declared, but isn't installed") == loaded {
 			t.Errorf("loaded is %t: %q", loaded, why)
+		}
+	}
+}
+
+// unfit is a daemon that wouldn't start again.
+type unfit struct{ daemon.Role }
+
+func (unfit) RefuseStart(plan.Facts) string { return "it needs a library" }
+
+func TestBrokenPairIsNotRestarted(t *testing.T) {
+	s := service{Service: daemon.Service{Role: unfit{}}}
+	for operation, refused := range map[string]bool{Patch: true, Reboot: true, Exec: false} {
+		h := &host{job: &job{Request: Request{Operation: operation, Reboot: Never}}, services: []service{s}}
+		if why := h.missing(nil); (why != "") != refused {
+			t.Errorf("%s: %q", operation, why)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/master"
@@ -34,6 +35,7 @@ func Provider() providers.Provider {
 		}).Recognised(survey.Clusters)},
 		Orphans: orphans(),
 		Effects: denials,
+		Settle:  minimum.Settle,
 	}
 }
 
@@ -54,8 +56,10 @@ type Handle struct {
 	apps      *workload.Cluster
 	declared  *[]Framework
 	cluster   *cluster.Cluster
-	libraries map[string][]string
+	libraries map[libraryKey][]*plan.Resource
 	limits    state.Limits
+
+	installations map[string]*Installation
 }
 
 // deployment is a declared cluster while it is turned into resources on its hosts. It also holds
@@ -73,6 +77,8 @@ type deployment struct {
 	apps *workload.Cluster
 	// declared are the frameworks whose blocks refer to this one.
 	declared []Framework
+	// installations are those of onHosts, by host.
+	installations map[string]*Installation
 }
 
 func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
@@ -112,6 +118,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	x.Aliases = c.Aliases()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps, declared: &c.declared}
+	h.installations = c.installations
 	h.limits = state.NewLimits(c.RunningLeader(), release.QuotaLimits.In(c.Version), b.Parts)
 	if c.Election.Clients != nil && c.AcceptsOperator() {
 		if len(c.Election.Servers) == 1 {
@@ -134,6 +141,7 @@ func (c *deployment) onHosts() providers.Expansion {
 		}
 		x.Resources = append(x.Resources, r)
 	}
+	c.installations = map[string]*Installation{}
 	onHost := map[string]*hostResources{}
 	var all []*hostResources
 	of := func(d *cluster.Daemons, n cluster.Node) *hostResources {

@@ -3,6 +3,7 @@ package mesos
 import (
 	"slices"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
@@ -31,11 +32,8 @@ func (h *Handle) Authenticates() bool {
 // HasOwnRules reports whether the masters may have access rules that no acl block declares.
 func (h *Handle) HasOwnRules() bool { return h.cluster.HasOwnRules() }
 
-// Runs reports whether a host has the programs and libraries of Mesos because it is a
-// master or an agent.
-func (h *Handle) Runs(host string) bool {
-	return slices.ContainsFunc(slices.Concat(h.cluster.Masters.Nodes, h.cluster.Agents()), func(n cluster.Node) bool { return n.Host.Name == host })
-}
+// On returns Mesos on a host; nil if that is neither master nor agent.
+func (h *Handle) On(host string) *Installation { return h.installations[host] }
 
 // Source is where masters get Mesos from, nil for the hosts' own repositories, and
 // the version that they have.
@@ -59,16 +57,22 @@ func (h *Handle) TLS(dir, user string) (variables map[string]string, files map[s
 	return h.cluster.TLSFor(dir, user)
 }
 
-// Library returns the keys of the resources that bring libmesos to a host without a daemon. bring
-// makes them, for the first framework on that host only.
-func (h *Handle) Library(host string, bring func() []string) []string {
+// Library returns the resources that install a package with libmesos on a host without a daemon. bring
+// makes them, for the first framework there with that source.
+func (h *Handle) Library(host string, from *source.Source, bring func() []*plan.Resource) []*plan.Resource {
 	if h.libraries == nil {
-		h.libraries = map[string][]string{}
+		h.libraries = map[libraryKey][]*plan.Resource{}
 	}
-	if h.libraries[host] == nil {
-		h.libraries[host] = bring()
+	key := libraryKey{host, from}
+	if h.libraries[key] == nil {
+		h.libraries[key] = bring()
 	}
-	return h.libraries[host]
+	return h.libraries[key]
+}
+
+type libraryKey struct {
+	host string
+	from *source.Source
 }
 
 // Register adds a declared framework to what rollouts take into account, or replaces the one with

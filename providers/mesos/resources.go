@@ -50,10 +50,11 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 		dirs: map[string]string{}, roles: map[release.Component]string{}}
 	var programs *plan.Resource
 	if r.from.OwnUnits() {
-		programs = d.Programs(r.from.Source, source.Program{Path: "sbin/mesos-master", Version: c.Version.Original()})
+		master := process.Master
+		master.Version = c.Version.Original()
+		programs = d.Programs(r.from.Source, master)
 		d.Needs = []string{d.RestartOn(programs).Key()}
-		d.Settings("start",
-			linux.File{Path: process.StartPath, Content: r.from.StartScript(), Mode: 0o755, Parents: true})
+		d.Settings("start", r.from.StartFile())
 	} else {
 		programs = d.Install(r.from.Source, r.from.Mesos(c.Version.Original()))
 	}
@@ -61,6 +62,7 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 		programs.Follows = append(programs.Follows, c.mastersReady())
 	}
 	r.programs = programs.Key()
+	c.installations[n.Host.Name] = &Installation{Origin: r.from, Programs: programs}
 	for _, f := range c.SharedFiles() {
 		if res := d.Settings(f.Name, f.File); f.Name == "zk" && c.Election.Ready != "" {
 			// Masters and agents get the new ZooKeeper servers once these serve.
@@ -224,6 +226,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 		c.unit(ro)
 	}
 	d.RestartOn(flagDir)
+	c.cramMD5(ro)
 	d.Service.Settle = settle
 	d.Service.Peers = c.peers(ro, flags.Dir)
 

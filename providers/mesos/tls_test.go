@@ -66,7 +66,7 @@ func TestBuildWithoutTLS(t *testing.T) {
 		{"an early one without", "--attributes", "libmesos.so", true},
 		{"nobody knows", "--attributes", "", false},
 	} {
-		write("sbin/mesos-slave", c.help)
+		write("bin/mesos-agent", c.help)
 		write("bin/ldd", c.libraries)
 		cmd := exec.Command("sh", "-c", process.AskTLS(prefix).Script)
 		cmd.Env = []string{"PATH=" + prefix + "/bin:/usr/bin:/bin"}

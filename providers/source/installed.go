@@ -18,6 +18,7 @@ type installedBlock struct {
 // Program is what a system starts from the prefix of its source.
 type Program struct {
 	Path string // below the prefix
+	Or   string `json:"-"` // where other builds have it, "" for nowhere
 	// Version is declared for it. It is "" for programs that take long to tell theirs.
 	Version string
 }
@@ -35,10 +36,22 @@ func (s installation) said() steps.Output {
 	return steps.Output{Script: fmt.Sprintf("LD_LIBRARY_PATH=%s exec %s --version", steps.Quote(s.Prefix+"/lib"), steps.Quote(s.path()))}
 }
 
-func (s installation) Queries() []plan.Query {
-	qs := []plan.Query{steps.File{Path: s.path()}}
-	if s.Version != "" {
-		qs = append(qs, s.said())
+// places returns the installation with each path that its program may have.
+func (s installation) places() []installation {
+	if s.Or == "" {
+		return []installation{s}
+	}
+	other := s
+	other.Path = s.Or
+	return []installation{s, other}
+}
+
+func (s installation) Queries() (qs []plan.Query) {
+	for _, at := range s.places() {
+		qs = append(qs, steps.File{Path: at.path()})
+		if s.Version != "" {
+			qs = append(qs, at.said())
+		}
 	}
 	return qs
 }
@@ -50,16 +63,20 @@ func (s installation) Claim() plan.Claim {
 }
 
 // Leaves tells services that they must restart after somebody replaced the program.
-func (s installation) Leaves() []string { return []string{s.path()} }
+func (s installation) Leaves() []string { return providers.Map(s.places(), installation.path) }
 
 func (s installation) Diff(in plan.Input) plan.Change {
-	have, ok := steps.File{Path: s.path()}.In(in.Facts)
-	if !ok {
+	if _, ok := (steps.File{Path: s.path()}).In(in.Facts); !ok {
 		return plan.Change{Action: plan.Unknown}
 	}
-	c := plan.NoChange()
-	if have.Kind == steps.Absent {
-		c.Refusal = plan.Impossiblef("There is no %s on this host, and its package_source says that the programs are installed already. Install them, or correct prefix.", s.path())
+	c, paths := plan.NoChange(), s.Leaves()
+	s, found := providers.First(s.places(), func(at installation) bool {
+		have, _ := steps.File{Path: at.path()}.In(in.Facts)
+		return have.Kind != steps.Absent
+	})
+	if !found {
+		c.Refusal = plan.Impossiblef("There is no %s on this host, and its package_source says that the programs are "+
+			"installed already. Install them, or correct prefix.", strings.Join(paths, " or "))
 		return c
 	}
 	said, _ := s.said().In(in.Facts)

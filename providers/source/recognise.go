@@ -111,7 +111,7 @@ func (y system) origin(f plan.Facts) (o origin, ok bool) {
 // prefixOfMesos is the prefix of the daemons that run on the host itself, "" if none does.
 func prefixOfMesos(f plan.Facts) string {
 	for _, p := range settings.Processes(f) {
-		if dir := path.Dir(p.Program); p.Service != "" && path.Base(dir) == "sbin" {
+		if dir := path.Dir(p.Program); p.Service != "" && slices.Contains([]string{"sbin", "bin"}, path.Base(dir)) {
 			return path.Dir(dir)
 		}
 	}

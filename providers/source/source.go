@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -64,6 +65,10 @@ type Source struct {
 	Unprivileged                       bool     // agents have the rights of any container
 
 	emitted map[string]bool // lanes that have the repository already
+	// packed reads the libmesos of a local file, once; nil for other sources.
+	packed func() Library
+	// libraries are the resources of LibraryOnce, by lane.
+	libraries map[string]*plan.Resource
 }
 
 // Provider returns the provider of the package_source block.
@@ -102,7 +107,7 @@ func (s *Source) Repository(lane string) (res *plan.Resource, key string) {
 // repository again.
 func (s *Source) Again() *Source {
 	out := *s
-	out.emitted = map[string]bool{}
+	out.emitted, out.libraries = map[string]bool{}, nil
 	return &out
 }
 
@@ -226,6 +231,9 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		ds = append(ds, checkPath(b.Installed.Prefix)...)
 	}
 	ds = append(ds, s.family(b)...)
+	if s.Upload != nil && s.Kind != FromSource {
+		s.packed = sync.OnceValue(s.readLibrary)
+	}
 	return providers.Expansion{
 		Resources: builds,
 		Handle:    s,

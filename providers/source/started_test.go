@@ -42,7 +42,7 @@ func TestStartedBy(t *testing.T) {
 }
 
 func TestInstallation(t *testing.T) {
-	s := installation{"/usr/local", Program{"sbin/mesos-master", "1.11.0"}}
+	s := installation{"/usr/local", Program{Path: "sbin/mesos-master", Version: "1.11.0"}}
 	h := conformance.NewHost()
 	problem := func() string { return s.Diff(plan.Input{Facts: h.Answer(s.Queries())}).Problem() }
 	if got := problem(); !strings.Contains(got, "There is no /usr/local/sbin/mesos-master") {

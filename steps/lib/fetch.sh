@@ -27,6 +27,15 @@ cf_fetch() {
 cf_extract() {
   [ -d "$3" ] || cf_mkdir "$3" || exit 1
   case $1 in
+  deb)
+    dpkg-deb -x "$2" "$3"
+    exit
+    ;;
+  rpm)
+    command -v cpio >/dev/null 2>&1 || cf_die "$2 cannot be unpacked: this host has no cpio."
+    rpm2cpio "$2" | (cd "$3" && cpio -idmu --quiet)
+    exit
+    ;;
   zip)
     command -v unzip >/dev/null 2>&1 || cf_die "$2 cannot be unpacked: this host has no unzip."
     if [ "$4" = 0 ]; then

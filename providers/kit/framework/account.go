@@ -72,7 +72,7 @@ func (f *Framework) declared(i Instance, inFiles setting.List) setting.List {
 		all = append(all, f.flagSetting(name, flag.Value))
 	}
 	defaults := setting.List{f.flagSetting("hostname", i.address), f.flagSetting("mesos_user", "root"),
-		setting.Variable("MESOS_NATIVE_JAVA_LIBRARY", Library), setting.Variable("JDK_JAVA_OPTIONS", JDKOptions)}
+		setting.Variable(libraryVariable, Library), setting.Variable("JDK_JAVA_OPTIONS", JDKOptions)}
 	return all.Imply(func(s setting.Setting) bool { return f.implied[s.Name] || defaults.Contains(s) })
 }
 

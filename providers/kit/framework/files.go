@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/source"
 )
 
 // Up to 1.4 the start script of Marathon makes flags of the files in a directory, and sources
@@ -19,7 +21,7 @@ import (
 // file, which systemd reads (bin/marathon-framework; project/NativePackagerSettings.scala).
 
 // Library is libmesos, as the packages of Mesos have it.
-const Library = "/usr/lib/libmesos.so"
+const Library = source.UsualLibrary
 
 // JDKOptions is the value of JDK_JAVA_OPTIONS, which Java 8 ignores. Marathon needs it to start
 // with Java 17.
@@ -102,18 +104,14 @@ func (i Instance) own() map[string]string {
 }
 
 // common returns the lines for the variables that aren't flags.
-func (f *Framework) common(i Instance) string {
-	all := map[string]string{
-		"JAVA_OPTS":                 strings.Join(append([]string{fmt.Sprintf("-Xmx%dm", max(64, int64(f.heap)>>20))}, f.java...), " "),
-		"MESOS_NATIVE_JAVA_LIBRARY": Library,
-	}
+func (f *Framework) common(i Instance, lib library) string {
+	heap := fmt.Sprintf("-Xmx%dm", max(64, int64(f.heap)>>20))
+	all := lib.variables()
+	all["JAVA_OPTS"] = strings.Join(append([]string{heap}, f.java...), " ")
 	if f.directory() {
 		maps.Copy(all, i.own())
 	} else {
 		all["JDK_JAVA_OPTIONS"] = JDKOptions
-	}
-	if f.contained() {
-		delete(all, "MESOS_NATIVE_JAVA_LIBRARY") // the image knows where it has it
 	}
 	if f.Mesos != nil {
 		tls, _ := f.Mesos.TLS(f.tlsDir(), f.user())
@@ -137,11 +135,23 @@ type File struct {
 
 // Files are the settings of one instance.
 func (f *Framework) Files(i Instance) []File {
+	lib := f.library(i.Host.Name)
+	files := f.files(i, lib)
+	if lib.replacesUsual() {
+		at := slices.IndexFunc(files, func(x File) bool { return x.Path == f.EnvironmentPath() })
+		former := f.files(i, library{path: Library})[at]
+		files[at].Former = &linux.FormerContent{Content: former.Content, Secret: former.Secret, Asks: f.asksLibrary(),
+			Stays: func(in plan.Input) bool { return f.keepsUsual(lib, in.Facts) }}
+	}
+	return files
+}
+
+func (f *Framework) files(i Instance, lib library) []File {
 	all := f.of(i)
 	if f.directory() {
-		return f.flagFiles(i, all)
+		return f.flagFiles(i, all, lib)
 	}
-	plain, hidden := made+f.common(i), made
+	plain, hidden := made+f.common(i, lib), made
 	secrets := false
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		line := assignment(f.variable(name), all[name].Value)
@@ -186,8 +196,8 @@ func (f *Framework) PasswordPath() string {
 // flagFiles returns the files of versions that read flags from a directory. Their start scripts
 // pass the flags as arguments, which everybody on the host can see, so passwords are passed in
 // variables.
-func (f *Framework) flagFiles(i Instance, all Flags) []File {
-	env, secrets := made+f.common(i), false
+func (f *Framework) flagFiles(i Instance, all Flags, lib library) []File {
+	env, secrets := made+f.common(i, lib), false
 	all.Set("hostname", i.hostname)
 	var out []File
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -78,7 +78,9 @@ type Framework struct {
 	variables  map[string]string
 	start      time.Duration
 	src        *source.Source
-	stores     map[string]*tls.Store // keystores by host, nil without TLS
+	libmesos   *source.Source            // nil for that of the cluster
+	brought    map[string]*plan.Resource // see library.bring
+	stores     map[string]*tls.Store     // keystores by host, nil without TLS
 	trustStore string
 	backups    string // directory for copies of the stored data, "" for none
 
@@ -112,7 +114,8 @@ func New(in *providers.Instance, b *Block, s *Software) (*Framework, diag.List) 
 	f.Flags, more = s.read(b.Flags, v)
 	ds = append(append(ds, more...), f.typed(in, b)...)
 	f.variables, more = s.environment(b.Environment)
-	return f, append(ds, more...)
+	ds = append(ds, more...)
+	return f, append(ds, f.findLibrary(in, b)...)
 }
 
 // pick makes an instance for each declared host.

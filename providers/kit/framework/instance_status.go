@@ -33,7 +33,9 @@ func (f *Framework) ports(i Instance) reach.Ports {
 
 func (g gate) CheckQueries() []plan.Query { return g.f.ports(g.i).Queries() }
 
-func (g gate) Check(in plan.Input) []plan.Report { return g.f.ports(g.i).Check(in) }
+func (g gate) Check(in plan.Input) []plan.Report {
+	return append(g.f.ports(g.i).Check(in), g.f.checkLibrary(g.i.Host.Name, in.Facts)...)
+}
 
 func (g gate) StatusQueries() []plan.Query {
 	return slices.Concat(g.Queries(), g.f.askWorks(g.i), g.f.asksVersion())

@@ -414,7 +414,7 @@ func (r *Running) rest(b *providers.Body, at string) {
 		values[r.of.flag(name)], secrets[r.of.flag(name)] = v, row.Secret
 	}
 	b.SetSecrets("flags", values, at, func(name, _ string) bool { return secrets[name] })
-	for name, usual := range map[string]string{"MESOS_NATIVE_JAVA_LIBRARY": Library, "JDK_JAVA_OPTIONS": JDKOptions} {
+	for name, usual := range map[string]string{libraryVariable: Library, "JDK_JAVA_OPTIONS": JDKOptions} {
 		if r.Env[name] == usual {
 			delete(r.Env, name)
 		}

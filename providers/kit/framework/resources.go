@@ -23,7 +23,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	d := daemon.New(in, host, fmt.Sprintf("instance[%q].", host), string(in.Addr), f.Name)
 	library := d.Fork(fmt.Sprintf("instance[%q].", host), d.Group, "")
 	f.install(d)
-	libraries := f.mesosFor(library)
+	libraries := f.bringLibrary(d, library)
 
 	files, makers := f.Files(i), map[string][]string{} // keys of what makes a directory, by its path
 	if f.directory() {

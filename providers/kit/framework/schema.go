@@ -10,6 +10,7 @@ type Block struct {
 	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"hosts that run an instance; one of them leads, and another takes over when it ends"`
 	Version   providers.Attr[string]            `cf:"version,required" doc:"version of the software: flags are checked against it"`
 	Source    providers.Attr[providers.Ref]     `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
+	Libmesos  providers.Attr[providers.Ref]     `cf:"libmesos" doc:"a package_source of Mesos whose libmesos has Java bindings, for this framework alone; default: the libmesos of the cluster"`
 	Mesos     providers.Attr[providers.Ref]     `cf:"mesos" doc:"the mesos block whose cluster runs the tasks"`
 	Master    providers.Attr[providers.Text]    `cf:"master" doc:"masters that aren't declared here: zk://host:2181,host:2181/mesos, or host:port"`
 	ZooKeeper providers.Attr[providers.Ref]     `cf:"zookeeper" doc:"the zookeeper block that keeps the state and elects the leader; default: the ensemble of the masters"`

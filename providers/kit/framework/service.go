@@ -10,7 +10,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/steps"
 )
 
 // Role is the daemon.Role of an instance. It says what a restart means for tasks and stored data.
@@ -26,8 +25,8 @@ func (s Role) Queries() []plan.Query {
 	if s.f.seeksJava() {
 		qs = append(qs, Java)
 	}
-	if s.f.seeksLibrary(s.i.Host.Name) {
-		qs = append(qs, steps.File{Path: Library})
+	if lib := s.f.library(s.i.Host.Name); lib.path != "" {
+		qs = slices.Concat(qs, lib.queries(), s.f.asksLibrary())
 	}
 	return slices.Concat(qs, s.f.asksVersion(), s.f.asksPast())
 }

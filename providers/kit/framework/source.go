@@ -111,36 +111,6 @@ func (f *Framework) install(d *daemon.Daemon) {
 	first.Asks, first.Refuse = f.asksVersion(), f.refuseVersion
 }
 
-// mesosFor installs libmesos on a host that is neither master nor agent, and returns the keys of
-// the resources that do it. Its package also contains both daemons, and enables them.
-func (f *Framework) mesosFor(d *daemon.Daemon) []string {
-	if f.Mesos == nil || f.Mesos.Runs(d.Host) || f.seeksLibrary(d.Host) || f.contained() {
-		return nil
-	}
-	return f.Mesos.Library(d.Host, func() []string {
-		src, v := f.Mesos.Source()
-		keys := []string{d.Package("mesos", src, src.Mesos(v)).Key()}
-		for _, name := range []string{"mesos-master", src.FamilyFor(v).Layout().AgentService} {
-			r := d.Disable(name, name, keys[0])
-			r.Preinstall, keys = true, append(keys, r.Key())
-		}
-		return keys
-	})
-}
-
-// seeksLibrary reports whether no resource of this block brings libmesos to a host, so that it
-// must come from elsewhere.
-func (f *Framework) seeksLibrary(host string) bool {
-	switch {
-	case f.contained():
-		return false
-	case f.Mesos == nil:
-		return true
-	}
-	src, _ := f.Mesos.Source()
-	return src != nil && src.Bare() && !f.Mesos.Runs(host)
-}
-
 // Java finds the Java runtime. Packages depend on one.
 var Java = steps.Output{Script: "command -v java"}
 
@@ -152,10 +122,7 @@ func (f *Framework) lacks(host string, facts plan.Facts) string {
 	if have, asked := Java.In(facts); f.seeksJava() && asked && have.Status != 0 {
 		return "There is no Java runtime on this host, and no block installs one. Declare its package, such as package \"default-jre-headless\" { on = … }."
 	}
-	if lib, asked := (steps.File{Path: Library}).In(facts); f.seeksLibrary(host) && asked && lib.Kind == steps.Absent {
-		return fmt.Sprintf("There is no %s on this host, which %s needs to talk to Mesos, and no block installs it. Declare the package mesos with the version of the masters.", Library, f.Title)
-	}
-	return ""
+	return f.lacksLibrary(host, facts)
 }
 
 var needed = regexp.MustCompile(`java|jdk|jre|mesos`)
@@ -169,6 +136,7 @@ func (s *Software) Settle(rs []*plan.Resource) diag.List {
 			continue
 		}
 		var others []*plan.Resource
+		lib := own.f.library(r.Lane)
 		for _, o := range rs {
 			if o.Lane != r.Lane || o.Group == r.Group {
 				continue
@@ -178,18 +146,25 @@ func (s *Software) Settle(rs []*plan.Resource) diag.List {
 				if needed.MatchString(x.Name) {
 					r.Follows = append(r.Follows, o.Key())
 				}
+				if o.Group == "" && lib.own && lib.bring != nil { // it may need the package's libraries
+					lib.bring.Follows = append(lib.bring.Follows, o.Key())
+				}
 				others = append(others, o)
 			case linux.Archive, linux.Command:
 				others = append(others, o)
 			}
 		}
-		r.Refuse = func(facts map[string]plan.Facts) string {
-			why := own.f.lacks(r.Lane, facts[r.Lane])
-			if why == "" || slices.ContainsFunc(others, func(o *plan.Resource) bool { return o.Spec.Diff(plan.Input{Facts: facts[o.Lane]}).IsChange() }) {
+		r.AlsoRefuse(func(all map[string]plan.Facts) string {
+			facts := all[r.Lane]
+			mayBring := slices.ContainsFunc(others, func(o *plan.Resource) bool { return changes(o, facts) })
+			if why := own.f.lacks(r.Lane, facts); why != "" && !mayBring {
+				return why
+			}
+			if changes(lib.bring, facts) || lib.way == foreign && mayBring {
 				return ""
 			}
-			return why
-		}
+			return own.RefuseStart(facts)
+		})
 	}
 	return nil
 }

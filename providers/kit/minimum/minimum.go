@@ -1,9 +1,9 @@
-// Package minimum has the oldest version of each program that a block works with. Declared versions are checked
-// by validate, and those of a host's packages by plan and doctor. It must not import the provider of any daemon.
+// Package minimum has what blocks need of programs: the oldest version of each (Row), and what one program needs
+// of another (Pair). Declared versions are checked by validate, and those of a host's packages by plan, patch and
+// doctor. It must not import the provider of any daemon.
 package minimum
 
 import (
-	"cmp"
 	"fmt"
 
 	version "github.com/hashicorp/go-version"
@@ -71,7 +71,7 @@ func (r Row) Met(v *version.Version) bool { return !v.Core().LessThan(r.Version(
 
 // Guard refuses changes of a resource if the resource of a linux.Package leaves its host with an older version.
 func (r Row) Guard(guarded, pkg *plan.Resource) {
-	spec, other := pkg.Spec.(linux.Package), guarded.Refuse
+	spec := pkg.Spec.(linux.Package)
 	hasRepository := len(pkg.Triggers) > 0
 	guarded.Asks = append(guarded.Asks, spec.Queries()...)
 	where, purpose := steps.Output{Script: r.Where}, ""
@@ -79,18 +79,15 @@ func (r Row) Guard(guarded, pkg *plan.Resource) {
 		guarded.Asks = append(guarded.Asks, where)
 		purpose = " for " + r.For
 	}
-	guarded.Refuse = func(facts map[string]plan.Facts) (why string) {
-		if other != nil {
-			why = other(facts)
-		}
+	guarded.AlsoRefuse(func(facts map[string]plan.Facts) string {
 		if answer, _ := where.In(facts[pkg.Lane]); r.Where != "" && len(answer.Stdout) == 0 {
-			return why
+			return ""
 		}
 		expected := linux.UpstreamVersion(spec.Expected(facts[pkg.Lane], hasRepository))
 		if v, err := version.NewVersion(expected); err == nil && !r.Met(v) {
-			why = cmp.Or(why, fmt.Sprintf("A %s block needs %s %s or later%s, and this host has or offers %s. %s",
-				r.Block, r.Program, r.From, purpose, expected, r.Remedy))
+			return fmt.Sprintf("A %s block needs %s %s or later%s, and this host has or offers %s. %s",
+				r.Block, r.Program, r.From, purpose, expected, r.Remedy)
 		}
-		return why
-	}
+		return ""
+	})
 }

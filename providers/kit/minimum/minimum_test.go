@@ -26,6 +26,11 @@ func TestDocument(t *testing.T) {
 		}
 		want += fmt.Sprintf("| `%s` | %s %s | %s | %s |\n", r.Block, r.Program, r.From, r.For, by)
 	}
+	want += "\n## Pairs\n\n[Where Mesos comes from](../platforms/packages.md#what-works-together) has the " +
+		"combinations that work.\n\n| program | needs | otherwise |\n|---|---|---|\n"
+	for _, p := range Pairs() {
+		want += fmt.Sprintf("| %s | %s | %s |\n", p.Program, p.Needs, p.Otherwise)
+	}
 	page, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -90,3 +95,19 @@ func TestLoginsThatNeedSudoForTheSocket(t *testing.T) {
 		}
 	}
 }
+
+func TestDockerIsVerifiedAfterItsInstallation(t *testing.T) {
+	l := limit{Pair: DockerImages, role: newRole{}, pkg: &plan.Resource{Spec: linux.Package{Name: "docker.io"}}}
+	script := l.verify(plan.Input{})[0].(steps.Command).Script
+	for said, fails := range map[string]bool{"26.1.5+dfsg1, build 4": true, "20.10.24, build 5": false, "": false} {
+		out, err := exec.Command("sh", "-c", "dockerd() { echo Docker version "+said+"; }\n"+script).CombinedOutput()
+		if (err != nil) != fails || fails && !strings.Contains(string(out), DockerImages.Remedy) {
+			t.Errorf("%q: %v %s", said, err, out)
+		}
+	}
+}
+
+// newRole is a daemon that no host has yet.
+type newRole struct{ Limited }
+
+func (newRole) HadLimit(plan.Facts) bool { return false }

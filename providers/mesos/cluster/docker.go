@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -49,6 +50,12 @@ func (s *settling) docker(in *providers.Instance, a *agentsBlock, g *Group) {
 	if !e.External {
 		g.Engine = e
 	}
+}
+
+// asksOldAPI reports whether a version of Docker's API still describes images as Apache's Mesos expects.
+func asksOldAPI(api string) bool {
+	minor, err := strconv.Atoi(strings.TrimPrefix(api, "1."))
+	return err == nil && minor <= 44
 }
 
 // engine returns the engine that the block declares or refers to.

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/process"
@@ -171,6 +172,7 @@ func (c *Cluster) Preflight(d *Daemons, n Node) *process.Preflight {
 			continue
 		}
 		p.Engine, p.Added, p.Ephemeral = g.Engine != nil, g.companions, amount.Parse(g.resources["ephemeral_ports"]).Ranges
+		p.OwnDockerAPI = inImage(g.From) || asksOldAPI(g.environment[minimum.DockerAPI])
 		for _, disk := range g.disks {
 			if disk.Kind.V != "path" {
 				p.Mounts = append(p.Mounts, disk.Path)

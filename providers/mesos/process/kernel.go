@@ -39,15 +39,26 @@ for p in %s; do if command -v $p >/dev/null; then echo program $p; fi; done; :`,
 }
 
 // CheckQueries returns the questions that only doctor asks.
-func (p *Preflight) CheckQueries() []plan.Query {
+func (p *Preflight) CheckQueries() (qs []plan.Query) {
 	if q, needs := p.needs(); len(needs) > 0 {
-		return []plan.Query{q}
+		qs = append(qs, q)
 	}
-	return nil
+	if pair := p.limit(); pair != nil {
+		qs = append(qs, pair.Version)
+	}
+	return qs
 }
 
-// Check reports what isolators miss in the kernel and on the host.
+// Check reports what the daemon misses on its host.
 func (p *Preflight) Check(f plan.Facts) []plan.Report {
+	if pair := p.limit(); pair != nil {
+		return append(p.checkIsolators(f), pair.Check(f)...)
+	}
+	return p.checkIsolators(f)
+}
+
+// checkIsolators reports what isolators miss in the kernel and on the host.
+func (p *Preflight) checkIsolators(f plan.Facts) []plan.Report {
 	q, needs := p.needs()
 	out, asked := q.In(f)
 	if len(needs) == 0 || !asked {

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
+	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -38,6 +39,8 @@ type Preflight struct {
 	Mounts    []string // file systems that are offered as disks
 	Plain     *WithoutTLS
 	Trust     *TrustStore
+	// OwnDockerAPI says that the agent's environment or image decides on the version of Docker's API.
+	OwnDockerAPI bool `json:"-"`
 }
 
 // hostState reads the addresses of the host, its listening sockets and its cgroup subsystems in one
@@ -166,7 +169,7 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	}
 	h := readHost(f)
 	if problem = p.network(h, up); problem == "" && p.Of == release.Agent {
-		if problem = p.kernel(sys, h); problem == "" && !up {
+		if problem = p.kernel(sys, h, up && p.runsRelease(f)); problem == "" && !up {
 			problem = p.systemd(sys)
 		}
 	}
@@ -195,7 +198,7 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	if sys.Enforcing && p.docker() != "" {
 		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled (the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")
 	}
-	if _, fork := release.OfClusterD(p.Version); sys.Cgroup2 == unified && !fork {
+	if sys.Cgroup2 == unified {
 		notes = append(notes, p.onlyCgroups2()...)
 	}
 	if n := p.ephemeralPorts(f); n != "" {
@@ -208,15 +211,15 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	return "", append(notes, p.isolatorNotes()...)
 }
 
-// onlyCgroups2 names what fails in Apache's 1.12 (src/docker/docker.cpp, src/slave/main.cpp). These
-// are only notes, because 1.12 was never released and builds differ.
+// onlyCgroups2 names what fails in Apache's 1.12 and in ClusterD, which has merged it (src/docker/docker.cpp,
+// src/slave/main.cpp). These are only notes, because 1.12 was never released and builds differ.
 func (p *Preflight) onlyCgroups2() (notes []string) {
-	if p.docker() != "" {
+	if p.docker() != "" && !release.DockerCgroups2.In(p.Version) {
 		notes = append(notes, "Apache's Docker containerizer needs cgroups v1, and this host has only v2. "+
 			"If the agent doesn't start, boot the host with systemd.unified_cgroup_hierarchy=0")
 	}
 	if p.linuxLauncher() && p.Want["agent_subsystems"] == "" {
-		notes = append(notes, "with cgroups v2 and the launcher linux, Apache's agent crashes at its first task. "+
+		notes = append(notes, "with cgroups v2 and the launcher linux, the agent crashes at its first task. "+
 			`Add agent_subsystems = "cpu,memory" to flags`)
 	}
 	return notes
@@ -275,9 +278,18 @@ func older(have *version.Version, than string) bool {
 	return have.Core().LessThan(version.Must(version.NewVersion(than)).Core())
 }
 
-func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts) string {
+// runsRelease reports whether the host has the declared release of ClusterD, whose builds differ in what
+// they accept.
+func (p *Preflight) runsRelease(f plan.Facts) bool {
+	declared, fork := release.OfClusterD(p.Version)
+	name, installed := source.InstalledMesos(f)
+	return fork && source.FamilyOf("", name, installed) == source.ClusterD &&
+		(declared == "" || string(declared) == release.ClusterDRelease(installed))
+}
+
+// kernel compares the host's kernel with the daemon. proven says that the same programs run there now.
+func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts, proven bool) string {
 	linuxLauncher := p.linuxLauncher()
-	_, fork := release.OfClusterD(p.Version) // its releases differ in what they accept
 	switch {
 	case sys.Cgroup2 == unified && !release.ControlGroups2.In(p.Version) && (linuxLauncher || p.docker() != ""):
 		what := "the launcher linux (the default for agents that run as root)"
@@ -285,8 +297,10 @@ func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts) string {
 			what = "the Docker containerizer"
 		}
 		return fmt.Sprintf("This host has only cgroups v2, but Mesos %s supports only v1, which %s needs. Boot the host with systemd.unified_cgroup_hierarchy=0, or set launcher = \"posix\" and use isolators other than cgroups/….", p.Version, what)
-	case sys.Cgroup2 != "" && sys.Cgroup2 != unified && release.ControlGroups2.In(p.Version) && !fork:
-		return fmt.Sprintf("This host has cgroups v1 and v2 (%s), with which an agent of Mesos %s fails to start, whatever its launcher. Boot the host with systemd.unified_cgroup_hierarchy=1.", sys.Cgroup2, p.Version)
+	case sys.Cgroup2 != "" && sys.Cgroup2 != unified && release.ControlGroups2.In(p.Version) && !proven:
+		return fmt.Sprintf("This host has cgroups v1 and v2 (%s), with which an agent of %s fails to start, "+
+			"whatever its launcher. Boot the host with systemd.unified_cgroup_hierarchy=1.",
+			sys.Cgroup2, release.Name(p.Version))
 	}
 	have, err := version.NewVersion(linux.UpstreamVersion(sys.Kernel))
 	if linuxLauncher && err == nil && older(have, "2.6.36") && strings.HasPrefix(cmp.Or(p.Want["cgroups_hierarchy"], unified), unified) {

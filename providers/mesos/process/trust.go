@@ -67,7 +67,9 @@ func (w *WithoutTLS) problem(in plan.Input) string {
 // flag authenticate_http_executors only with TLS, and allowed_devices always. Before that, programs
 // without TLS aren't linked with OpenSSL's library.
 const plainText = `prefix=%s
-for p in "$prefix/sbin/mesos-agent" "$prefix/sbin/mesos-slave" ''; do [ ! -x "$p" ] || break; done
+for p in "$prefix/sbin/mesos-agent" "$prefix/sbin/mesos-slave" "$prefix/bin/mesos-agent" ''; do
+	[ ! -x "$p" ] || break
+done
 [ -n "$p" ] || exit 0
 export LD_LIBRARY_PATH="$prefix/lib"
 case $("$p" --help 2>&1) in

@@ -18,6 +18,13 @@ const fork = "clusterd"
 // ClusterD has everything of Apache's development head from the release mergedHead on.
 const developmentHead, mergedHead Feature = "1.12.0", "0.5.0"
 
+// ClusterD differs from Apache's Mesos in these, by the sources of its releases.
+const (
+	WithoutJava    Feature = "1.11.0+clusterd.0.4.0" // it builds no Java bindings: commit df506035f
+	DockerCgroups2 Feature = "1.11.0+clusterd.0.4.0" // the containerizer docker needs no cgroups v1: CHANGELOG.md
+	Docker26       Feature = "1.11.0+clusterd.0.5.0" // it reads the images of Docker 26: commit 6a8cbbff2
+)
+
 var clusterDPackage = regexp.MustCompile(`^(?:\d+:)?1\.11\.0-(0\.\d+\.\d+)(\.[a-z]\w*)?$`)
 
 // ClusterDRelease returns the release in the version of a package of ClusterD: 0.9.0 of
