@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/kit/framework"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
@@ -158,5 +159,24 @@ func TestUsualLibraryStays(t *testing.T) {
 		if c := file.Diff(plan.Input{Facts: factsOn(h, "m1", all)["m1"]}); c.IsChange() != changed {
 			t.Errorf("%s: %+v", bindings, c)
 		}
+	}
+}
+
+// An instance restarts with its old settings whenever the masters do, so its library must outlive them.
+func TestOwnLibraryIsRemovedLast(t *testing.T) {
+	m := newMarathons(t, 1, "1.10.26")
+	m.archive(t, "/opt/old")
+	m.apply("1.10.26", args{"libmesos": "package_source.marathon"})
+	p, ds := m.plan("1.10.26", nil)
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	removal := slices.IndexFunc(p.Items, func(it *planner.Item) bool { return it.Removal })
+	service := slices.IndexFunc(p.Items, func(it *planner.Item) bool { return it.Disturbs() && !it.Removal })
+	if service < 0 || removal < service || len(p.Items[removal].Needs) == 0 {
+		t.Errorf("the removal is item %d, and the restart %d", removal, service)
+	}
+	if m.apply("1.10.26", nil); m.hosts["m1"].Files["/opt/old"].Kind != steps.Absent {
+		t.Error("the library stays")
 	}
 }

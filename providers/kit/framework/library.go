@@ -3,6 +3,7 @@ package framework
 import (
 	"cmp"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -211,9 +212,28 @@ func (f *Framework) bringLibrary(d, beside *daemon.Daemon) (keys []string) {
 	return keys
 }
 
+// releaseLibrary takes the address of an instance's own library if it has none. The removal of an earlier
+// one then waits for the service: until that changes, the instance loads it whenever the masters restart.
+func releaseLibrary(d *daemon.Daemon, service *plan.Resource) {
+	if !slices.ContainsFunc(d.Resources(), func(r *plan.Resource) bool {
+		return strings.HasSuffix(string(r.Addr), "."+ownLibraryPart)
+	}) {
+		d.Add(ownLibraryPart, noLibrary{}, service.Key())
+	}
+}
+
+const ownLibraryPart = "libmesos"
+
+// noLibrary is a spec that reads, owns and changes nothing.
+type noLibrary struct{}
+
+func (noLibrary) Queries() []plan.Query       { return nil }
+func (noLibrary) Claim() plan.Claim           { return plan.Claim{} }
+func (noLibrary) Diff(plan.Input) plan.Change { return plan.NoChange() }
+
 // files adds a library that no package manager installs.
 func (l library) files(d *daemon.Daemon) *plan.Resource {
-	r := d.Add("libmesos", nil)
+	r := d.Add(ownLibraryPart, nil)
 	if r.Preinstall = true; l.way == unpacked {
 		r.Spec = l.from.Unpacked()
 	} else {

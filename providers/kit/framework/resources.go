@@ -81,6 +81,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	d.Service.Peers = f.peers()
 	service := d.Run("service", libraries...)
 	f.account(i, d.Resources(), service)
+	releaseLibrary(d, service)
 	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
 		service.Needs = append(service.Needs, f.Mesos.Restarted)
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
