@@ -23,7 +23,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	d := daemon.New(in, host, fmt.Sprintf("instance[%q].", host), string(in.Addr), f.Name)
 	library := d.Fork(fmt.Sprintf("instance[%q].", host), d.Group, "")
 	f.install(d)
-	libraries := f.mesosFor(library)
+	libraries := f.bringLibrary(d, library)
 
 	files, makers := f.Files(i), map[string][]string{} // keys of what makes a directory, by its path
 	if f.directory() {
@@ -81,6 +81,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	d.Service.Peers = f.peers()
 	service := d.Run("service", libraries...)
 	f.account(i, d.Resources(), service)
+	releaseLibrary(d, service)
 	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
 		service.Needs = append(service.Needs, f.Mesos.Restarted)
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
