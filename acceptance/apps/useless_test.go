@@ -247,7 +247,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 		r := g.apply(t, 1, []string{"/web"}, `master_flags={min_allocatable_resources="cpus:99"}`)
 		suite.Want(t, suite.OneLine(r.Stderr), "offers it to nobody", "m1 was restored", "m2 was restored",
 			"m3 was restored")
-		suite.Must(t, g.d, 0, "plan", "-detailed-exitcode")
+		mesostest.WantAgents(t, g.s, mesostest.Leader(t, g.s, masters...), gatedAgents...)
 		suite.Must(t, g.d, 0, "verify")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 	"time"
 
@@ -164,7 +165,7 @@ func (m *Master) makeOffers() {
 						rest = append(rest, r)
 					}
 				}
-				if task.Scalar(give, "cpus") < minCPUs && task.Scalar(give, "mem") < minMem || f.refuses(agentID, role, give) {
+				if !m.allocatable(give) || f.refuses(agentID, role, give) {
 					continue
 				}
 				free = rest
@@ -178,6 +179,21 @@ func (m *Master) makeOffers() {
 	for f, list := range batches {
 		f.send(event("OFFERS", info.Object{{Name: "offers", Value: list}}))
 	}
+}
+
+// allocatable reports whether resources are worth an offer: they reach one of the sets in min_allocatable_resources.
+func (m *Master) allocatable(give []task.Resource) bool {
+	const flag = "min_allocatable_resources"
+	if !m.flags.Has(flag) {
+		return task.Scalar(give, "cpus") >= minCPUs || task.Scalar(give, "mem") >= minMem
+	}
+	return slices.ContainsFunc(strings.Split(m.flags.String(flag), "|"), func(set string) bool {
+		return !slices.ContainsFunc(strings.Split(set, ";"), func(pair string) bool {
+			name, amount, _ := strings.Cut(pair, ":")
+			least, _ := strconv.ParseFloat(amount, 64) // an empty set has none
+			return task.Scalar(give, name) < least
+		})
+	})
 }
 
 // byShare lists the frameworks that take offers.
