@@ -157,7 +157,7 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 		suite.Edit(t, d, "main.cf.hcl", `"r1"`, `"r2"`)
 		c.during(t, func() {
 			suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, `/web +2 of 3 serve`, `/pair +1 of 2 serve`,
-				`/single +0 of 1 serve: downtime, because it has one instance`)
+				`/single +1 of 1 serve`)
 		})
 	})
 

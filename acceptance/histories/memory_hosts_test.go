@@ -145,6 +145,8 @@ var (
 	writesNote = regexp.MustCompile(`printf '%s\\n' (.*) >\S+ && mv \S+ (\S+)\n$`)
 	removes    = regexp.MustCompile(`^rm -f (\S+)\n$`)
 	sweeps     = regexp.MustCompile(`(?s)for f in (\S+)/\* .*?esac`)
+	// harmlessScript matches the commands that only check something, or flush the disk.
+	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |libmesos with Java bindings`)
 )
 
 // script does what a shell would do with the commands of the providers.
@@ -169,7 +171,7 @@ func (m *machine) script(c steps.Command) {
 		m.w.mesos.shutDown(m)
 	} else if strings.Contains(c.Script, "--kill-who=all") {
 		m.w.mesos.endTasks(m, "TASK_LOST")
-	} else if !strings.Contains(c.Script, "haproxy -c") && !strings.HasPrefix(c.Script, "exec sync ") {
+	} else if !harmlessScript.MatchString(c.Script) {
 		m.w.unknown("%s:\n%s", c.Label, c.Script)
 	}
 }

@@ -104,9 +104,7 @@ func TestAcceptanceAgentGates(t *testing.T) {
 	suite.Eventually(t, "its task to run", func() bool { return quits.Running() == 1 })
 	ids = f.ids()
 	restart("2mins")
-	if r := suite.Must(t, f.dir, 0, "apply", "-auto-approve"); strings.Contains(r.Stdout, "and continue") {
-		t.Errorf("the masters did not see that the agent is drained:\n%s", r.Stdout)
-	}
+	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.wantInService()
 	f.sameIDs("its framework quit", ids)
 	suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")

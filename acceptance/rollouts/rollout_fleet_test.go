@@ -109,8 +109,12 @@ func (f *fleet) write() {
 	for _, h := range f.zookeeper {
 		ids = append(ids, fmt.Sprintf("%s = %s", h, strings.TrimLeft(h, "abcdefghijklmnopqrstuvwxyz")))
 	}
+	rollout := f.rollout
+	if !strings.Contains(rollout, "drain =") { // by default, it would depend on where the tasks have gathered
+		rollout += "\n    drain = \"always\""
+	}
 	suite.Write(f.t, f.dir, "main.cf.hcl", fmt.Sprintf(fleetHCL, mesostest.PackageOf(f.t, f.version), hostList(f.zookeeper), strings.Join(ids, ", "), f.version,
-		hostList(f.masters), hostList(f.agents), f.isolators, f.rack, f.flags, f.more, f.rollout))
+		hostList(f.masters), hostList(f.agents), f.isolators, f.rack, f.flags, f.more, rollout))
 }
 
 // elsewhere is the same configuration in another directory, as on the workstation

@@ -87,7 +87,8 @@ type verdict struct {
 
 // judge decides whether the apps can do without the agent, while the step waits for them to recover
 // or when it drains. If an app has more tasks there than it can spare, a drain moves them one by
-// one, provided that other agents have room. Otherwise they end together, but only if the plan has shown that.
+// one, provided that other agents have room. Otherwise they end together, but only if the plan has shown that. Those
+// of a framework without a Platform always do, wherever they have gathered.
 func (s Step) judge(now *census, drains bool) (v verdict) {
 	alive := slices.DeleteFunc(slices.Clone(now.alive), func(t mesosTask) bool { return t.Agent.Value != s.agent })
 	if why := now.blind(s.before, alive); why != "" {
@@ -116,7 +117,7 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 		whole := a.Serving >= a.Wanted || drains && a.Serving >= now.served(a, before)
 		movable := drains && len(here) > 1 && a.End != nil && a.Room(s.others(now)) > a.Serving-len(here)
 		if whole && !movable {
-			if drains && len(here) > shown {
+			if drains && a.End != nil && len(here) > shown {
 				v.stop = fmt.Sprintf(beyondPlan, a.Name, a.Serving-len(here), a.Wanted, s.host)
 			}
 			continue
@@ -131,8 +132,8 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 	return v
 }
 
-const beyondPlan = "%s would serve with %d of %d tasks, fewer than the plan showed: its tasks on %s can't move one " +
-	"by one, or no other agent has room for them. Make a new plan to see the cost, or set " + Setting
+const beyondPlan = "%s would serve with %d of %d tasks, fewer than the plan showed: no other agent has room for its " +
+	"tasks on %s. Make a new plan to see the cost, or set " + Setting
 
 // shown returns how many tasks the plan lets an app lose at a time. One that it didn't show may lose one.
 func (s Step) shown(a App) (n int, planned bool) {
