@@ -346,8 +346,11 @@ func daemons(h *conformance.Host, q plan.Query) any {
 		}
 	case steps.Ask:
 		body := `{"frameworks":[{"id":"marathon-1","connected":true,"active":true}]}`
-		if q.Path == "/weights" {
+		switch q.Path {
+		case "/weights":
 			body = "[]"
+		case "/slaves": // these agents have no ids
+			return steps.HTTPFact{Status: 404}
 		}
 		return steps.HTTPFact{Status: 200, Body: []byte(body)}
 	case steps.HTTP:

@@ -152,7 +152,8 @@ func (g gated) reject(t *testing.T, host, port string, from ...string) (allow fu
 	}
 	rule := func(verb string) {
 		out, err := exec.Command("nsenter", "--net="+filepath.Join(g.s.Dir, "hosts", host, "net"), "iptables", verb,
-			"INPUT", "-p", "tcp", "--syn", "--dport", port, "-s", strings.Join(sources, ","), "-j", "REJECT").CombinedOutput()
+			"INPUT", "-p", "tcp", "--syn", "--dport", port, "-s", strings.Join(sources, ","),
+			"-j", "REJECT").CombinedOutput()
 		if err != nil {
 			t.Fatalf("iptables: %v: %s", err, out)
 		}
@@ -216,7 +217,8 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			before := g.agentProcesses(t)
 			r := g.apply(t, 1, apps, append(mode, c.change)...)
 			suite.Want(t, suite.OneLine(r.Stderr), c.cause)
-			restarted := slices.DeleteFunc(g.agentProcesses(t), func(pid string) bool { return slices.Contains(before, pid) })
+			same := func(pid string) bool { return slices.Contains(before, pid) }
+			restarted := slices.DeleteFunc(g.agentProcesses(t), same)
 			if len(restarted) > 1 {
 				t.Errorf("the change has reached %d agents", len(restarted))
 			}

@@ -138,7 +138,8 @@ func (k *Canary) run(ctx context.Context, dial steps.Dial, say func(string), a C
 	defer transport.CloseIdleConnections()
 	results, err := scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret,
 		HTTP: transport, Roles: []string{a.role}, Checkpoint: true, Task: task, Limits: limits,
-		Agents: []scheduler.Agent{{Address: a.address, Name: a.Host, URL: a.URL}}, AgentAuthorization: k.Masters.Authorization,
-		Progress: func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
+		Agents:             []scheduler.Agent{{Address: a.address, Name: a.Host, URL: a.URL}},
+		AgentAuthorization: k.Masters.Authorization,
+		Progress:           func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
 	return results[0], err
 }

@@ -375,10 +375,11 @@ func TestProbe(t *testing.T) {
 
 func TestComplaint(t *testing.T) {
 	const cause = "Failed to execute 'sh': No such file or directory"
+	const log = "I0102 02:53:23.7 1430 exec.cpp:164] Version: 1.11.0\n"
 	for stderr, want := range map[string]string{
-		"I0102 02:53:23.7 1430 exec.cpp:164] Version: 1.11.0\n" + cause + "\nW20270102 02:53:24.1 process.cpp:1] Gone\n": cause,
-		cause + "\n*** Aborted at 1798858403\nPC: @ 0x7f (unknown)\n    @     0x7f abort\n":                              cause,
-		"I0102 02:53:23.7 1430 exec.cpp:164] Version: 1.11.0\n":                                                          "",
+		log + cause + "\nW20270102 02:53:24.1 process.cpp:1] Gone\n":                        cause,
+		cause + "\n*** Aborted at 1798858403\nPC: @ 0x7f (unknown)\n    @     0x7f abort\n": cause,
+		log: "",
 	} {
 		if got := complaint(stderr); got != want {
 			t.Errorf("%q: %q", stderr, got)

@@ -25,7 +25,8 @@ type watched struct {
 // Watch begins to hold failing tasks against the agent of the step. It may have a new id, which id reads from the
 // answer to latest.
 func (s Step) Watch(latest plan.Query, id func(plan.Facts) string) plan.Operation {
-	return steps.WaitFor{What: "the list of tasks on " + s.host, Queries: []plan.Query{latest, s.c.tasks(), s.c.frameworks()},
+	queries := []plan.Query{latest, s.c.tasks(), s.c.frameworks()}
+	return steps.WaitFor{What: "the list of tasks on " + s.host, Queries: queries,
 		Until: func(f plan.Facts) (bool, string) {
 			var now census
 			now.readMasters(s.c, f)

@@ -30,7 +30,8 @@ type Change struct {
 }
 
 // Outlook returns the worst moment of each app that loses tasks, and refuses changes after which
-// an app can't run. The steps of the run keep to that outlook. budgeted are the names that have a budget in the configuration.
+// an app can't run. The steps of the run keep to that outlook. budgeted are the names that have a budget
+// in the configuration.
 func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgeted []string,
 	at diag.Range) (costs []rollout.AppCost, ds diag.List) {
 	now := c.planned(lanes)

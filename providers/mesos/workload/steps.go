@@ -107,7 +107,8 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 			if !a.hasSuccessor() && v.end == nil {
 				v.end = a.Succeed
 			}
-			v.waits = append(v.waits, a.state()+", and its task on "+s.host+" awaits a successor"+now.lastFailure(a, s.before))
+			failed := now.lastFailure(a, s.before)
+			v.waits = append(v.waits, a.state()+", and its task on "+s.host+" awaits a successor"+failed)
 			continue
 		}
 		shown, planned := s.shown(a)
