@@ -126,8 +126,12 @@ func (g gated) apply(t *testing.T, code int, apps []string, variables ...string)
 	requests, failed := 0, 0
 	stop := traffic.Repeat(200*time.Millisecond, func() {
 		for _, app := range apps {
-			// A task may have been replaced between the two questions of the first attempt.
-			if requests++; g.answers(app) == 0 && g.answers(app) == 0 {
+			requests++
+			answers := g.answers(app)
+			if answers == 0 { // a task may have been replaced between listing it and asking it
+				answers = g.answers(app)
+			}
+			if answers == 0 {
 				failed++
 			}
 		}

@@ -279,7 +279,8 @@ func (v view) facts(answer any) facts {
 		names := []string{name}
 		if strings.Contains(name, "/") && strings.Contains(name, "*") {
 			pattern := regexp.MustCompile("^" + strings.ReplaceAll(name, "*", "[a-z]+") + "$")
-			names = slices.DeleteFunc(slices.Collect(maps.Keys(metrics)), func(n string) bool { return !pattern.MatchString(n) })
+			other := func(name string) bool { return !pattern.MatchString(name) }
+			names = slices.DeleteFunc(slices.Collect(maps.Keys(metrics)), other)
 		}
 		for _, name := range names {
 			steady := func(value any) string { return v.steady(name, plain(value)) }

@@ -129,7 +129,8 @@ func (a *Agent) register(ctx context.Context, master, base string) bool {
 	}
 	switch {
 	case !isAt(out.Master, master):
-		a.log.Warnf("slave.cpp:1690", "Ignoring registration message from %s because it is not the expected master: master@%s",
+		a.log.Warnf("slave.cpp:1690",
+			"Ignoring registration message from %s because it is not the expected master: master@%s",
 			out.Master, master)
 		return false
 	case out.Refused:

@@ -56,7 +56,8 @@ func (s Schedule) With(m Machine) (Schedule, bool) {
 	if s.Has(m) {
 		return s, false
 	}
-	return Schedule{append(append([]Scheduled(nil), s.Windows...), Scheduled{[]Machine{m}, json.RawMessage(fmt.Sprintf(`{"start":{"nanoseconds":%d}}`, begun))})}, true
+	window := Scheduled{[]Machine{m}, fmt.Appendf(nil, `{"start":{"nanoseconds":%d}}`, begun)}
+	return Schedule{append(slices.Clone(s.Windows), window)}, true
 }
 
 // Without takes a machine out of clusterform's window, and removes the window when no machine is
@@ -88,7 +89,8 @@ const SchedulePath = "/maintenance/schedule"
 
 // Reschedule changes the schedule as it is when the call is made, since posting a schedule replaces
 // all of it. It makes no call if applies returns false for the answers to more.
-func (w Window) Reschedule(what string, more []plan.Query, applies func(plan.Facts) bool, change func(plan.Facts, Schedule) (Schedule, bool)) steps.Call {
+func (w Window) Reschedule(what string, more []plan.Query, applies func(plan.Facts) bool,
+	change func(plan.Facts, Schedule) (Schedule, bool)) steps.Call {
 	q := w.Keeper.Ask(SchedulePath)
 	changed := func(f plan.Facts) (to Schedule, differs bool, why string) {
 		var s struct{ Windows []Scheduled }
