@@ -250,6 +250,7 @@ func TestKnownHistories(t *testing.T) {
 		"adopt 0, outage 0, rollback 0, adopted-app 0, outage 0",
 		"adopt 0, edit 259, maintain 15, kill rack 79, edit 787",
 		"adopt 0, leave 0, drop 1, apply host 0, volume 1",
+		"adopt 0, volume 627, kill-rollback 312",
 		"adopt 0, stop 8, apply rack 0, apply timeout 0, restore 593",
 		"adopt 0, apply timeout 0, rollback 0, apply rack 0, leave 1",
 		"namesake 0, namesake 0, volume 0, apply host 0, volume 3",

@@ -194,6 +194,7 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)
 			next.Last = &last
+			p.recordReturned(next, lane)
 		}
 	}
 	if p.declared.Origin != nil {

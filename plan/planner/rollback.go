@@ -221,6 +221,20 @@ func (p *Plan) back(s plan.Spec, past plan.Snapshot) plan.Spec {
 	return p.declared.Back(past)
 }
 
+// recordReturned gives the former entry to each item that a rollback finds in its former state. A killed rollback may
+// have put it back without writing that down.
+func (p *Plan) recordReturned(next *ledger.Ledger, lane string) {
+	if !p.Options.Rollback || !p.takesBack(lane) {
+		return
+	}
+	for _, it := range p.On(lane) {
+		_, stays := it.Spec.(nothing)
+		if past := next.Last.Changed[string(it.Addr)]; !stays && it.Change.Action == plan.None && past.Entry != nil {
+			next.Owned[string(it.Addr)] = *past.Entry
+		}
+	}
+}
+
 // takesBack reports whether a lane has something of the rollout that the plan
 // takes back.
 func (p *Plan) takesBack(lane string) bool {
