@@ -80,3 +80,15 @@ func told(ds diag.List) string {
 	}
 	return text
 }
+
+func TestMastersMustAcceptTheRole(t *testing.T) {
+	accepting := func(roles string) string {
+		masters := nestedBlock("masters", "", args{"hosts": "host.m1", "flags": `{ roles = "` + roles + `" }`})
+		return nestedBlock("mesos", "prod", args{"version": str("1.11.0"), "zk": str("zk://10.0.0.9:2181/mesos")}, masters)
+	}
+	own := block(1, "1.10.26", args{"mesos": "mesos.prod", "role": str("apps")})
+	refused(t, `doesn't include "apps"`, 1, accepting("batch")+"\n", own)
+	if _, _, ds := declare(t, 1, accepting("batch,apps")+"\n", own); ds.HasErrors() {
+		t.Error(ds)
+	}
+}

@@ -24,7 +24,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if b.Auth != nil {
 		in.World.Secrets.Add(b.Auth.Password.V)
 	}
-	ds = append(ds, f.Tenant.Check()...)
+	ds = append(ds, f.Tenant.Check(in.Range)...)
 	hosts := f.Hosts()
 	x := f.Expand(in)
 	x.Handle = &Handle{Name: string(in.Addr), API: f.API, Hosts: hosts, Version: f.Version, Role: f.Role,

@@ -30,7 +30,8 @@ func TestTableFitsTheProgram(t *testing.T) {
 		f := strings.Fields(line)
 		name, opposite := strings.CutSuffix(f[0], "*")
 		listed[name] = true
-		if name == "help" {
+		// It lists default_accepted_resource_roles, but exits with 112 if that is set.
+		if name == "help" || name == "default_accepted_resource_roles" {
 			continue
 		}
 		row, found := table().Lookup(software.Component, name, v)

@@ -46,8 +46,8 @@ func (t *Tenant) Limits(f plan.Facts, role string) map[string]float64 {
 	return t.limits.Of(f, role)
 }
 
-// Check refuses access rules that lock the framework out.
-func (t *Tenant) Check() diag.List {
+// Check refuses flags and access rules of the masters that lock the framework out.
+func (t *Tenant) Check(at diag.Range) diag.List {
 	if t == nil {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (t *Tenant) Check() diag.List {
 	if !t.cluster.Rules().AllowAny(t.principal, "run_tasks") {
 		needs = append(needs, t.run(t.user))
 	}
-	return t.require(t.addr, needs)
+	return append(t.admits(t.role, at), t.require(t.addr, needs)...)
 }
 
 // Tasks are those of an app or a job.
@@ -84,6 +84,9 @@ func (t *Tenant) CheckTasks(tasks Tasks) (ds diag.List) {
 				"Set key_group in the ssl block to a group of that user.", tasks.Of, user)
 		}
 	}
+	if role != t.role {
+		ds = append(ds, t.admits(role, tasks.At)...)
+	}
 	if tasks.Persistent {
 		needs = append(needs,
 			acl.Need{Action: "reserve_resources", Object: role, To: "reserve resources for persistent volumes"},
@@ -92,6 +95,15 @@ func (t *Tenant) CheckTasks(tasks Tasks) (ds diag.List) {
 			acl.Need{Action: "unreserve_resources", Object: t.principal, To: "free their resources", Optional: true})
 	}
 	return append(ds, t.require(t.addr+" (for "+tasks.Of+")", needs)...)
+}
+
+// admits refuses a role that the masters' flag roles lacks. A leader aborts when an agent reports a task of that role.
+func (t *Tenant) admits(role string, at diag.Range) diag.List {
+	roles, limited := t.cluster.Masters.Flags["roles"]
+	if !limited || role == "" {
+		return nil
+	}
+	return state.CheckListed(role, roles.Value, at)
 }
 
 // register is also needed for each role of an app: Marathon adds these to its registration.

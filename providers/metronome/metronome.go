@@ -82,5 +82,5 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	}
 	h.tenant = f.Tenant
 	x.Handle, x.Orphan = h, h.orphan
-	return x, append(ds, f.Tenant.Check()...)
+	return x, append(ds, f.Tenant.Check(in.Range)...)
 }

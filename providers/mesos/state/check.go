@@ -59,11 +59,19 @@ func (c Cluster) checkRole(role string, at diag.Range) diag.List {
 	if strings.Contains(role, "/") && !release.NestedRoles.In(c.Version) {
 		return diag.Errorf(at, "Role of a later version", "Hierarchical roles need Mesos 1.4.0; %s doesn't accept the slash in %q.", c.Version, role)
 	}
-	if list, ok := c.Flags["roles"]; ok && role != "*" {
-		known := providers.Map(strings.Split(list, ","), strings.TrimSpace)
-		if !slices.Contains(known, role) {
-			return diag.Errorf(at, "Role isn't allowed by the masters", "The masters accept only the roles in their flag roles, which doesn't include %q. Add it there, or remove the flag to allow all roles.%s", role, diag.DidYouMean(role, known))
-		}
+	if list, ok := c.Flags["roles"]; ok {
+		return CheckListed(role, list, at)
 	}
 	return nil
+}
+
+// CheckListed refuses a role that isn't in list, the value of the masters' flag roles.
+func CheckListed(role, list string, at diag.Range) diag.List {
+	known := providers.Map(strings.Split(list, ","), strings.TrimSpace)
+	if role == "*" || slices.Contains(known, role) {
+		return nil
+	}
+	return diag.Errorf(at, "Role isn't allowed by the masters", "The masters accept only the roles in their flag "+
+		"roles, which doesn't include %q. Add it there, or remove the flag to allow all roles.%s",
+		role, diag.DidYouMean(role, known))
 }
