@@ -134,8 +134,9 @@ func (c *deployment) testOf(a CanaryAgent, task scheduler.Task) steps.Tunnel {
 }
 
 // lacksShell reports whether Docker has set up a container, and found no sh in its image (docker run exits with 127).
+// If it is the executor that can't start, the agent reports the same status after "Failed to launch container".
 func lacksShell(r scheduler.Result) bool {
-	return r.State == "TASK_FAILED" && strings.HasSuffix(r.Message, "exited with status 127")
+	return r.State == "TASK_FAILED" && strings.HasPrefix(r.Message, "Container exited with status 127")
 }
 
 // passed returns why a rollout stops after a test task. An agent isn't to blame if its tasks leave no room for another

@@ -27,6 +27,16 @@ func TestTestOfFullAgent(t *testing.T) {
 	}
 }
 
+// An image without a shell says nothing against the agent. An executor that can't start does.
+func TestLacksShell(t *testing.T) {
+	const exit = "Container exited with status 127"
+	for message, want := range map[string]bool{exit: true, "Failed to launch container: " + exit: false} {
+		if got := lacksShell(scheduler.Result{State: "TASK_FAILED", Message: message}); got != want {
+			t.Errorf("%s: %v", message, got)
+		}
+	}
+}
+
 // Each containerizer that tasks use on an agent gets a test, and the plan says which one can't.
 func TestTestsOfAgent(t *testing.T) {
 	const (
