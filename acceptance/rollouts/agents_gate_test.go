@@ -55,7 +55,7 @@ func TestAcceptanceAgentGates(t *testing.T) {
 
 	// The agent runs with more resources than it registered with, as long as the policy allows
 	// it.
-	f.use(2, true)
+	f.use(2, false)
 	since, processes := len(f.tasks.Records()), f.processes("a1")
 	resources := func(cpus, policy string) {
 		f.flags = `executor_registration_timeout = "4mins"` + policy

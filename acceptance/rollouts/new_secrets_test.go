@@ -38,7 +38,7 @@ func TestAcceptanceNewSecrets(t *testing.T) {
 	declare(mesostest.OperatorSecrets[0], "sesame-jobs")
 	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.login = workload.Config{Principal: "jobs", Secret: "sesame-jobs"}
-	f.use(4, true)
+	f.use(4, false)
 	ids, processes := f.ids(), f.processes(agents...)
 	undisturbed := func(what string, r rolled) {
 		t.Helper()

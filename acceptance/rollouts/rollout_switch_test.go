@@ -37,7 +37,7 @@ func TestAcceptanceRolloutSwitches(t *testing.T) {
 	}
 	fixture.Certificates(t, func(name string, data []byte) { suite.Write(t, f.dir, name, string(data)) }, addresses...)
 	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
-	f.use(6, true)
+	f.use(6, false)
 	step := func(name string, passes int, moves bool, change func(), look func(t *testing.T, r rolled)) {
 		t.Run(name, func(t *testing.T) {
 			defer func(outer *testing.T) { f.t = outer }(f.t)

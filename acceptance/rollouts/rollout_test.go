@@ -92,6 +92,7 @@ func TestAcceptanceRollouts(t *testing.T) {
 	})
 
 	step("restart in place", func(t *testing.T) {
+		f.tasks.IgnoreWindows()
 		was, processes := f.ids(), f.processes(agents...)
 		f.rollout = "    max_unavailable = \"50%\"\n    drain = \"needed\""
 		f.flags = `executor_registration_timeout = "4mins"`

@@ -208,7 +208,8 @@ func (w *Workload) place(pool []scheduler.Offer) []scheduler.Call {
 		}
 	}
 	launch := map[string][]scheduler.TaskInfo{} // by offer
-	usable := slices.DeleteFunc(slices.Clone(pool), func(o scheduler.Offer) bool { return w.config.Obeys && len(o.Unavailability) > 0 })
+	avoided := func(o scheduler.Offer) bool { return w.obeys.Load() && len(o.Unavailability) > 0 }
+	usable := slices.DeleteFunc(slices.Clone(pool), avoided)
 	for _, o := range pool {
 		w.hosts[o.Agent.Value] = o.Hostname
 	}
@@ -322,7 +323,7 @@ func (w *Workload) heard(s *slot, u scheduler.Status) {
 func (w *Workload) leave(ctx context.Context, s *scheduler.Stream, e scheduler.Event) error {
 	for _, o := range e.InverseOffers.Offers {
 		answer := scheduler.Call{Type: "DECLINE_INVERSE_OFFERS", DeclineInverse: &scheduler.Inverse{Offers: []message.ID{o.ID}}}
-		if w.config.Obeys {
+		if w.obeys.Load() {
 			answer = scheduler.Call{Type: "ACCEPT_INVERSE_OFFERS", AcceptInverse: &scheduler.Inverse{Offers: []message.ID{o.ID}}}
 			for _, k := range w.tasksOn(o.Agent.Value) {
 				if err := s.Call(ctx, scheduler.Call{Type: "KILL", Kill: k}); err != nil {

@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/secret"
@@ -71,6 +72,7 @@ type Workload struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	http   *http.Transport
+	obeys  atomic.Bool
 
 	mu      sync.Mutex
 	id      string // of the framework
@@ -80,6 +82,9 @@ type Workload struct {
 	away    bool              // see Disconnect
 	err     error
 }
+
+// IgnoreWindows makes a framework that has followed inverse offers decline them from now on.
+func (w *Workload) IgnoreWindows() { w.obeys.Store(false) }
 
 // slot is a place that always has a task, or waits for one.
 type slot struct {
@@ -95,6 +100,7 @@ type slot struct {
 func Start(c Config) *Workload {
 	w := &Workload{config: c, done: make(chan struct{}), hosts: map[string]string{}}
 	w.http = &http.Transport{DialContext: c.Dial}
+	w.obeys.Store(c.Obeys)
 	for n := range c.Tasks {
 		w.slots = append(w.slots, &slot{n: n, since: time.Now()})
 	}

@@ -22,6 +22,7 @@ import (
 // where they have to move.
 func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]string, in plan.Input) {
 	f := in.Facts
+	s.Want = s.Wanted(running)
 	latest, _ := a.Latest().In(f)
 	id, left := path.Base(latest.Target), a.leaves(running)
 	switch metrics, _ := a.Metrics.Where(f); {
@@ -88,7 +89,11 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 		if stays != "" {
 			c.Notes = append(c.Notes, "the agent isn't drained, and its tasks keep running: "+stays)
 		}
-		c.Ops = append(a.Window.Announce(known.Machine, f), c.Ops...)
+		window := a.Window.Announce(known.Machine, f)
+		if len(window) > 0 && a.Window.Apps != nil && a.Window.Apps.HasUndeclared(in.Lanes, id) {
+			c.Notes = append(c.Notes, "frameworks that follow inverse offers may move their tasks during the window")
+		}
+		c.Ops = append(window, c.Ops...)
 		return
 	}
 	orphans := a.Masters.orphanTasks(in, a.Metrics)

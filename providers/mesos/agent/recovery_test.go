@@ -78,3 +78,23 @@ func TestExecutorsWithoutTokens(t *testing.T) {
 		}
 	}
 }
+
+// The value of a flag that may be secret isn't recorded. That is no reason to drain an agent on its way back.
+func TestWayBackKeepsHiddenFlags(t *testing.T) {
+	const environment = "executor_environment_variables"
+	running := map[string]string{environment: `{"LIBPROCESS_SSL_ENABLED":"true"}`}
+	for hidden, want := range map[bool]plan.Level{true: plan.Restart, false: plan.Drains} {
+		a := State{WorkDir: "/w", Window: &Window{Marker: MarkerOf("x"), Host: "a1", Drain: "needed"},
+			Masters: &MastersView{}, Metrics: steps.HTTP{URL: "http://x" + operator.MetricsPath}}
+		f := plan.Facts{
+			a.Latest().Key(): steps.FileFact{Kind: steps.Symlink, Target: "/w/meta/slaves/S1"},
+			a.Metrics.Key():  steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1,"slave/tasks_running":2}`)},
+		}
+		change := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
+		d := process.Daemon{Hidden: map[string]bool{environment: hidden}, Role: a,
+			Jump: &process.VersionChange{To: version.Must(version.NewVersion("1.11.0"))}}
+		if a.Recovery(d, &change, running, plan.Input{Facts: f}); change.Risk.Level != want {
+			t.Errorf("hidden %v: %v, because %q", hidden, change.Risk, change.Why)
+		}
+	}
+}

@@ -187,6 +187,18 @@ func (s Daemon) Differences(running map[string]string) []plan.Delta {
 	return ds
 }
 
+// Wanted returns the flags that a daemon with these running ones will have. Those whose values a way back doesn't know
+// count as unchanged.
+func (s Daemon) Wanted(running map[string]string) map[string]string {
+	want := maps.Collect(maps.All(s.Want))
+	for name, value := range running {
+		if s.Hidden[name] {
+			want[name] = value
+		}
+	}
+	return want
+}
+
 func sameFlag(name, a, b string) bool {
 	if a == b {
 		return true

@@ -68,6 +68,11 @@ func (c *Cluster) Stays(lanes map[string]plan.Facts, agent string) string {
 	return some(reasons)
 }
 
+// HasUndeclared reports whether the agent with this id has tasks that clusterform can't move one by one.
+func (c *Cluster) HasUndeclared(lanes map[string]plan.Facts, agent string) bool {
+	return slices.ContainsFunc(c.planned(lanes).apps, func(a App) bool { return a.End == nil && len(a.on(agent)) > 0 })
+}
+
 func (n *census) without(agent string) []Agent {
 	return providers.Filter(n.agents, func(g Agent) bool { return g.ID != agent })
 }
