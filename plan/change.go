@@ -137,6 +137,8 @@ type Change struct {
 	// those that Finders find.
 	Effects []Effect
 	Finders []EffectFinder
+	// Transition is a typed value with the object before and after, for the finders of other changes.
+	Transition any
 	// Found are existing paths that the object begins to use, and that its removal must not take for its own.
 	Found []string
 	// Cluster is the id of the cluster that the diff has read, also for the action None; "" if it is

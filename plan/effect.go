@@ -23,6 +23,8 @@ type Effect struct {
 	Needs string `json:"needs,omitempty"`
 	// Remedy is a sentence that says how to avoid an effect that needs consent.
 	Remedy string `json:"-"`
+	// Unread says why the facts are missing that would confirm the effect; "" if it was seen.
+	Unread string `json:"-"`
 	// OnlyTransient: it is about nothing but logs, caches and temporary files.
 	OnlyTransient bool `json:"-"`
 	// FollowsTask: a rollout may move the task that it is about to a host whose turn comes later. It

@@ -113,6 +113,17 @@ func (q *Inquiry) Unanswered(find func()) []string {
 	return slices.Sorted(maps.Keys(own))
 }
 
+// Transitions returns those of the planned changes that have the type T.
+func Transitions[T any](q *Inquiry) []T {
+	var all []T
+	for _, planned := range q.Planned {
+		if transition, is := planned.Change.Transition.(T); is {
+			all = append(all, transition)
+		}
+	}
+	return all
+}
+
 // Ends reports whether the plan stops, removes or deletes something.
 func (q *Inquiry) Ends(id Ident) bool { return q.Ended[id] }
 
