@@ -30,6 +30,10 @@ variable "master_flags" {
   type    = map(string)
   default = {}
 }
+variable "marathon_flags" {
+  type    = map(string)
+  default = {}
+}
 variable "rack" { default = "r1" }
 variable "instances" { default = 3 }
 variable "drain" {
@@ -75,6 +79,7 @@ marathon "main" {
   mesos   = mesos.prod
   role    = "apps"
   heap    = "300MB"
+  flags   = var.marathon_flags
 }
 `
 
@@ -179,6 +184,8 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 	g := newGated(t, "accuseless", servedApp("web", "var.instances", ""))
 	const harmless, needed, idle = `agent_flags={gc_delay="2days"}`, "drain=needed", "instances=0"
 	const noLauncher = `agent_flags={launcher_dir="/usr/lib/mesos"}`
+	const proxy = `agent_flags={executor_environment_variables=` +
+		`"{\"PATH\":\"/usr/bin:/bin\",\"http_proxy\":\"http://127.0.0.2:3128\"}"}`
 	masters := []string{"m1", "m2", "m3"}
 	fromMasters := func(t *testing.T) (undo []func()) {
 		for _, h := range gatedAgents {
@@ -201,6 +208,9 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 		{"no time for executors", `agent_flags={executor_registration_timeout="1ms"}`, needed, nil, "TASK_FAILED"},
 		{"no shell in PATH", `agent_flags={executor_environment_variables="{\"PATH\":\"/opt/bin\"}"}`, needed, nil,
 			"TASK_FAILED"},
+		{"a proxy for health checks", proxy, needed, nil, "HTTP health checks need"},
+		{"no time for executors to return", `agent_flags={executor_reregistration_timeout="1ns"}`, needed, nil,
+			"ended with the agent"},
 		{"wrong address", `agent_flags={advertise_ip="127.0.0.1"}`, "", nil, `reach it at 127\.0\.0\.1:5051`},
 		{"masters can't connect", harmless, "", fromMasters, "hasn't registered with the leading master|lost its conn"},
 		{"masters can't connect, in place", harmless, needed, fromMasters, "lost its connection"},
@@ -246,6 +256,17 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			t.Errorf("%s led, and now %s does", leader, now)
 		}
 		suite.Must(t, g.d, 0, "plan", "-detailed-exitcode")
+	})
+
+	t.Run("a Marathon that places nothing", func(t *testing.T) {
+		r := g.apply(t, 1, []string{"/web"}, `marathon_flags={accepted_resource_roles_default_behavior="reserved"}`)
+		suite.Want(t, suite.OneLine(r.Stderr), "declines every offer: UnfulfilledRole", "m1 was restored")
+		suite.Want(t, g.apply(t, 0, []string{"/web"}, `marathon_flags={decline_offer_duration="60000"}`).Stdout,
+			`marathon.main.instance\["m1"\].test`)
+		var list struct{ Apps []struct{ ID string } }
+		if err := mesostest.GetJSON(g.marathon+"/v2/apps", &list); err != nil || len(list.Apps) != 1 {
+			t.Errorf("Marathon has the apps %v: %v", list.Apps, err)
+		}
 	})
 
 	// Standbys make no offers, so this shows only when a changed master leads.

@@ -127,6 +127,28 @@ func playMarathon(s *stage) {
 	r.fault("ZooKeeper is down", exit("marathon", r.p), r.leader)
 }
 
+func playMarathonOffers(s *stage) {
+	r := newMarathonRig(s)
+	r.startMaster()
+	r.startAgent("--master=" + r.zk + "/mesos")
+	r.runMarathon("MARATHON_ACCEPTED_RESOURCE_ROLES_DEFAULT_BEHAVIOR=reserved")
+	r.awaitRegistration()
+	queue := r.marathon.get("/v2/queue")
+	deploy := func(more string) {
+		r.marathon.send(http.MethodPost, "/v2/apps",
+			`{"id":"/web","cmd":"exec sleep 1000","cpus":0.01,"mem":32,"portDefinitions":[]`+more+"}")
+	}
+	deploy(`,"user":"root","acceptedResourceRoles":["*"]`)
+	r.deployed()
+	r.well("an app that accepts unreserved resources runs", r.apps, queue)
+
+	r.marathon.send(http.MethodDelete, "/v2/apps/web", "")
+	r.deployed()
+	deploy("")
+	r.await(queue, "queue.processedOffersSummary.rejectSummaryLastOffers.declined", "0, 1")
+	r.fault("an app accepts only reserved resources", r.apps, queue)
+}
+
 func playMarathonStarts(s *stage) {
 	r := newMarathonRig(s)
 	refused := func(title string, env ...string) {

@@ -20,6 +20,7 @@ var scenarios = []struct {
 	play func(*stage)
 }{
 	{"marathon", playMarathon},
+	{"marathon-offers", playMarathonOffers},
 	{"marathon-starts", playMarathonStarts},
 	{"marathon-exits", playMarathonExits},
 	{"masters", playMasters},

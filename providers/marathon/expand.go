@@ -25,15 +25,17 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		in.World.Secrets.Add(b.Auth.Password.V)
 	}
 	ds = append(ds, f.Tenant.Check(in.Range)...)
-	hosts := f.Hosts()
+	hosts, api := f.Hosts(), f.API
+	api.Proxied = true
+	if f.Mesos != nil && f.Mesos.TestsTasks() {
+		f.Test = testApp{api}.ops()
+	}
 	x := f.Expand(in)
 	x.Handle = &Handle{Name: string(in.Addr), API: f.API, Hosts: hosts, Version: f.Version, Role: f.Role,
 		Ready: f.Ready(), Mesos: f.Mesos, Describe: f.Describe, Features: f.Flags["enable_features"].Value,
 		DefaultNetwork: f.Flags["default_network_name"].Value, Bridge: f.Flags["mesos_bridge_name"].Value,
 		VariablePrefix: f.Flags["env_vars_prefix"].Value, Scheduler: &f.Scheduler, Tenant: f.Tenant}
 	if f.former != "" && f.former != f.Role {
-		api := f.API
-		api.Proxied = true
 		r := in.Resource("role", hosts[0], newRole{api: api, role: f.Role})
 		r.Via, r.In = hosts[1:], []string{f.Ready()}
 		for _, other := range x.Resources {

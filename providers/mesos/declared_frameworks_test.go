@@ -50,6 +50,8 @@ func newWithMarathon(t *testing.T, secret string) *withMarathon {
 	w.m1.Remote = func(h *conformance.Host, q plan.Query) any {
 		w.register()
 		switch key := q.Key(); {
+		case strings.Contains(key, "/v2/apps?embed=apps.counts") && w.connected:
+			return steps.HTTPFact{Status: 200, Body: []byte(`{"apps": []}`)}
 		case strings.Contains(key, ":8080/") && w.connected:
 			return steps.HTTPFact{Status: 200, Body: []byte(`{"leader": "10.0.0.11:8080", "frameworkId": "marathon"}`)}
 		case strings.Contains(key, ":8080"):

@@ -32,6 +32,9 @@ func (h *Handle) Authenticates() bool {
 // HasOwnRules reports whether the masters may have access rules that no acl block declares.
 func (h *Handle) HasOwnRules() bool { return h.cluster.HasOwnRules() }
 
+// TestsTasks reports whether rollouts start test tasks.
+func (h *Handle) TestsTasks() bool { return !h.cluster.Rollout.Untested }
+
 // On returns Mesos on a host; nil if that is neither master nor agent.
 func (h *Handle) On(host string) *Installation { return h.installations[host] }
 

@@ -107,6 +107,14 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 			}
 		}
 		more, as := before(in.Facts)
+		recovered := wait.Until
+		wait.Fails = func(_, f plan.Facts) string {
+			_, loss := as(f)
+			if ok, _ := recovered(f); !ok || loss == agent.TasksUnknown {
+				return ""
+			}
+			return loss
+		}
 		return until(wait, more, as)
 	}
 	after := func(in plan.Input) []plan.Operation {
@@ -117,8 +125,8 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 		return []plan.Operation{wait}
 	}
 	return gate{own: own, now: now, after: after, wait: steps.WaitFor{
-		What: "mesos-agent on " + n.Host.Name + " to find the leading master", Queries: process.Asked(own, g.Service),
-		Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
+		What:    "mesos-agent on " + n.Host.Name + " to recover, and to find the leading master",
+		Queries: process.Asked(own, g.Service), Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
 		Hint: "An agent finds the leading master " + c.ElectedBy() + ". If its log says that it was marked gone, or " +
 			"that its resources changed, remove this file to start it as a new agent: " + connection.Latest.Path + ".",
 	}}

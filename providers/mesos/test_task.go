@@ -51,6 +51,13 @@ var (
 // defaultTask takes as little as the masters offer (min_allocatable_resources).
 var defaultTask = scheduler.Task{Command: "true", CPUs: 0.01}
 
+// checkHTTP does what an executor does for an HTTP health check: it has curl connect to 127.0.0.1, in the executor's
+// environment (src/checks/checker_process.cpp). Nothing listens on port 1, so curl must fail with its error 7.
+const checkHTTP = `said=$(curl -sS -m 10 -o /dev/null http://127.0.0.1:1/ 2>&1)
+case $said in *'(7)'*127.0.0.1*) exit 0 ;; esac
+echo "HTTP health checks need curl in PATH, and no proxy for 127.0.0.1 (no_proxy): ${said:-a proxy answers}" >&2
+exit 1`
+
 const testHint = "The daemon's log has the details. If the test itself doesn't suit this cluster, " +
 	"set task = false in the rollout block"
 
@@ -68,8 +75,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 		if why := c.Untestable(g); why != "" {
 			return nil, []string{"no task tests the changed agent: " + why}
 		}
-		image, onlyDocker := agent.DockerImage(in.Facts, own)
-		tasks, notes := c.testTasks(g, image, onlyDocker, in.Lanes)
+		tasks, notes := c.testTasks(g, own, in)
 		listed := c.view.Listed(in.Lanes, connection.ID(in.Facts, in.Lanes))
 		for _, task := range tasks {
 			ops = append(ops, c.testOf(target, task))
@@ -92,13 +98,18 @@ func (c *deployment) runs(lanes map[string]plan.Facts) bool {
 
 // testTasks returns a task for each containerizer that an agent's tasks use. The one for Docker takes the image of one
 // of them, which needs neither a registry nor its credentials.
-func (c *deployment) testTasks(g *cluster.Group, image string, onlyDocker bool,
-	lanes map[string]plan.Facts) (tasks []scheduler.Task, notes []string) {
+func (c *deployment) testTasks(g *cluster.Group, own steps.HTTP, in plan.Input) (tasks []scheduler.Task,
+	notes []string) {
+	image, onlyDocker := agent.DockerImage(in.Facts, own)
 	switch {
 	case c.Rollout.Task != "":
 		tasks = append(tasks, scheduler.Task{Command: c.Rollout.Task})
 	case g.HasContainerizer("mesos") && !(onlyDocker && g.HasContainerizer("docker")):
-		tasks = append(tasks, defaultTask)
+		task := defaultTask
+		if agent.ChecksHTTP(in.Facts, own) {
+			task.Command = checkHTTP
+		}
+		tasks = append(tasks, task)
 	}
 	switch {
 	case !g.HasContainerizer("docker"):
@@ -106,7 +117,7 @@ func (c *deployment) testTasks(g *cluster.Group, image string, onlyDocker bool,
 		task := defaultTask
 		task.Image, task.Docker = image, true
 		tasks = append(tasks, task)
-	case len(tasks) == 0 || c.apps.UsesDocker(lanes):
+	case len(tasks) == 0 || c.apps.UsesDocker(in.Lanes):
 		notes = append(notes, "no task tests the containerizer docker: the test takes the image of a task on this "+
 			"agent, and none runs there. After the rollout, run clusterform verify -docker -image=IMAGE")
 	}

@@ -125,7 +125,10 @@ func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, res
 	}
 	allowed := func(r task.Resource) bool {
 		role := cmp.Or(r.For(), "*")
-		return r.Readable() && (a.AcceptedResourceRoles == nil || slices.Contains(a.AcceptedResourceRoles, role))
+		return r.Readable() && m.accepts(a, role)
+	}
+	if !slices.ContainsFunc(o.Resources, allowed) {
+		return nil, nil, nil, "UnfulfilledRole"
 	}
 	for n, need := range []struct {
 		name   string
@@ -149,6 +152,20 @@ func (m *Marathon) match(i *instance, o *offer, left []task.Resource) (used, res
 	used = task.Sum(used, taken)
 	rest, _ = task.Subtract(rest, used) // it was found there
 	return used, rest, ports, ""
+}
+
+// accepts reports whether an app takes resources of a role, "*" for unreserved ones.
+func (m *Marathon) accepts(a *App, role string) bool {
+	if a.AcceptedResourceRoles != nil {
+		return slices.Contains(a.AcceptedResourceRoles, role)
+	}
+	switch m.flags.text("accepted_resource_roles_default_behavior") {
+	case "reserved":
+		return role != "*"
+	case "unreserved":
+		return role == "*"
+	}
+	return true
 }
 
 // hostPorts are the ports of hosts that an app needs; 0 stands for any.

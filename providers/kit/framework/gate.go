@@ -182,3 +182,20 @@ func (g gate) cutOff(in plan.Input) bool {
 		return other.Host != g.i.Host && was != nil && (set && value == g.f.NoHTTP[1]) != only
 	})
 }
+
+// trial tests the framework after its leader has changed. Standbys start no tasks, and the leader changes last, so only
+// then does a changed instance lead.
+type trial struct {
+	f *Framework
+	i Instance
+}
+
+func (t trial) Queries() []plan.Query { return t.f.asked(t.f.leader(t.i)) }
+func (t trial) Claim() plan.Claim     { return plan.Claim{} }
+
+func (t trial) Diff(in plan.Input) plan.Change {
+	if len(in.Changed) == 0 || !t.f.leads(t.i.Host.Name, in.Facts) {
+		return plan.NoChange()
+	}
+	return plan.Change{Action: plan.Wait, Ops: t.f.Test, Why: []string{"its service changes"}}
+}

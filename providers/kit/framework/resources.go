@@ -82,9 +82,13 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	service := d.Run("service", libraries...)
 	f.account(i, d.Resources(), service)
 	releaseLibrary(d, service)
-	if g := d.Gate("gate", gate{f, i}, f.Ready()); f.Mesos != nil {
+	g := d.Gate("gate", gate{f, i}, f.Ready())
+	if f.Mesos != nil {
 		service.Needs = append(service.Needs, f.Mesos.Restarted)
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
+	}
+	if f.Test != nil {
+		d.Gate("test", trial{f, i}, f.Ready(), g.Key()).Trial = true
 	}
 	return d.Resources()
 }

@@ -129,6 +129,9 @@ func (b Back) reactivate(id string) []plan.Operation {
 		w.Keeper.Call("reactivate the agent on "+w.Host, watch, active, request)}
 }
 
+// TasksUnknown is the only state of AsBefore that waiting may mend.
+const TasksUnknown = "it doesn't report its tasks"
+
 // AsBefore checks, after an agent has restarted and registered, that it still has what it had when
 // the plan was made. An agent that wasn't drained must have its old id, and its tasks must have
 // survived: otherwise the next agent would lose its tasks too.
@@ -157,7 +160,7 @@ func (w *Window) AsBefore(own steps.HTTP, latest steps.File,
 			}
 			tasks, known := readTasks(f, own)
 			if !known {
-				return false, "it doesn't report its tasks"
+				return false, TasksUnknown
 			}
 			unit, _ := service.In(f)
 			return survived(ran, tasks, unit.StartedAt)
