@@ -185,7 +185,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 	const harmless, needed, idle = `agent_flags={gc_delay="2days"}`, "drain=needed", "instances=0"
 	const noLauncher = `agent_flags={launcher_dir="/usr/lib/mesos"}`
 	const proxy = `agent_flags={executor_environment_variables=` +
-		`"{\"PATH\":\"/usr/bin:/bin\",\"http_proxy\":\"http://127.0.0.2:3128\"}"}`
+		`"{\"PATH\":\"/usr/bin:/bin\",\"http_proxy\":\"http://127.0.0.1:3128\"}"}`
 	masters := []string{"m1", "m2", "m3"}
 	fromMasters := func(t *testing.T) (undo []func()) {
 		for _, h := range gatedAgents {
@@ -236,7 +236,11 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			if len(restarted) > 1 {
 				t.Errorf("the change has reached %d agents", len(restarted))
 			}
-			if len(restarted) > 0 {
+			switch {
+			case len(restarted) == 0:
+			case c.mode == needed && c.firewall == nil: // it wasn't drained
+				suite.Want(t, suite.Must(t, g.d, 0, "status").Stdout, "Agents +3 of 3 well")
+			default:
 				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, "Agents +2 of 3 well")
 			}
 			for _, allow := range undo {

@@ -28,7 +28,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	hosts, api := f.Hosts(), f.API
 	api.Proxied = true
 	if f.Mesos != nil && f.Mesos.TestsTasks() {
-		f.Test = testApp{api}.ops()
+		f.StartTask = testApp{api}.ops()
 	}
 	x := f.Expand(in)
 	x.Handle = &Handle{Name: string(in.Addr), API: f.API, Hosts: hosts, Version: f.Version, Role: f.Role,

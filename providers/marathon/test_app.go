@@ -12,7 +12,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// testApp has a changed Marathon do its job once: it starts a task, which is removed again. The test fails only on
+// testApp has Marathon do its job once after a change: it starts a task, which is removed again. The test fails only on
 // evidence against Marathon. A full cluster, or an authorizer that forbids the app, lets the rollout continue.
 type testApp struct{ api steps.API }
 
@@ -122,7 +122,7 @@ func (t testApp) start(f plan.Facts, turn steps.Turn) steps.Move {
 	inconclusive := func(state string) steps.Move { return steps.Move{State: state, Done: turn.Expired} }
 	switch {
 	case !answered:
-		return inconclusive("Marathon doesn't list its apps")
+		return steps.Move{State: "Marathon doesn't list its apps"}
 	case !slices.ContainsFunc(others, listedApp.placedLikeTest):
 		return steps.Move{Done: true}
 	case test == nil:
@@ -135,7 +135,7 @@ func (t testApp) start(f plan.Facts, turn steps.Turn) steps.Move {
 	fault := t.fault(*test, f)
 	switch {
 	case fault == "":
-		return inconclusive("no agent has room for it")
+		return inconclusive("no offer has had room for it")
 	case turn.Expired:
 		return steps.Move{State: fault, Try: t.delete()}
 	}

@@ -61,3 +61,13 @@ func method(m steps.Move) string {
 	}
 	return m.Try.Method
 }
+
+func TestTestAppNeedsAnAnswer(t *testing.T) {
+	var app testApp
+	for status, passes := range map[int]bool{http.StatusServiceUnavailable: false, http.StatusForbidden: true} {
+		f := plan.Facts{app.apps().Key(): steps.HTTPFact{Status: status}}
+		if move := app.start(f, steps.Turn{Expired: true}); move.Done != passes {
+			t.Errorf("after the status %d: %+v", status, move)
+		}
+	}
+}

@@ -17,6 +17,8 @@ type Framework interface {
 	// Watch returns the wait as operations on a host of the framework, which fail as soon as its
 	// process shows why it won't come back. They are skipped if that host is unreachable.
 	Watch(wait steps.WaitFor, lanes map[string]plan.Facts) []plan.Operation
+	// Test returns the operations that have the framework start a task; nil if it has no test, or changes itself.
+	Test(lanes map[string]plan.Facts) []plan.Operation
 	// KeepSecret returns plan.Pass.Others for a pass in which the masters still have its old
 	// secret. With write, the pass ends with the new one on disk, and no instance restarts for it.
 	KeepSecret(lanes map[string]plan.Facts, write bool) map[string]*plan.Resource

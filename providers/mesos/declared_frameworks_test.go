@@ -226,3 +226,22 @@ func TestWaitsAfterTheLeadingMaster(t *testing.T) {
 		t.Errorf("before its new secret, the gate awaits %v, want %v", got, want)
 	}
 }
+
+// A Marathon that changes too is tested after its own step, when it answers as declared.
+func TestMarathonStartsTaskAfterTheLeadingMaster(t *testing.T) {
+	for heap, want := range map[string]plan.Addr{"128MB": `mesos.prod.master["m1"].cluster`,
+		"256MB": `marathon.main.instance["m1"].test`} {
+		w := newWithMarathon(t, "old")
+		w.masterFlags, w.heap, w.countsAgents = `{ weights = "prod=3" }`, heap, true
+		startsTask := func(op plan.Operation) bool { return strings.Contains(op.Describe(), "start a task") }
+		var tests []plan.Addr
+		for _, it := range w.plan(plan.Options{}).Items {
+			if slices.ContainsFunc(it.Change.Ops, startsTask) {
+				tests = append(tests, it.Addr)
+			}
+		}
+		if !slices.Equal(tests, []plan.Addr{want}) {
+			t.Errorf("with the heap %s, the tests are %v", heap, tests)
+		}
+	}
+}

@@ -23,8 +23,9 @@ import (
 const undeclaredLimit = 3 * time.Minute
 
 // frameworksAfterLeader returns the waits after a restart of the leading master, whose health before
-// it is h. A declared framework that doesn't come back fails the step.
-func (c *deployment) frameworksAfterLeader(in plan.Input, h operator.Health, masters operator.Masters) []plan.Operation {
+// it is h. A declared framework that doesn't come back fails the step. tests are those of the frameworks that must.
+func (c *deployment) frameworksAfterLeader(in plan.Input, h operator.Health,
+	masters operator.Masters) (ops, tests []plan.Operation) {
 	const what = "the frameworks to register with the new leading master"
 	q := agent.AskFrameworks(masters)
 	// The restart may bring rules that hide a framework, which then seems never to return.
@@ -34,7 +35,6 @@ func (c *deployment) frameworksAfterLeader(in plan.Input, h operator.Health, mas
 	hides := connected > len(others) && c.HasRules()
 	changed := c.changedPrincipals(in.Lanes)
 
-	var ops []plan.Operation
 	var hidden []foundFramework
 	for _, f := range c.found(in.Lanes) {
 		own, rest := f.among(others)
@@ -48,18 +48,19 @@ func (c *deployment) frameworksAfterLeader(in plan.Input, h operator.Health, mas
 			wait := awaitFrameworks(f.Addr+" to register with the new leading master", own, q)
 			wait.Timeout = f.StartTimeout
 			ops, others = slices.Concat(ops, f.Watch(wait, in.Lanes), []plan.Operation{wait}), rest
+			tests = append(tests, f.Test(in.Lanes)...)
 		}
 	}
 	removed := c.removedFrameworks(in)
 	ops = append(ops, frameworksBack(what, withoutNames(others, removed), q)...)
 	if !hides {
-		return ops
+		return ops, tests
 	}
 	count := asManyFrameworks(what, connected-len(removed), masters)
 	for _, f := range hidden {
 		ops = append(ops, f.Watch(count, in.Lanes)...)
 	}
-	return append(ops, count)
+	return append(ops, count), tests
 }
 
 // removedFrameworks returns the names of the frameworks that a plan removes. They may be gone before

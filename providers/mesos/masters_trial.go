@@ -32,9 +32,9 @@ func (c *deployment) masterTrial(n cluster.Node) trial {
 		}
 		masters := c.leaderNow(in.Lanes)
 		ops = append(ops, c.agentsBack(in.Lanes, masters)...)
-		ops = append(ops, c.frameworksAfterLeader(in, h, masters)...)
+		waits, frameworkTests := c.frameworksAfterLeader(in, h, masters)
 		test, notes := c.leaderTest(in)
-		return append(ops, test...), notes
+		return slices.Concat(ops, waits, test, frameworkTests), notes
 	}
 }
 

@@ -52,9 +52,9 @@ var (
 var defaultTask = scheduler.Task{Command: "true", CPUs: 0.01}
 
 // checkHTTP does what an executor does for an HTTP health check: it has curl connect to 127.0.0.1, in the executor's
-// environment (src/checks/checker_process.cpp). Nothing listens on port 1, so curl must fail with its error 7.
+// environment (src/checks/checker_process.cpp). Nothing listens on port 1, so curl must name it in its error.
 const checkHTTP = `said=$(curl -sS -m 10 -o /dev/null http://127.0.0.1:1/ 2>&1)
-case $said in *'(7)'*127.0.0.1*) exit 0 ;; esac
+case $said in *'127.0.0.1 port 1'[!0-9]* | *127.0.0.1:1[!0-9]*) exit 0 ;; esac
 echo "HTTP health checks need curl in PATH, and no proxy for 127.0.0.1 (no_proxy): ${said:-a proxy answers}" >&2
 exit 1`
 

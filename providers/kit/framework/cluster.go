@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos"
@@ -72,6 +73,22 @@ func (d declared) Watch(wait steps.WaitFor, lanes map[string]plan.Facts) []plan.
 	wait.Queries, wait.Fails, wait.Logs = append(slices.Clip(wait.Queries), d.askExit()), d.fails, d.Name
 	return []plan.Operation{
 		steps.Delegate{What: wait.Describe(), Lane: d.Hosts()[at], Ops: []plan.Operation{wait}, Optional: true},
+	}
+}
+
+// Test implements mesos.Framework. A framework whose files change may not answer as declared before its own step,
+// which ends with the same test.
+func (d declared) Test(lanes map[string]plan.Facts) []plan.Operation {
+	host, runs := providers.First(d.Hosts(), func(host string) bool { return d.active(lanes[host]) })
+	fileChanges := func(r *plan.Resource) bool {
+		_, isFile := r.Spec.(linux.File)
+		return isFile && r.Compare(plan.Input{Facts: lanes[r.Lane]}).Action != plan.None
+	}
+	if !runs || d.StartTask == nil || slices.ContainsFunc(d.resources, fileChanges) {
+		return nil
+	}
+	return []plan.Operation{
+		steps.Delegate{What: "have " + d.Addr + " start a task", Lane: host, Ops: d.StartTask, Optional: true},
 	}
 }
 

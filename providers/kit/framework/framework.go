@@ -63,8 +63,8 @@ type Framework struct {
 	Migrates func(from *version.Version) bool
 	Older    func(host string, runs *version.Version) (problem string)
 	Former   func(was map[string]string) (problem string)
-	// Test has the operations that make a changed leader start a task; nil for none.
-	Test []plan.Operation
+	// StartTask has the operations that make the leader start a test task; nil for none.
+	StartTask []plan.Operation
 
 	zk         providers.Text // zk://…/marathon
 	principal  string

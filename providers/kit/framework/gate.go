@@ -197,5 +197,5 @@ func (t trial) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) == 0 || !t.f.leads(t.i.Host.Name, in.Facts) {
 		return plan.NoChange()
 	}
-	return plan.Change{Action: plan.Wait, Ops: t.f.Test, Why: []string{"its service changes"}}
+	return plan.Change{Action: plan.Wait, Ops: t.f.StartTask, Why: []string{"its service changes"}}
 }

@@ -87,7 +87,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		service.Needs = append(service.Needs, f.Mesos.Restarted)
 		g.Triggers = append(g.Triggers, f.Mesos.Restarted)
 	}
-	if f.Test != nil {
+	if f.StartTask != nil {
 		d.Gate("test", trial{f, i}, f.Ready(), g.Key()).Trial = true
 	}
 	return d.Resources()

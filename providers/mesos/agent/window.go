@@ -112,6 +112,8 @@ func (w Window) Announce(machine Machine, f plan.Facts) []plan.Operation {
 	return []plan.Operation{w.set(m), w.schedule(m.machine)}
 }
 
+func (w Window) onlyAnnounced(f plan.Facts) bool { return w.marker(f).way == Maintenance }
+
 // vacate asks the frameworks to move their tasks, which is all that masters before 1.9 can do. With must, the
 // run continues only when the agent has no tasks, since the remaining ones would be lost.
 func (w Window) vacate(m marker, metrics steps.HTTP, must bool) []plan.Operation {
