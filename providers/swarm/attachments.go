@@ -121,16 +121,31 @@ func (a attachments) Effects(q *plan.Inquiry, lane string) (effects []plan.Effec
 	return effects
 }
 
+var guestLosesNetwork = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A node leaves the swarm while one of its containers of `docker run` or Compose is on a network of the " +
+		"swarm.",
+	Unchecked: "stopped containers, which can't start again either"}
+
+var guestStaysDown = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An engine or its host restarts while a container of `docker run` or Compose is on a network of the swarm. " +
+		"It can't join on a drained node, so it stays down until `docker start`, whatever its restart policy."}
+
 func (a attachments) effect(container, network string) plan.Effect {
-	e := plan.Effect{Kind: plan.Breaks, Object: "the container " + container, Needs: plan.AllowInUse,
-		Detail: "it loses the network " + network + ", and the ports that it publishes there",
-		Remedy: "Move the container to another node or network first."}
 	if a.away == brief {
-		e.Detail = "it can't join the network " + network + " while the node is drained, so it stays down"
-		e.Remedy = "Stop the container first, and start it after the run."
+		return guestStaysDown.On("the container "+container,
+			"it can't join the network "+network+" while the node is drained, so it stays down",
+			"Stop the container first, and start it after the run.")
 	}
-	return e
+	return guestLosesNetwork.On("the container "+container,
+		"it loses the network "+network+", and the ports that it publishes there",
+		"Move the container to another node or network first.")
 }
+
+var networkInUse = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A network is deleted that a container of `docker run` or Compose has joined. A stopped container can't " +
+		"start again, and a running one makes the deletion fail.",
+	Unless:    "None for a `container` block.",
+	Unchecked: "nodes that aren't declared or don't answer"}
 
 // networkUsers finds the containers, other than tasks, that need a network which the plan deletes. The managers don't
 // know those that are stopped.
@@ -149,15 +164,15 @@ func (u networkUsers) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect)
 			if _, joined := c.NetworkSettings.Networks[u.network]; !joined || c.Labels[serviceLabel] != "" {
 				continue
 			}
-			e := plan.Effect{Kind: plan.Breaks, Object: "the container " + c.name() + " on " + n.Name,
-				Detail: "it can't start again without the network " + u.network,
-				Remedy: "Keep the network, or first disconnect the container with docker network disconnect."}
+			e := networkInUse.On("the container "+c.name()+" on "+n.Name,
+				"it can't start again without the network "+u.network,
+				"Keep the network, or first disconnect the container with docker network disconnect.")
 			if c.State == "running" {
 				e.Detail += ", and the deletion fails while it runs"
 			}
 			// The same plan may change or remove a container block. Otherwise, Docker refuses the deletion.
-			if unit, _ := (steps.Service{Name: c.name()}).In(f); !unit.Loaded {
-				e.Needs = plan.AllowInUse
+			if unit, _ := (steps.Service{Name: c.name()}).In(f); unit.Loaded {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}
@@ -192,6 +207,10 @@ func (s *Swarm) reservedAddresses(f plan.Facts, nodeID string) map[string][]stri
 	return reserved
 }
 
+var addressReused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A container on a worker has joined an overlay after the backup, so the restored manager may give its " +
+		"address to a task."}
+
 // newerAttachments finds the containers on workers whose addresses a backup doesn't reserve. They keep running, and the
 // restored manager hands out their addresses again.
 type newerAttachments struct {
@@ -210,11 +229,10 @@ func (a newerAttachments) Effects(q *plan.Inquiry, lane string) (effects []plan.
 		}
 		for _, c := range a.swarm.attachedOn(q, n.Name) {
 			if network := c.unreserved(reserved[c.id]); network != "" {
-				effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
-					Object: "the container " + c.name + " on " + n.Name,
-					Detail: "it joined the network " + network + " after the backup, so the swarm may give its " +
-						"address " + c.addresses[network] + " to a task",
-					Remedy: "Stop the container first, and start it after the restore."})
+				effects = append(effects, addressReused.On("the container "+c.name+" on "+n.Name,
+					"it joined the network "+network+" after the backup, so the swarm may give its address "+
+						c.addresses[network]+" to a task",
+					"Stop the container first, and start it after the restore."))
 			}
 		}
 	}

@@ -133,12 +133,19 @@ func (s ServiceSpec) admits(n node) bool {
 	return traits.Meet(s.TaskTemplate.Placement.Constraints)
 }
 
+var dataLeft = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A task may start on another node than its local data, or its service ends."}
+
 // leftBehind returns the effect for one mount. why completes a sentence.
 func (s ServiceSpec) leftBehind(m mount, on node, why, remedy string) plan.Effect {
-	return plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("%s of the service %s", m, s.Name),
-		Detail: fmt.Sprintf("its data is on %s, and %s", on.name(), why), Needs: plan.AllowDataLoss, FollowsTask: true,
-		Remedy: fmt.Sprintf("%s If tasks can move without this data, first %s.", remedy, s.howToMove(m))}
+	e := dataLeft.On(s.nameOf(m), fmt.Sprintf("its data is on %s, and %s", on.name(), why),
+		fmt.Sprintf("%s If tasks can move without this data, first %s.", remedy, s.howToMove(m)))
+	e.FollowsTask = true
+	return e
 }
+
+// nameOf names a mount in effects.
+func (s ServiceSpec) nameOf(m mount) string { return fmt.Sprintf("%s of the service %s", m, s.Name) }
 
 func (s ServiceSpec) howToMove(m mount) string {
 	if s.Labels[OwnerLabel] != "" {
@@ -199,6 +206,10 @@ func (w workload) mayMove(x service, id string, possible nodes, away absence) bo
 	return x.Spec.Mode.Global == nil && slices.ContainsFunc(possible, takes)
 }
 
+var unknownVolumes = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A node with running containers is drained, or gets other labels or another role, while no manager lists " +
+		"the tasks."}
+
 // workloadFinder finds effects in the tasks and nodes of a swarm.
 type workloadFinder struct {
 	operator
@@ -216,8 +227,9 @@ func (w workloadFinder) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	case own.ContainersRunning == 0:
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the volumes on " + w.Node.Name, Needs: plan.AllowDataLoss,
-		Detail: "no manager tells which tasks use them", Remedy: "Bring the managers back first."}}
+	e := unknownVolumes.On("the volumes on "+w.Node.Name, "no manager tells which tasks use them",
+		"Bring the managers back first.")
+	return []plan.Effect{IfSilent(e, f, append(askWorkload(w.api), w.nodes())...)}
 }
 
 // Update is a change of a service.
@@ -256,14 +268,19 @@ func (u Update) partings(before, after nodes) (effects []plan.Effect) {
 	return effects
 }
 
+var mountChanges = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "After an update, a rename or a restore, a mount point shows other files, on any storage: the mount ends " +
+		"or moves, a new volume hides a part of it, or a template in the mount, in a variable or in the host name " +
+		"gets another label or service name.",
+	Unless: "None if the `volume` block of that path has `data = \"disposable\"`."}
+
 // unmounted returns the data that the new tasks don't have at its path, on whichever node they run.
 func (u Update) unmounted() (effects []plan.Effect) {
 	for _, m := range u.From.mounts() {
 		if why, remedy := u.remounts(m); why != "" && m.hasData() {
-			e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("%s of the service %s", m, u.From.Name),
-				Detail: why, Remedy: remedy}
-			if !slices.Contains(u.Disposable, path.Clean(m.Target)) {
-				e.Needs = plan.AllowDataLoss
+			e := mountChanges.On(u.From.nameOf(m), why, remedy)
+			if slices.Contains(u.Disposable, path.Clean(m.Target)) {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}

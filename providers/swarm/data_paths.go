@@ -71,6 +71,12 @@ func (u Update) movedByImage(from, to storedImage) []plan.Effect {
 	return u.moved(before, after, "The new image has another value. Set the old one in env, or move the files.")
 }
 
+var dataDirMoves = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A variable such as `PGDATA` or `ETCD_DATA_DIR` leads into a mount and gets another path, in the service " +
+		"or in its image.",
+	Unless:    "None if the variable is added or removed, or if only the working directory changes.",
+	Unchecked: "paths in commands and configs, and an image that the node hasn't pulled yet"}
+
 // moved compares directories by name. It doesn't show their paths, which may be sensitive.
 func (u Update) moved(before, after map[string]string, remedy string) (effects []plan.Effect) {
 	both := maps.Clone(before)
@@ -87,11 +93,10 @@ func (u Update) moved(before, after map[string]string, remedy string) (effects [
 			if old == next || old != "" && !inside(old) {
 				continue
 			}
-			e := plan.Effect{Kind: plan.LeavesBehind, Object: "the present " + name + " in " + target,
-				Detail: u.From.Name + " may start without its files at another path", Remedy: remedy}
-			// Otherwise the image's default counts, or the mount may move too.
-			if old != "" && next != "" && mountStays {
-				e.Needs = plan.AllowDataLoss
+			e := dataDirMoves.On("the present "+name+" in "+target,
+				u.From.Name+" may start without its files at another path", remedy)
+			if old == "" || next == "" || !mountStays { // the image's default counts, or the mount may move too
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}
@@ -118,6 +123,9 @@ func (s ServiceSpec) readOnlyTargets() (targets []string) {
 	return targets
 }
 
+var filesCovered = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A new config, secret or read-only mount covers a path in a volume."}
+
 // coveredFiles names the paths in a mount that an update covers with read-only files. That is the usual way to give a
 // program its settings, so it needs no consent.
 func (u Update) coveredFiles() (effects []plan.Effect) {
@@ -128,13 +136,16 @@ func (u Update) coveredFiles() (effects []plan.Effect) {
 		for _, m := range u.From.mounts() {
 			below := strings.HasPrefix(target, path.Clean(m.Target)+"/")
 			if below && m.hasData() && !slices.Contains(u.From.readOnlyTargets(), target) {
-				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind,
-					Object: "any files at " + target + " in " + m.String(), Detail: "a read-only mount hides them"})
+				effects = append(effects, filesCovered.On("any files at "+target+" in "+m.String(),
+					"a read-only mount hides them", ""))
 			}
 		}
 	}
 	return effects
 }
+
+var taskVolumeLeft = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A task or a slot ends, and the name of its volume depends on it."}
 
 // volumesOfTasks names the volumes whose name depends on a task or a slot that ends. Such a template asks for that, so
 // it needs no consent.
@@ -144,7 +155,7 @@ func (u Update) volumesOfTasks() (effects []plan.Effect) {
 	}
 	shrinks := u.To.Mode.Global == nil && u.Tasks < len(u.Nodes)
 	for _, m := range u.From.data() {
-		e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("%s of the tasks that end", m)}
+		e := taskVolumeLeft.On(fmt.Sprintf("%s of the tasks that end", m), "", "")
 		switch {
 		case taskIdentity.MatchString(m.Source) && (u.Replaces || shrinks):
 			e.Detail = "its name depends on the task, so each new task of " + u.From.Name + " starts with an empty one"

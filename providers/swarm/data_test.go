@@ -263,3 +263,20 @@ func TestSecondWriterThroughATemplate(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlySilenceIsWorthAnotherPlan(t *testing.T) {
+	ask := new(Swarm).local("/nodes")
+	for name, c := range map[string]struct {
+		facts   plan.Facts
+		assumed bool
+	}{
+		"not asked": {nil, true},
+		"timeout":   {plan.Facts{ask.Key(): steps.HTTPFact{Error: "timeout", Late: true}}, true},
+		"stopped":   {plan.Facts{ask.Key(): steps.HTTPFact{Error: "connection refused"}}, false},
+		"no quorum": {plan.Facts{ask.Key(): steps.HTTPFact{Status: 503}}, false},
+	} {
+		if got := unknownContents(c.facts, ask)[0].Unread; (got != "") != c.assumed {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}

@@ -26,6 +26,10 @@ func (o operator) becomeWorker(c *plan.Change, me node) {
 	}
 }
 
+var demotionRestarts = plan.Rule{Kind: plan.Restarts,
+	When: "A manager with tasks becomes a worker. It may count as down for a moment, and Swarm then replaces its " +
+		"tasks."}
+
 // demotion finds the tasks that a node may lose when it becomes a worker, and their data.
 type demotion struct {
 	operator
@@ -47,7 +51,8 @@ func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	slices.Sort(names)
-	e := plan.Effect{Kind: plan.Restarts, Object: "tasks of " + diag.Listed(names, 8), FollowsTask: true,
-		Detail: "only if " + d.me.name() + " counts as down while its role changes; to avoid that, drain it first"}
+	e := demotionRestarts.On("tasks of "+diag.Listed(names, 8),
+		"only if "+d.me.name()+" counts as down while its role changes; to avoid that, drain it first", "")
+	e.FollowsTask = true
 	return append([]plan.Effect{e}, d.partings(staying, all, d.me.ID, brief)...)
 }

@@ -16,6 +16,23 @@ const (
 	VersionLabel = "clusterform.version-of" // of configs
 )
 
+var foreignServiceEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowInUse,
+	When: "The last manager leaves a swarm that has services which this configuration didn't make."}
+
+var foreignObjectEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "The last manager leaves a swarm that has networks, secrets or configs which this configuration didn't " +
+		"make."}
+
+var foreignSwarmEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowTakeover,
+	When: "The last manager leaves a swarm that this configuration didn't create."}
+
+var unlistedSwarmEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A manager is destroyed while it is locked or has no quorum, so it can't list what the swarm has."}
+
+var serviceLosesItsNodes = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "Nodes are destroyed while their swarm stays, and no remaining node meets the constraints of a service and " +
+		"has room."}
+
 // dissolution finds what others lose when a node leaves without a drain. If all managers leave, that is
 // all their objects in the swarm; the leader's change names them.
 type dissolution struct {
@@ -34,7 +51,7 @@ func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	all, err := Read[nodes](f, list)
 	w, other := readWorkload(f, s.API())
 	if manages && (err != nil || other != nil) {
-		return []plan.Effect{unknownContents}
+		return unknownContents(f, append(askWorkload(s.API()), list)...)
 	}
 	w.services = slices.DeleteFunc(w.services, func(x service) bool { return x.Spec.Labels[OwnerLabel] == s.Owner })
 	_, survives := all.find(func(n node) bool {
@@ -50,13 +67,11 @@ func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	f, _ = q.Facts(lane, s.askObjects()...)
 	effects := s.foreignObjects(f)
 	for _, x := range w.services {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + x.Spec.Name,
-			Detail: endsWithSwarm, Needs: plan.AllowInUse})
+		effects = append(effects, foreignServiceEnds.On("the service "+x.Spec.Name, endsWithSwarm, ""))
 	}
 	if c := d.own.Swarm.Cluster; c.Spec.Labels[OwnerLabel] != s.Owner {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the swarm " + c.ID,
-			Detail: "this configuration didn't create it", Needs: plan.AllowTakeover,
-			Remedy: "To keep the swarm, first promote a node that stays."})
+		effects = append(effects, foreignSwarmEnds.On("the swarm "+c.ID, "this configuration didn't create it",
+			"To keep the swarm, first promote a node that stays."))
 	}
 	return effects
 }
@@ -69,9 +84,10 @@ func (d dissolution) stopped(q *plan.Inquiry, w workload, all nodes) (effects []
 	after := w.placeOn(staying)
 	for _, x := range w.services {
 		if w.placed(x, d.own.Swarm.NodeID) && after.fateOf(x).stops() {
-			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "the service " + x.Spec.Name,
-				Detail: "no node that stays in the swarm meets its constraints and has room", Needs: plan.AllowInUse,
-				Remedy: constrainFirst(x), FollowsTask: true})
+			e := serviceLosesItsNodes.On("the service "+x.Spec.Name,
+				"no node that stays in the swarm meets its constraints and has room", constrainFirst(x))
+			e.FollowsTask = true
+			effects = append(effects, e)
 		}
 	}
 	return effects
@@ -79,15 +95,19 @@ func (d dissolution) stopped(q *plan.Inquiry, w workload, all nodes) (effects []
 
 const endsWithSwarm = "this configuration didn't make it, and it ends with the swarm"
 
-var unknownContents = plan.Effect{Kind: plan.Deletes, Object: "the state of the swarm", Needs: plan.AllowDataLoss,
-	Detail: "the manager can't list its services, secrets and configs", Remedy: "Restore the quorum first."}
+// unknownContents is the effect of destroying a manager that has failed some requests.
+func unknownContents(f plan.Facts, requests ...plan.Query) []plan.Effect {
+	e := unlistedSwarmEnds.On("the state of the swarm", "the manager can't list its services, secrets and configs",
+		"Restore the quorum first.")
+	return []plan.Effect{IfSilent(e, f, requests...)}
+}
 
 // foreignObjects returns the deletion of the networks, secrets and configs that others made.
 func (s *Swarm) foreignObjects(f plan.Facts) (effects []plan.Effect) {
 	for _, kind := range kinds {
 		list, err := s.stored(f, kind)
 		if err != nil {
-			return []plan.Effect{unknownContents}
+			return unknownContents(f, s.List(kind))
 		}
 		var names []string
 		for _, x := range list {
@@ -98,8 +118,7 @@ func (s *Swarm) foreignObjects(f plan.Facts) (effects []plan.Effect) {
 		}
 		slices.Sort(names)
 		for _, name := range names {
-			effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: fmt.Sprintf("the %s %s", kind, name),
-				Detail: endsWithSwarm, Needs: plan.AllowDataLoss})
+			effects = append(effects, foreignObjectEnds.On(fmt.Sprintf("the %s %s", kind, name), endsWithSwarm, ""))
 		}
 	}
 	return effects

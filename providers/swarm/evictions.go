@@ -64,6 +64,12 @@ func (e engineClient) Relabelled(q *plan.Inquiry, labels map[string]string) []pl
 	return v.find(q, lane)
 }
 
+var tasksEvicted = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "A node gets other labels, engine labels or another role, and no longer meets the constraints of its " +
+		"tasks.",
+	Unless: "None if another task of the service is sure to run, or if its `app` block is removed. A running job, " +
+		"the restart condition `none` and an unfinished update always need it."}
+
 // find returns the evictions.
 func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
 	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
@@ -82,8 +88,9 @@ func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
 			after = v.withJobs(q, lane, w).placeOn(v.prospect(q, all))
 		}
 		for _, x := range evicted {
-			e := plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name, Remedy: constrainFirst(x),
-				Detail: "they are on " + v.before.name() + ", and " + why, FollowsTask: true}
+			e := tasksEvicted.On("tasks of the service "+x.Spec.Name, "they are on "+v.before.name()+", and "+why,
+				constrainFirst(x))
+			e.FollowsTask = true
 			f := after.fateOf(x)
 			if f.staying == 0 {
 				e.Detail += "; it has downtime"
@@ -92,21 +99,26 @@ func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
 				e.Detail += fmt.Sprintf("; it may keep only %d of %d tasks", f.staying+f.room, f.staying+f.moving)
 			}
 			if reason := v.staysDown(q, x, w, after); reason != "" && !x.Spec.undeclared(q) {
-				e.Detail, e.Needs = reason, plan.AllowInUse
+				e.Detail = reason
+			} else {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
-			effects = append(effects, portsOn(plan.Closes, x.Spec.fixedPorts(hostMode), v.before.name(),
+			effects = append(effects, portsOn(portMayClose, x.Spec.fixedPorts(hostMode), v.before.name(),
 				x.Spec.Name+" no longer runs there")...)
 		}
 		for _, x := range w.services {
 			if x.Spec.Mode.Global != nil && !v.Drained && !x.Spec.admits(v.before) && x.Spec.admits(v.after) {
-				effects = append(effects, portsOn(plan.Opens, x.Spec.fixedPorts(hostMode), v.before.name(),
+				effects = append(effects, portsOn(portMayOpen, x.Spec.fixedPorts(hostMode), v.before.name(),
 					"the global service "+x.Spec.Name+" starts there")...)
 			}
 		}
 		return slices.Concat(effects, v.socketUsers(w), waitingData(v).Effects(q, lane))
 	}}.Effects(q, lane)
 }
+
+var socketLosesAPI = plan.Rule{Kind: plan.Closes,
+	When: "A manager becomes a worker while a service on it mounts Docker's socket."}
 
 // socketUsers names the services that stay on a demoted node with its engine's socket. Many need only the engine.
 func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
@@ -116,9 +128,8 @@ func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
 	isSocket := func(m mount) bool { return path.Base(m.Source) == path.Base(v.socket.Path) }
 	for _, x := range w.services {
 		if w.placed(x, v.before.ID) && x.Spec.admits(v.after) && slices.ContainsFunc(x.Spec.mounts(), isSocket) {
-			effects = append(effects, plan.Effect{Kind: plan.Closes,
-				Object: "the swarm's API to the service " + x.Spec.Name,
-				Detail: "it mounts Docker's socket on " + v.before.name() + ", which becomes a worker"})
+			effects = append(effects, socketLosesAPI.On("the swarm's API to the service "+x.Spec.Name,
+				"it mounts Docker's socket on "+v.before.name()+", which becomes a worker", ""))
 		}
 	}
 	return effects

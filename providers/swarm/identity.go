@@ -42,6 +42,9 @@ func (s *Swarm) ID(f plan.Facts) string {
 	return answer.Swarm.Cluster.ID
 }
 
+var otherSwarm = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "A host is in another swarm than at the last apply, and this configuration didn't create that swarm."}
+
 // locate adds the id of its swarm to the change of a node. If somebody has moved the node to a swarm that
 // the configuration didn't create, managing that swarm needs consent.
 func (m member) locate(c plan.Change, in plan.Input) plan.Change {
@@ -59,9 +62,8 @@ func (m member) locate(c plan.Change, in plan.Input) plan.Change {
 		c.Ops = []plan.Operation{m.operator(in.Lanes).configure(nil)}
 	}
 	c.Deltas = append(c.Deltas, plan.Delta{Field: "swarm", Before: in.Owned.Cluster(), After: c.Cluster})
-	c.Effects = append(c.Effects, plan.Effect{Kind: plan.TakesOver, Object: "the swarm " + c.Cluster,
-		Detail: "the last apply found another one on this host", Needs: plan.AllowTakeover,
-		Remedy: "If that swarm is somebody else's, remove the host from the block."})
+	c.Effects = append(c.Effects, otherSwarm.On("the swarm "+c.Cluster, "the last apply found another one on this host",
+		"If that swarm is somebody else's, remove the host from the block."))
 	return c
 }
 

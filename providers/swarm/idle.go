@@ -110,6 +110,10 @@ func (d waitingData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effec
 	return append(effects, d.unpinned(w, all)...)
 }
 
+var taskUnpinned = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A second node begins to meet the constraints of a single task with local data. The task may move after a " +
+		"later crash."}
+
 // unpinned names the data of running tasks that only their own node could take so far. They don't move now, so that
 // needs no consent.
 func (d waitingData) unpinned(w workload, all nodes) (effects []plan.Effect) {
@@ -119,9 +123,10 @@ func (d waitingData) unpinned(w workload, all nodes) (effects []plan.Effect) {
 			continue
 		}
 		if x.Spec.admits(d.after) {
-			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, FollowsTask: true,
-				Object: "the data of the service " + x.Spec.Name + " on " + admitted[0].name(),
-				Detail: "possibly after a later crash, because " + d.Node.Name + " also meets its constraints now"})
+			e := taskUnpinned.On("the data of the service "+x.Spec.Name+" on "+admitted[0].name(),
+				"possibly after a later crash, because "+d.Node.Name+" also meets its constraints now", "")
+			e.FollowsTask = true
+			effects = append(effects, e)
 		}
 	}
 	return effects

@@ -38,6 +38,10 @@ func (o operator) runningJobs(q *plan.Inquiry, lane string, w workload, id strin
 	})
 }
 
+var jobHoldsDrain = plan.Rule{Kind: plan.WaitsFor,
+	When: "A drained node runs a task of a job. Swarm doesn't move it, so the drain fails unless it ends within " +
+		"`drain_timeout`."}
+
 // awaitedJobs finds the jobs that hold up the drain of a node. Swarm leaves their tasks on it.
 type awaitedJobs struct {
 	operator
@@ -56,8 +60,8 @@ func (a awaitedJobs) Effects(q *plan.Inquiry, lane string) (effects []plan.Effec
 		}
 	}
 	for _, name := range providers.SortedSet(names) {
-		effects = append(effects, plan.Effect{Kind: plan.WaitsFor, Object: name,
-			Detail: "its tasks don't move, so the drain fails unless they end within " + a.rules.drainTimeout.String()})
+		effects = append(effects, jobHoldsDrain.On(name,
+			"its tasks don't move, so the drain fails unless they end within "+a.rules.drainTimeout.String(), ""))
 	}
 	return effects
 }

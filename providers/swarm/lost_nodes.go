@@ -13,6 +13,10 @@ func (s *Swarm) LostNodes(f plan.Facts, u Update) plan.EffectFinder {
 	return lostNodes{s, u, all}
 }
 
+var updateHasNoNode = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "A run changes the swarm and then updates a running app, whose constraints no active node meets any more.",
+	Unchecked: "the room on the changed nodes"}
+
 type lostNodes struct {
 	swarm  *Swarm
 	update Update
@@ -26,7 +30,7 @@ func (l lostNodes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	if !u.Replaces || u.Tasks == 0 || len(u.Nodes) == 0 || slices.ContainsFunc(l.swarm.prospect(q, l.nodes), takes) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Breaks, Object: "the update of the service " + u.From.Name, Needs: plan.AllowInUse,
-		Detail: "after this run's changes of the swarm, no active node meets its constraints",
-		Remedy: "Change them, or the labels of the nodes."}}
+	return []plan.Effect{updateHasNoNode.On("the update of the service "+u.From.Name,
+		"after this run's changes of the swarm, no active node meets its constraints",
+		"Change them, or the labels of the nodes.")}
 }

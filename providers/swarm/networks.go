@@ -71,32 +71,44 @@ func (s *Swarm) IsInternal(f plan.Facts, name string) bool { return s.network(f,
 // IsEncrypted reports whether a network encrypts the traffic between nodes.
 func (s *Swarm) IsEncrypted(f plan.Facts, name string) bool { return s.network(f, name).encrypted() }
 
-// Joining returns the finder of the traffic that a service loses in a network. needs is the consent for that.
-func (s *Swarm) Joining(f plan.Facts, name, needs string) plan.EffectFinder {
-	return joining{swarm: s, name: name, network: s.network(f, name), needs: needs}
+var subnetHidesNodes = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "An app joins an overlay whose subnet includes the address of a declared node.",
+	Unless:    "None for a new app.",
+	Unchecked: "addresses of clients, and subnets that Docker has yet to choose"}
+
+var kernelLacksESP = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "An app joins an encrypted network, and the kernel of a declared node lacks the module `esp4`.",
+	Unless:    "None for a new app.",
+	Unchecked: "whether firewalls admit IP protocol 50"}
+
+// Joining returns the finder of the traffic that a service loses in a network. A new service has none to lose.
+func (s *Swarm) Joining(f plan.Facts, name string, isNew bool) plan.EffectFinder {
+	return joining{swarm: s, name: name, network: s.network(f, name), isNew: isNew}
 }
 
 type joining struct {
-	swarm       *Swarm
-	name, needs string
-	network     objectSpec
+	swarm   *Swarm
+	name    string
+	network objectSpec
+	isNew   bool
 }
 
 // Effects implements plan.EffectFinder.
 func (j joining) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, s := range j.network.IPAM.Config {
 		if hosts := j.hostsIn(s); hosts != nil {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: j.needs,
-				Object: "its connections with " + diag.Listed(hosts, 3),
-				Detail: fmt.Sprintf("the network %s has %s, which includes addresses of nodes", j.name, s.Subnet),
-				Remedy: "Use a network with a subnet that no host or client is in."})
+			effects = append(effects, subnetHidesNodes.On("its connections with "+diag.Listed(hosts, 3),
+				fmt.Sprintf("the network %s has %s, which includes addresses of nodes", j.name, s.Subnet),
+				"Use a network with a subnet that no host or client is in."))
 		}
 	}
 	if hosts := j.hostsWithoutESP(q); hosts != nil {
-		effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: j.needs,
-			Object: "its traffic between nodes in the network " + j.name,
-			Detail: "that network is encrypted, and the kernel of " + diag.Listed(hosts, 3) + " has no IPsec",
-			Remedy: "Install the module esp4, or use a network without encryption."})
+		effects = append(effects, kernelLacksESP.On("its traffic between nodes in the network "+j.name,
+			"that network is encrypted, and the kernel of "+diag.Listed(hosts, 3)+" has no IPsec",
+			"Install the module esp4, or use a network without encryption."))
+	}
+	if j.isNew {
+		return providers.Map(effects, plan.Effect.Waived)
 	}
 	return effects
 }

@@ -52,11 +52,20 @@ func (s ServiceSpec) forwards() map[string]int {
 	return targets
 }
 
+var portMayClose = plan.Rule{Kind: plan.Closes,
+	When: "A fixed port stops answering on a node: the task with that host port moves or ends, an ingress port " +
+		"becomes a host port, or the node leaves.",
+	Unchecked: "ports that are closed only while their node is out of service, and undeclared ports in the network " +
+		"`host`"}
+
+var portMayOpen = plan.Rule{Kind: plan.Opens,
+	When: "A fixed port begins to answer on a node: new constraints or labels bring its task there, or a host port " +
+		"becomes an ingress port.",
+	Unchecked: "nodes that join or return, and more `instances`"}
+
 // portsOn returns an effect for each of the ports at a place.
-func portsOn(kind plan.EffectKind, ports []string, place, why string) []plan.Effect {
-	return providers.Map(ports, func(port string) plan.Effect {
-		return plan.Effect{Kind: kind, Object: port + " on " + place, Detail: why}
-	})
+func portsOn(rule plan.Rule, ports []string, place, why string) []plan.Effect {
+	return providers.Map(ports, func(port string) plan.Effect { return rule.On(port+" on "+place, why, "") })
 }
 
 // vacatedPorts returns the ports that stay closed on a node after its tasks have stopped.
@@ -65,7 +74,7 @@ func (s *Swarm) vacatedPorts(w workload, all nodes, id string, away absence) (ef
 	possible := slices.Concat(all, s.planned(all))
 	for _, x := range w.services {
 		closes := func(mode, why string) {
-			effects = append(effects, portsOn(plan.Closes, x.Spec.fixedPorts(mode), me.name(), why)...)
+			effects = append(effects, portsOn(portMayClose, x.Spec.fixedPorts(mode), me.name(), why)...)
 		}
 		switch {
 		case x.Spec.fixedPorts(hostMode) == nil || !w.placed(x, id):
@@ -92,11 +101,11 @@ func (s *Swarm) MovedPorts(f plan.Facts, u Update) []plan.Effect {
 	ports, global := kept(hostMode, hostMode), u.To.Mode.Global != nil
 	if !global && u.Tasks == 0 && len(u.Nodes) > 0 {
 		ports = append(ports, kept(ingressMode, ingressMode)...)
-		return portsOn(plan.Closes, ports, "all nodes", "the app has no tasks")
+		return portsOn(portMayClose, ports, "all nodes", "the app has no tasks")
 	}
 	const idle = "the nodes without a task"
-	effects := append(portsOn(plan.Opens, kept(hostMode, ingressMode), idle, "it becomes an ingress port"),
-		portsOn(plan.Closes, kept(ingressMode, hostMode), idle, "it becomes a host port")...)
+	effects := append(portsOn(portMayOpen, kept(hostMode, ingressMode), idle, "it becomes an ingress port"),
+		portsOn(portMayClose, kept(ingressMode, hostMode), idle, "it becomes a host port")...)
 	if len(ports) == 0 {
 		return effects
 	}
@@ -104,20 +113,23 @@ func (s *Swarm) MovedPorts(f plan.Facts, u Update) []plan.Effect {
 	after := s.planned(all).where(func(n node) bool { return n.Spec.Availability == active })
 	everywhere := global || u.Tasks >= len(after.where(u.To.admits))
 	for _, n := range after {
-		add := func(kind plan.EffectKind, why string) {
-			effects = append(effects, portsOn(kind, ports, n.name(), why)...)
+		add := func(rule plan.Rule, why string) {
+			effects = append(effects, portsOn(rule, ports, n.name(), why)...)
 		}
 		switch holds := slices.Contains(u.Nodes, n.ID); {
 		case holds && !u.To.admits(n):
-			add(plan.Closes, "that node doesn't meet the constraints")
+			add(portMayClose, "that node doesn't meet the constraints")
 		case holds && !everywhere && (u.Replaces || u.Tasks < len(u.Nodes)):
-			add(plan.Closes, "possibly, because Swarm may choose other nodes for the tasks")
+			add(portMayClose, "possibly, because Swarm may choose other nodes for the tasks")
 		case !holds && u.To.admits(n) && !u.From.admits(n):
-			add(plan.Opens, "the new constraints let a task run there")
+			add(portMayOpen, "the new constraints let a task run there")
 		}
 	}
 	return effects
 }
+
+var portReturns = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A restore brings a fixed host port back to a node that the service's constraints now exclude."}
 
 // reopenedPorts returns the fixed ports that a restore brings back to a node that the service no longer admits.
 // published are the ports in the backup. Unlike in an update, the user hasn't asked for that.
@@ -129,10 +141,8 @@ func (u Update) reopenedPorts(published []string, before, after node) []plan.Eff
 	kept := providers.Filter(u.From.fixedPorts(hostMode), func(port string) bool {
 		return slices.Contains(published, port)
 	})
-	effects := portsOn(plan.Opens, kept, before.name(), "the backup lets a task of "+u.From.Name+" run there")
-	for i := range effects {
-		effects[i].Needs = plan.AllowAccess
-		effects[i].Remedy = "Close it in a firewall until you have applied the present constraints and labels again."
-	}
-	return effects
+	return providers.Map(kept, func(port string) plan.Effect {
+		return portReturns.On(port+" on "+before.name(), "the backup lets a task of "+u.From.Name+" run there",
+			"Close it in a firewall until you have applied the present constraints and labels again.")
+	})
 }

@@ -15,6 +15,12 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+var taskCannotStart = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A drain sends the last tasks of a service to nodes that have no room, or on which they can't start: the " +
+		"source of a bind mount is missing or of another type, a local image or a `--config-from` network is " +
+		"missing, or a container or a program has a fixed host port.",
+	Unchecked: "registries, undeclared nodes, and hosts on which the run creates something"}
+
 // prerequisites finds the services that a drain sends to nodes where they can't start. Swarm places a task without
 // checking that the node can get its image, or has the sources of its bind mounts and the settings of its networks.
 // It also stops the old task without checking that its host ports are free elsewhere.
@@ -39,14 +45,17 @@ func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 			continue
 		}
 		if reason := p.homeless(q, after, x, lane); reason != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
-				Detail: reason + "; either the drain fails, or the service stops", Needs: plan.AllowInUse,
-				Remedy: "First correct that on another node, or give the service a constraint that only this " +
-					"node meets."})
+			effects = append(effects, taskCannotStart.On("the service "+x.Spec.Name,
+				reason+"; either the drain fails, or the service stops",
+				"First correct that on another node, or give the service a constraint that only this node meets."))
 		}
 	}
 	return effects
 }
+
+var localImageDiffers = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A drain moves a task whose image was neither pulled nor pushed, and its tag means another image on " +
+		"another node."}
 
 // otherImages names the nodes on which the tag of a local image means another one. Each node may have built its own
 // from the same files, so this needs no consent.
@@ -67,8 +76,10 @@ func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, othe
 	if hosts == nil {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the local image " + image + " of the service " + spec.Name,
-		Detail: "that tag is another image on " + diag.Listed(providers.SortedSet(hosts), 5), FollowsTask: true}}
+	e := localImageDiffers.On("the local image "+image+" of the service "+spec.Name,
+		"that tag is another image on "+diag.Listed(providers.SortedSet(hosts), 5), "")
+	e.FollowsTask = true
+	return []plan.Effect{e}
 }
 
 // homeless says why no task of a service may be left when those on a host stop; "" if one is sure to run.

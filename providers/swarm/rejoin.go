@@ -7,6 +7,12 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
+var labelNotInherited = plan.Rule{Kind: plan.Drops,
+	When: "A host that has left by hand joins again, and its old node has a label that isn't declared."}
+
+var lastNodeReplaced = plan.Rule{Kind: plan.Drops, Needs: plan.AllowInUse,
+	When: "A host that has left by hand joins again, and only its old node meets the constraints of a service."}
+
 // rejoin finds the labels and services that a host loses with its old node. The new node doesn't inherit labels,
 // because they may describe data that a reinstalled host no longer has.
 type rejoin struct {
@@ -20,18 +26,17 @@ func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	next.Description = r.old.Description
 	for _, name := range slices.Sorted(maps.Keys(r.old.Spec.Labels)) {
 		if _, stays := next.Spec.Labels[name]; !stays {
-			effects = append(effects, plan.Effect{Kind: plan.Drops,
-				Object: "the label " + name + "=" + r.old.Spec.Labels[name], Detail: "only the old node has it"})
+			effects = append(effects, labelNotInherited.On("the label "+name+"="+r.old.Spec.Labels[name],
+				"only the old node has it", ""))
 		}
 	}
 	w, all := r.survey(q, lane)
 	remaining := append(r.prospect(q, all).without(r.old.ID), next)
 	for _, x := range w.services {
 		if x.Spec.admits(r.old) && !slices.ContainsFunc(remaining, x.Spec.admits) && !x.Spec.undeclared(q) {
-			effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowInUse,
-				Object: "the last node of the service " + x.Spec.Name,
-				Detail: "the new node has another id and only the declared labels, so it doesn't meet the constraints",
-				Remedy: "Declare the labels, or change the constraints of " + x.Spec.Name + " first."})
+			effects = append(effects, lastNodeReplaced.On("the last node of the service "+x.Spec.Name,
+				"the new node has another id and only the declared labels, so it doesn't meet the constraints",
+				"Declare the labels, or change the constraints of "+x.Spec.Name+" first."))
 		}
 	}
 	return effects

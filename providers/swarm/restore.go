@@ -53,6 +53,9 @@ func (s *Swarm) objectIDs(f plan.Facts) (ids []string) {
 	return providers.SortedSet(ids)
 }
 
+var newerObjectEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A restore ends a network, secret or config that somebody else made after the backup."}
+
 // newerObjects finds the networks, secrets and configs of others that a backup lacks. No apply brings these back.
 type newerObjects struct {
 	swarm  *Swarm
@@ -68,9 +71,8 @@ func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 		for _, x := range list {
 			own := x.Labels[OwnerLabel] == n.swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
 			if !own && !slices.Contains(n.backup, x.ID) {
-				effects = append(effects, plan.Effect{Kind: plan.Deletes, Detail: "it is newer than the backup",
-					Object: "the " + string(kind) + " " + x.Name, Needs: plan.AllowDataLoss,
-					Remedy: "Make sure that their owners can create these again."})
+				effects = append(effects, newerObjectEnds.On("the "+string(kind)+" "+x.Name,
+					"it is newer than the backup", "Make sure that their owners can create these again."))
 			}
 		}
 	}
@@ -166,6 +168,10 @@ func (s *Swarm) orphanedData(q *plan.Inquiry, w workload, x service, all nodes) 
 	return effects
 }
 
+var restoreStrands = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "After a restore has reverted the labels or the availability of a service's node, no active node meets its " +
+		"constraints."}
+
 // revertedNodes finds the nodes that get another availability or other labels from a backup, and the services that
 // can't run afterwards. The data of tasks that move is left to newerTasks.
 type revertedNodes struct {
@@ -200,28 +206,33 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	for _, x := range w.services {
 		on, affected := changed.find(func(n node) bool { return w.placed(x, n.ID) })
 		if affected && r.strands(x, w, restored) {
-			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "the service " + x.Spec.Name,
-				Detail: "it runs on " + on.name() + ", and no active node meets its constraints after the restore",
-				Needs:  plan.AllowInUse,
-				Remedy: "After the restore, run clusterform apply to give the nodes their declared settings."})
+			effects = append(effects, restoreStrands.On("the service "+x.Spec.Name,
+				"it runs on "+on.name()+", and no active node meets its constraints after the restore",
+				"After the restore, run clusterform apply to give the nodes their declared settings."))
 		}
 	}
 	return effects
 }
 
+var managerReturns = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When:   "A restore makes a node that was demoted after the backup a manager again.",
+	Unless: "None if the node is down."}
+
 // promotedAgain is the effect on a demoted node. One that is down needs no consent, because lost managers are demoted
 // too.
 func (n node) promotedAgain() plan.Effect {
-	e := plan.Effect{Kind: plan.Exposes, Object: "the secrets and the API of the swarm to " + n.name(),
-		Detail: "it is a manager in the backup, and becomes one again",
-		Remedy: "After the restore, run clusterform apply to demote it."}
+	e := managerReturns.On("the secrets and the API of the swarm to "+n.name(),
+		"it is a manager in the backup, and becomes one again",
+		"After the restore, run clusterform apply to demote it.")
 	if n.ready() {
-		e.Needs = plan.AllowAccess
-	} else {
-		e.Detail += " if it returns"
+		return e
 	}
-	return e
+	e.Detail += " if it returns"
+	return e.Waived()
 }
+
+var nodeReadmitted = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A restore admits a node again that was removed after the backup."}
 
 // readmitted names the nodes of the backup that the swarm has removed since. One that hasn't left still has a valid
 // certificate, and the swarm can't tell that from one that has.
@@ -230,10 +241,9 @@ func (r revertedNodes) readmitted(all nodes) (effects []plan.Effect) {
 		if _, listed := all.find(func(n node) bool { return n.ID == id }); listed {
 			continue
 		}
-		effects = append(effects, plan.Effect{Kind: plan.Opens, Needs: plan.AllowAccess,
-			Object: "the swarm to the removed node " + cmp.Or(r.states[id].Name, id),
-			Detail: "unless its engine has left the swarm, it gets tasks and their secrets again",
-			Remedy: "Make sure that it has left or stays off, or block it in the firewall of the manager."})
+		effects = append(effects, nodeReadmitted.On("the swarm to the removed node "+cmp.Or(r.states[id].Name, id),
+			"unless its engine has left the swarm, it gets tasks and their secrets again",
+			"Make sure that it has left or stays off, or block it in the firewall of the manager."))
 	}
 	return effects
 }
@@ -253,6 +263,9 @@ func (r revertedNodes) strands(x service, w workload, restored nodes) bool {
 	return (then.Wanted > 0 || then.Kind == census.PerNode) && !x.fits(usable)
 }
 
+var nodeReverts = plan.Rule{Kind: plan.Drops,
+	When: "A restore gives a node the labels and the availability that it has in the backup."}
+
 // revertedTo names the settings of the node that differ in a backup.
 func (n node) revertedTo(then census.Node) (effects []plan.Effect) {
 	compare := func(setting, now, then string) {
@@ -261,8 +274,8 @@ func (n node) revertedTo(then census.Node) (effects []plan.Effect) {
 			which = "the absence of the "
 		}
 		if now != then {
-			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: which + setting + " of the node " + n.name(),
-				Detail: "it goes back from " + now + " to " + then})
+			effects = append(effects, nodeReverts.On(which+setting+" of the node "+n.name(),
+				"it goes back from "+now+" to "+then, ""))
 		}
 	}
 	compare("availability", n.Spec.Availability, then.Availability)
@@ -293,6 +306,9 @@ func (s *Swarm) tokenDigests(f plan.Facts) map[string]string {
 	return digests
 }
 
+var tokenReturns = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A restore makes a join token valid again that was rotated after the backup."}
+
 // revokedTokens finds the join tokens that were rotated after a backup. A restore makes them valid again.
 type revokedTokens struct {
 	swarm  *Swarm
@@ -306,13 +322,16 @@ func (r revokedTokens) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	for _, key := range slices.Sorted(maps.Keys(now)) {
 		if then, known := r.backup[key]; known && then != now[key] {
 			role := path.Base(key)
-			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: "the swarm to a revoked " + role + " token",
-				Detail: "the join token in the backup becomes valid again", Needs: plan.AllowAccess,
-				Remedy: "Run docker swarm join-token --rotate " + role + " after the restore."})
+			effects = append(effects, tokenReturns.On("the swarm to a revoked "+role+" token",
+				"the join token in the backup becomes valid again",
+				"Run docker swarm join-token --rotate "+role+" after the restore."))
 		}
 	}
 	return effects
 }
+
+var managersKeepData = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "Other managers are reachable during a restore. The restored manager would join them, and take their data."}
 
 // otherManagers finds the managers that still run. The restored one would join them, and take their data.
 type otherManagers struct{ m member }
@@ -326,11 +345,14 @@ func (o otherManagers) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if len(others) == 0 {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Breaks, Object: "the restore", Needs: plan.AllowInUse,
-		Detail: "the swarm has the further managers " + diag.Listed(providers.Map(others, node.name), 5) +
+	return []plan.Effect{managersKeepData.On("the restore",
+		"the swarm has the further managers "+diag.Listed(providers.Map(others, node.name), 5)+
 			", which keep its present data, so the backup may not take effect",
-		Remedy: "First demote these managers, or switch them off permanently."}}
+		"First demote these managers, or switch them off permanently.")}
 }
+
+var restoreUnlocks = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A restore switches autolock off, because only a backup without autolock can be restored."}
 
 // lostAutolock finds that a restore switches autolock off. Only a backup without autolock can be restored.
 type lostAutolock struct{ swarm *Swarm }
@@ -341,7 +363,7 @@ func (l lostAutolock) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if now, _ := Read[cluster](f, l.swarm.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: "the keys of the managers", Needs: plan.AllowAccess,
-		Detail: "only a backup without autolock can be restored, which switches autolock off",
-		Remedy: "Run docker swarm update --autolock after the restore, and store the new key."}}
+	return []plan.Effect{restoreUnlocks.On("the keys of the managers",
+		"only a backup without autolock can be restored, which switches autolock off",
+		"Run docker swarm update --autolock after the restore, and store the new key.")}
 }

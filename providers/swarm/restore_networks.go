@@ -8,6 +8,13 @@ import (
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
+var networkRejoined = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When:   "A restore puts a service on a network that it has left, or on an earlier network of the same name.",
+	Unless: "None for clusterform's default networks."}
+
+var networkLeft = plan.Rule{Kind: plan.Closes,
+	When: "A restore takes a service off a network that it joined after the backup."}
+
 // revertedNetworks finds the networks that services join or leave in a restore.
 type revertedNetworks struct {
 	swarm  *Swarm
@@ -40,9 +47,8 @@ func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.
 		}
 		for _, name := range now {
 			if !slices.Contains(then.Networks, name) && name != DrainNetwork {
-				effects = append(effects, plan.Effect{Kind: plan.Closes,
-					Object: "the service " + then.Name + " to the network " + name,
-					Detail: "it has joined that network after the backup"})
+				effects = append(effects, networkLeft.On("the service "+then.Name+" to the network "+name,
+					"it has joined that network after the backup", ""))
 			}
 		}
 	}
@@ -59,11 +65,11 @@ func (r revertedNetworks) remade(all networkList, name string) bool {
 
 // rejoins needs consent, because somebody may have taken a service off a network to keep its clients out.
 func rejoins(service, network string) plan.Effect {
-	e := plan.Effect{Kind: plan.Opens, Object: "the service " + service + " to the network " + network,
-		Detail: "the containers and proxies there reach all of its ports again",
-		Remedy: "After the restore, run docker service update --network-rm " + network + " " + service + "."}
-	if network != DrainNetwork && network != TasksBridge {
-		e.Needs = plan.AllowAccess
+	e := networkRejoined.On("the service "+service+" to the network "+network,
+		"the containers and proxies there reach all of its ports again",
+		"After the restore, run docker service update --network-rm "+network+" "+service+".")
+	if network == DrainNetwork || network == TasksBridge {
+		return e.Waived()
 	}
 	return e
 }

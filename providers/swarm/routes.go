@@ -84,6 +84,18 @@ func (d diversion) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	return effects
 }
 
+var routeDiverted = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An update or a restore renames, renumbers or removes a port, so that a proxy's present route leads to " +
+		"another port of the container.",
+	Unless: "None if the port is new, and may only be the old one with another name and number."}
+
+var routeHasGap = plan.Rule{Kind: plan.Closes,
+	When: "A route's port gets a new name and a new number in one run, so the route closes until a new task is " +
+		"healthy."}
+
+var routeLosesPort = plan.Rule{Kind: plan.Closes,
+	When: "A backup lacks the app or the port of a route, which closes until the next apply."}
+
 func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend) (e plan.Effect, found bool) {
 	if b.Platform != d.swarm.Name || b.App != d.service {
 		return e, false
@@ -93,10 +105,9 @@ func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend)
 	known := slices.ContainsFunc(d.from, func(t census.Target) bool { return t.Name != "" && t.Name == after.Name })
 	taken := slices.ContainsFunc(d.from, func(t census.Target) bool { return t.Port == after.Port })
 	bypasses := !d.reverts && d.bypasses(declared, r, b)
-	e = plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess,
-		Object: fmt.Sprintf("container port %d of %s through %s", after.Port, d.service, routeName(r)),
-		Detail: "no port has the name " + b.Port + " any more, so the proxy uses the one in its position",
-		Remedy: "First remove that route or move it to another port, keep all ports, and apply."}
+	e = routeDiverted.On(fmt.Sprintf("container port %d of %s through %s", after.Port, d.service, routeName(r)),
+		"no port has the name "+b.Port+" any more, so the proxy uses the one in its position",
+		"First remove that route or move it to another port, keep all ports, and apply.")
 	switch {
 	case after.Name != "" && after.Name == b.Port:
 		e.Detail = "the name " + b.Port + " moves to this port before the route changes"
@@ -112,17 +123,18 @@ func (d diversion) effect(declared []app.Routed, r table.Route, b table.Backend)
 	case after == before, after.Port == before.Port && !known:
 		return e, false
 	case d.intended(declared, r, b):
-		gap := plan.Effect{Kind: plan.Closes, Object: routeName(r) + " to " + d.service,
-			Detail: "until a new task is healthy, because old tasks have neither the name nor the number of its " +
-				"port. To avoid that, change one in each run"}
+		gap := routeHasGap.On(routeName(r)+" to "+d.service,
+			"until a new task is healthy, because old tasks have neither the name nor the number of its port. "+
+				"To avoid that, change one in each run", "")
 		return gap, !known && before.Name != ""
 	case after.Port == 0: // in an apply, the proxy names the routes that close
-		return plan.Effect{Kind: plan.Closes, Object: routeName(r) + " to " + d.service,
-			Detail: "until the next apply, because the backup lacks that app or its port " + b.Port}, d.restores
+		return routeLosesPort.On(routeName(r)+" to "+d.service,
+			"until the next apply, because the backup lacks that app or its port "+b.Port, ""), d.restores
 	}
 	// A port that the service doesn't have yet may be the same one, with a new name and a new number.
 	if !known && !taken && !bypasses {
-		e.Needs, e.Detail = "", "possibly, because "+e.Detail
+		e.Detail = "possibly, because " + e.Detail
+		return e.Waived(), true
 	}
 	return e, true
 }

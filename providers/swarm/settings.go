@@ -23,6 +23,9 @@ func (s settings) Claim() plan.Claim {
 
 func (s settings) Digest() string { return fmt.Sprint(s.rules.autolock.Set, s.rules.autolock.V) }
 
+var autolockEnds = plan.Rule{Kind: plan.Exposes,
+	When: "`autolock` is switched off, so the managers store their keys unencrypted."}
+
 func (s settings) Diff(in plan.Input) plan.Change {
 	v, r := s.view(in.Lanes), s.rules
 	have, size := v.cluster, cmp.Or(r.subnetSize, 24)
@@ -44,8 +47,8 @@ func (s settings) Diff(in plan.Input) plan.Change {
 		c.Notes = []string{"after this apply, run docker swarm unlock-key on a manager, and store the key. " +
 			"Without it, the swarm is lost if all managers restart"}
 	} else {
-		c.Effects = []plan.Effect{{Kind: plan.Exposes, Object: "the keys of the managers",
-			Detail: "without autolock, they are on their disks unencrypted"}}
+		c.Effects = []plan.Effect{autolockEnds.On("the keys of the managers",
+			"without autolock, they are on their disks unencrypted", "")}
 	}
 	return c
 }

@@ -169,6 +169,11 @@ func (e existingVolumes) unforeseen(after nodes) []plan.Effect {
 	return plan.Unannounced(e.update.partings(e.nodes, e.swarm.planned(e.nodes)), found)
 }
 
+var volumeKeepsOptions = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "A mount gets a new driver or new options, but a declared node already has its volume. Docker doesn't " +
+		"change an existing volume.",
+	Unchecked: "mounts with templates"}
+
 // ignored returns the effects of the new and changed mounts whose volumes a host has with other options.
 func (e existingVolumes) ignored(q *plan.Inquiry, host string) (effects []plan.Effect) {
 	for _, m := range e.update.To.mounts() {
@@ -176,10 +181,9 @@ func (e existingVolumes) ignored(q *plan.Inquiry, host string) (effects []plan.E
 			continue
 		}
 		if _, differs := e.swarm.overridden(q, host, m); differs {
-			effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops,
-				Object: fmt.Sprintf("the new options of %s on %s", m, host),
-				Detail: "Docker doesn't change an existing volume, so tasks there keep the old storage",
-				Remedy: "Give the volume a new name."})
+			effects = append(effects, volumeKeepsOptions.On(fmt.Sprintf("the new options of %s on %s", m, host),
+				"Docker doesn't change an existing volume, so tasks there keep the old storage",
+				"Give the volume a new name."))
 		}
 	}
 	return effects

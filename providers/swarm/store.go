@@ -98,13 +98,17 @@ func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		w.cutShort(own.Swarm.NodeID))
 }
 
+var taskMayComplete = plan.Rule{Kind: plan.Stops,
+	When: "A restore stops a manager's task with the restart condition `on-failure`. Swarm doesn't replace it if it " +
+		"exits with 0."}
+
 // mayComplete names the services whose tasks on a node stay down if its engine stops without a drain.
 func (w workload) mayComplete(id string) (effects []plan.Effect) {
 	for _, x := range w.services {
 		if w.placed(x, id) && x.Spec.TaskTemplate.RestartPolicy.Condition == "on-failure" {
-			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name,
-				Detail: "with the restart condition on-failure, Swarm doesn't replace one that exits with 0 on " +
-					"SIGTERM; then run docker service update --force " + x.Spec.Name})
+			effects = append(effects, taskMayComplete.On("tasks of the service "+x.Spec.Name,
+				"with the restart condition on-failure, Swarm doesn't replace one that exits with 0 on SIGTERM; "+
+					"then run docker service update --force "+x.Spec.Name, ""))
 		}
 	}
 	return effects
@@ -113,14 +117,16 @@ func (w workload) mayComplete(id string) (effects []plan.Effect) {
 // engineGrace is the time that an engine gives the tasks of a swarm when it stops.
 const engineGrace = 10 * time.Second
 
+var graceCutShort = plan.Rule{Kind: plan.Drops,
+	When: "A restore stops a manager's task whose stop grace is longer than the 10 s that the engine waits."}
+
 // cutShort names the services whose tasks on a node may need longer to stop than their engine waits.
 func (w workload) cutShort(id string) (effects []plan.Effect) {
 	for _, x := range w.services {
 		if grace := x.Spec.TaskTemplate.ContainerSpec.StopGracePeriod; w.placed(x, id) && grace > engineGrace {
-			effects = append(effects, plan.Effect{Kind: plan.Drops,
-				Object: "the stop grace of the service " + x.Spec.Name,
-				Detail: fmt.Sprintf("the engine may kill its tasks after %s instead of %s, with their unsaved data; "+
-					"scale it to 0 first", engineGrace, grace)})
+			effects = append(effects, graceCutShort.On("the stop grace of the service "+x.Spec.Name,
+				fmt.Sprintf("the engine may kill its tasks after %s instead of %s, with their unsaved data; "+
+					"scale it to 0 first", engineGrace, grace), ""))
 		}
 	}
 	return effects
@@ -136,6 +142,10 @@ func authorityOf(f plan.Facts) string {
 	}
 	return ""
 }
+
+var workerCutOff = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A worker can't reconnect after a restore, because it joined or the root certificate changed after the " +
+		"backup. Its tasks keep running beside their replacements."}
 
 // disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
 type disconnection struct {
@@ -157,9 +167,9 @@ func (d disconnection) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 			why = "the swarm's root certificate has changed since the backup"
 		}
 		if why != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the node " + n.Name,
-				Detail: why + ", so it can't reconnect, and its tasks keep running beside their replacements",
-				Needs:  plan.AllowInUse, Remedy: "First run on the node: docker swarm leave. That ends its tasks."})
+			effects = append(effects, workerCutOff.On("the node "+n.Name,
+				why+", so it can't reconnect, and its tasks keep running beside their replacements",
+				"First run on the node: docker swarm leave. That ends its tasks."))
 		}
 	}
 	return effects

@@ -137,6 +137,22 @@ func Read[T any](f plan.Facts, q steps.Ask) (v T, err error) {
 	return v, nil
 }
 
+// IfSilent marks an effect as assumed if one of the requests wasn't made, or got no answer in time. An engine that is
+// stopped or has no quorum answers at once, and planning again doesn't help.
+func IfSilent(e plan.Effect, f plan.Facts, requests ...plan.Query) plan.Effect {
+	for _, q := range requests {
+		switch answer, asked := f[q.Key()].(steps.HTTPFact); {
+		case !asked:
+			return e.Assumed(hostIsSilent)
+		case answer.Late:
+			return e.Assumed("the engine didn't answer within " + requestTimeout.String())
+		}
+	}
+	return e
+}
+
+const hostIsSilent = "the host didn't answer"
+
 // withoutURL replaces the URLs of servers in a message with the names of their hosts.
 func withoutURL(message string, api steps.API) string {
 	for _, s := range api.Servers {

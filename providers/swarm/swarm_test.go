@@ -457,3 +457,24 @@ container "edge" {
 	t.apply(containerOn("m1"))
 	t.apply(containerOn("w1"))
 }
+
+// effects returns those of the plan for a configuration.
+func (t *trial) effects(text string) (all []plan.Effect) {
+	t.Helper()
+	p, ds := planner.Make(t.Context(), t.desired(text), t.model, plan.Options{Allow: plan.Dangers()})
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	for _, it := range p.Items {
+		all = append(all, it.Change.Effects...)
+	}
+	return all
+}
+
+func TestEndOfAutolockIsNamed(tt *testing.T) {
+	t := newTrial(tt)
+	t.apply(swarmOf("m1", "", autolock))
+	if got := summary(t.effects(swarmOf("m1", "", "autolock = false"))); got != "exposes the keys of the managers" {
+		t.Errorf("the effects are %q", got)
+	}
+}

@@ -65,8 +65,16 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 		spec, concerned := u.services[c.Labels[serviceLabel]]
 		for _, m := range c.Mounts {
 			disposable := m.Destination == app.Sandbox || spec.movable(mount{Source: m.Destination})
-			if concerned && !disposable && docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) {
-				effects = append(effects, u.effect(spec, m.Destination))
+			if !concerned || disposable {
+				continue
+			}
+			var hasData bool
+			silent := q.Unanswered(func() { hasData = docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) })
+			switch e := u.effect(spec, m.Destination); {
+			case len(silent) > 0:
+				effects = append(effects, e.Assumed(hostIsSilent))
+			case hasData:
+				effects = append(effects, e)
 			}
 		}
 	}
@@ -74,19 +82,30 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 	return slices.CompactFunc(effects, plan.Effect.Equal)
 }
 
+var unnamedVolumeEnds = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A task ends that has files in a volume without a name, such as one from `VOLUME` in its image. Swarm " +
+		"deletes that volume.",
+	Unless: "None for an app that clusterform has deployed. If that app has `variables = false`, only paths such as " +
+		"`/var/cache`, `/var/log` and `/tmp` need none."}
+
 // effect needs no consent for an app with a sandbox: clusterform has made it, and it loses these files with every
 // deployment. An adopted one may have had them for years.
 func (u unnamedVolumes) effect(s ServiceSpec, dir string) plan.Effect {
-	e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("the data in %s of the service %s", dir, s.Name),
-		Detail: "its volume on " + u.host + " has no name, so Swarm deletes it with the old task", FollowsTask: true}
+	e := unnamedVolumeEnds.On(fmt.Sprintf("the data in %s of the service %s", dir, s.Name),
+		"its volume on "+u.host+" has no name, so Swarm deletes it with the old task",
+		fmt.Sprintf("Copy the data to a named volume. If tasks can do without it, first give %s the label %s=%s.",
+			s.Name, MovableLabel, dir))
+	e.FollowsTask = true
 	hasSandbox := slices.ContainsFunc(s.mounts(), func(m mount) bool { return m.Target == app.Sandbox })
-	if s.Labels[OwnerLabel] == "" || !hasSandbox && providers.UseOf(dir) == providers.DataPath {
-		e.Needs = plan.AllowDataLoss
-		e.Remedy = fmt.Sprintf("Copy the data to a named volume. If tasks can do without it, first give %s the "+
-			"label %s=%s.", s.Name, MovableLabel, dir)
+	if s.Labels[OwnerLabel] != "" && (hasSandbox || providers.UseOf(dir) != providers.DataPath) {
+		return e.Waived()
 	}
 	return e
 }
+
+var imageBypassesMount = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When:      "A new image has a `VOLUME` below a mount or in its place, which starts empty.",
+	Unchecked: "an image that the node hasn't pulled yet"}
 
 // bypassedByImage returns the data on a host in whose place a new image has a volume without a name: below its mount,
 // or instead of the VOLUME that it has been. It adds the data that the image's variables lead away from, and finds
@@ -113,10 +132,9 @@ func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects 
 			target := path.Clean(m.Target)
 			abandoned := slices.Contains(before, target) && !slices.Contains(after, target)
 			if (abandoned || strings.HasPrefix(dir, target+"/")) && !slices.Contains(u.Disposable, target) {
-				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-					Object: fmt.Sprintf("%s of the service %s", m, u.From.Name),
-					Detail: fmt.Sprintf("the new image has VOLUME %s, which starts empty on %s", dir, host),
-					Remedy: "Mount the data at that path."})
+				effects = append(effects, imageBypassesMount.On(u.From.nameOf(m),
+					fmt.Sprintf("the new image has VOLUME %s, which starts empty on %s", dir, host),
+					"Mount the data at that path."))
 			}
 		}
 	}

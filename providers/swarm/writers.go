@@ -116,15 +116,13 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 			if writers := w.writers(q, n, m); writers != nil {
 				effects = append(effects, w.effect(m, n, writers))
 			} else if writers := w.newcomers(q, n, after[i], m); writers != nil {
-				e := w.effect(m, n, writers)
-				e.Needs = "" // the configuration declares both, and may start them in any new swarm
-				effects = append(effects, e)
+				effects = append(effects, asDeclared(w.effect(m, n, writers)))
 			}
 		}
 		for _, m := range w.update.doubled(after, after[i]) {
 			e := w.effect(m, n, []string{"another of its tasks"})
-			if w.update.From.Name == "" { // as for two new apps
-				e.Needs = ""
+			if w.update.From.Name == "" {
+				e = asDeclared(e)
 			}
 			covers := func(other plan.Effect) bool { return other.Object == e.Object && other.Needs != "" }
 			if !slices.ContainsFunc(effects, covers) {
@@ -135,9 +133,21 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 	return append(effects, w.update.overlapping()...)
 }
 
+var writersStartTogether = plan.Rule{Kind: plan.Shares,
+	When: "Two apps that start in the same run, or two tasks of a new app, may write to the same volume or " +
+		"directory.",
+	Unchecked: "a swarm that doesn't exist yet"}
+
+// asDeclared names writers that are all new. The configuration declares them, and may start them in any new swarm.
+func asDeclared(e plan.Effect) plan.Effect { return writersStartTogether.On(e.Object, e.Detail, "") }
+
 // stopWait is how long Swarm waits for an old task before it starts the successor (defaultOldTaskTimeout in
 // manager/orchestrator/restart of SwarmKit).
 const stopWait = time.Minute
+
+var tasksOverlap = plan.Rule{Kind: plan.Shares,
+	When: "An old and a new task may write to the same local data during an update: it is `start-first`, or " +
+		"`stop_grace` is longer than the minute that Swarm waits."}
 
 // overlapping names the data that old and new tasks may write together. Every update of such a service does so, so this
 // needs no consent.
@@ -155,8 +165,7 @@ func (u Update) overlapping() (effects []plan.Effect) {
 	}
 	for _, m := range written(u.To.data()) {
 		if slices.ContainsFunc(u.From.mounts(), m.same) && !taskIdentity.MatchString(m.Source) {
-			effects = append(effects,
-				plan.Effect{Kind: plan.Shares, Object: fmt.Sprintf("%s during the update", m), Detail: why})
+			effects = append(effects, tasksOverlap.On(fmt.Sprintf("%s during the update", m), why, ""))
 		}
 	}
 	return effects

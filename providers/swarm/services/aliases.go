@@ -148,6 +148,9 @@ func comesFromElsewhere(q *plan.Inquiry, p plan.Planned) bool {
 		p.Resource != nil && app.IsSecondSide(q, p.Spec.Claim().ID)
 }
 
+var clientsUnknown = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An app gains or loses a name on a network while the swarm's services or networks can't be listed."}
+
 // Effects implements plan.EffectFinder.
 func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	before, after := residentOf(n.before, nil), residentOf(n.after, nil)
@@ -156,13 +159,21 @@ func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	}
 	o := q.Once("names in "+n.app.swarm.Name, func() any { return n.outlook(q) }).(outlook)
 	if o.err != nil {
-		return []plan.Effect{{Kind: plan.Breaks, Object: "unknown clients of the service " + n.app.name,
-			Detail: "possibly, because the services can't be listed: " + o.err.Error(), Needs: plan.AllowInUse}}
+		e := clientsUnknown.On("unknown clients of the service "+n.app.name,
+			"possibly, because the services can't be listed: "+o.err.Error(), "")
+		return []plan.Effect{swarm.IfSilent(e, n.facts, n.app.everything().services, n.app.swarm.List(swarm.Network))}
 	}
 	mentions := func(client resident) map[string]bool { return n.mentions(q, lane, client) }
 	return slices.Concat(o.lost(before, after, mentions), o.unreached(before, after, mentions),
 		o.shared(before, after), o.shadowed(before, after, mentions))
 }
+
+var nameLost = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+	When: "An app loses its name, an alias or its `hostname` on a network, while other services or containers stay " +
+		"there and the run doesn't take the name out of their settings. For a removal, only those count that have " +
+		"the name in their variables, command or configs.",
+	Unless:    "None if the name moves to another app. To avoid that gap, give the alias to both apps in a first run.",
+	Unchecked: "the names of further slots in a `hostname` with `{{.Task.Slot}}`"}
 
 // lost returns the clients that no longer find a service. Images may have its name too, so all services of its
 // networks count, unless the user removes it or has changed the client.
@@ -186,8 +197,7 @@ func (o outlook) lost(before, after resident, mentions func(resident) map[string
 				possible = append(possible, name)
 			}
 		}
-		e := plan.Effect{Kind: plan.Closes, Object: host.String(), Needs: plan.AllowInUse,
-			Remedy: "Keep the name or an alias on that network, or change its clients too."}
+		e := nameLost.On(host.String(), "", "Keep the name or an alias on that network, or change its clients too.")
 		switch {
 		case known != nil:
 			e.Detail = "it is in the settings of " + diag.Listed(providers.SortedSet(known), 5)
@@ -197,12 +207,16 @@ func (o outlook) lost(before, after resident, mentions func(resident) map[string
 			continue
 		}
 		if heirs != nil {
-			e.Detail, e.Needs = "until "+heirs[0]+" is deployed, which may be later; "+e.Detail, ""
+			e.Detail = "until " + heirs[0] + " is deployed, which may be later; " + e.Detail
+			e = e.Waived()
 		}
 		effects = append(effects, e)
 	}
 	return effects
 }
+
+var nameUnreached = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An app leaves the network of a name that is in its own settings."}
 
 // unreached returns the names that a service uses, and no longer finds because it leaves their network.
 func (o outlook) unreached(before, after resident, mentions func(resident) map[string]bool) (effects []plan.Effect) {
@@ -212,13 +226,16 @@ func (o outlook) unreached(before, after resident, mentions func(resident) map[s
 	for _, name := range slices.Sorted(maps.Keys(mentions(after))) {
 		found := name != after.name && o.now.resolves(before, name) && o.then.resolves(before, name)
 		if found && !o.then.resolves(after, name) {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
-				Object: fmt.Sprintf("the name %s for the service %s", name, after.name),
-				Detail: "it is in its settings, and none of its new networks has it", Remedy: "Keep that network."})
+			effects = append(effects, nameUnreached.On(fmt.Sprintf("the name %s for the service %s", name, after.name),
+				"it is in its settings, and none of its new networks has it", "Keep that network."))
 		}
 	}
 	return effects
 }
+
+var nameShared = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "An app gets a name, an alias or a `hostname` that another service, or a running container on a declared " +
+		"node, has on that network."}
 
 // shared returns the names that a service gets, although its clients find another one by them.
 func (o outlook) shared(before, after resident) (effects []plan.Effect) {
@@ -229,12 +246,15 @@ func (o outlook) shared(before, after resident) (effects []plan.Effect) {
 		if rivals == nil || slices.Contains(before.names, host) || strings.Contains(host.name, "{{") {
 			continue
 		}
-		effects = append(effects, plan.Effect{Kind: plan.TakesOver, Object: host.String(), Needs: plan.AllowTakeover,
-			Detail: rivals[0] + " has it too, so clients reach both",
-			Remedy: "Use another name, alias, hostname or network."})
+		effects = append(effects, nameShared.On(host.String(), rivals[0]+" has it too, so clients reach both",
+			"Use another name, alias, hostname or network."))
 	}
 	return effects
 }
+
+var hostShadowed = plan.Rule{Kind: plan.TakesOver,
+	When: "An app joins the default networks, so that a word in the settings of a running or moving app resolves to " +
+		"an app instead of a host."}
 
 // shadowed returns the words in the settings of running or moving apps that begin to resolve because a service
 // joins swarm.DrainNetwork. Docker then answers in place of the name servers. Most of these words are no host names, so
@@ -248,9 +268,8 @@ func (o outlook) shadowed(before, after resident, mentions func(resident) map[st
 		old, runs := o.now.residents[client.name]
 		taken := o.then.holders[hostName{swarm.DrainNetwork, word}] != nil && !o.now.resolves(old, word)
 		if (runs || o.arriving[client.name]) && taken && word != client.name && mentions(client)[word] {
-			effects = append(effects, plan.Effect{Kind: plan.TakesOver,
-				Object: fmt.Sprintf("the name %s for the service %s", word, client.name),
-				Detail: "it is in its settings, and now resolves to the app of that name instead of a host"})
+			effects = append(effects, hostShadowed.On(fmt.Sprintf("the name %s for the service %s", word, client.name),
+				"it is in its settings, and now resolves to the app of that name instead of a host", ""))
 		}
 	}
 	for _, word := range slices.Sorted(maps.Keys(mentions(after))) {

@@ -13,6 +13,10 @@ import (
 // stackLabel marks the services of docker stack deploy.
 const stackLabel = "com.docker.stack.namespace"
 
+var serviceTakenOver = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When:   "An `app` block changes a service that clusterform didn't make.",
+	Unless: "None once an apply has found that service equal to its block."}
+
 // effects are those of giving the service a spec.
 func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Effect {
 	if !s.Exists {
@@ -32,12 +36,11 @@ func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Eff
 	if s.Owner != "" {
 		return append(effects, withoutDelta(dropped, s.Deltas)...)
 	}
-	takeover := plan.Effect{Kind: plan.TakesOver, Object: "the service " + a.name, Detail: v.origin()}
+	takeover := serviceTakenOver.On("the service "+a.name, v.origin(),
+		"Use another name, or first apply the block that clusterform adopt writes for the service.")
 	if adopted(in, s) {
-		return slices.Concat([]plan.Effect{takeover}, effects, withoutDelta(dropped, s.Deltas))
+		return slices.Concat([]plan.Effect{takeover.Waived()}, effects, withoutDelta(dropped, s.Deltas))
 	}
-	takeover.Needs = plan.AllowTakeover
-	takeover.Remedy = "Use another name, or first apply the block that clusterform adopt writes for the service."
 	return slices.Concat([]plan.Effect{takeover}, effects, dropped)
 }
 
@@ -49,6 +52,10 @@ func (a App) reruns(s app.State, v view) []plan.EffectFinder {
 	return []plan.EffectFinder{rerun{a}}
 }
 
+var workRepeats = plan.Rule{Kind: plan.Starts, Needs: plan.AllowDataLoss,
+	When: "An update, even of only a secret, runs a service again that has completed with `restart = \"none\"` or " +
+		"`\"on-failure\"`, such as a one-time import."}
+
 // rerun finds that an update repeats the work of tasks that have completed.
 type rerun struct{ App }
 
@@ -59,9 +66,9 @@ func (r rerun) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if err == nil && v.count(isComplete) == 0 {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Starts, Object: "the service " + r.name + " again", Needs: plan.AllowDataLoss,
-		Detail: "it has completed, and an update repeats its work",
-		Remedy: "If it must not run again, set instances = 0 or remove the service."}}
+	e := workRepeats.On("the service "+r.name+" again", "it has completed, and an update repeats its work",
+		"If it must not run again, set instances = 0 or remove the service.")
+	return []plan.Effect{swarm.IfSilent(e, f, r.alone().services, r.alone().tasks)}
 }
 
 // adopted reports whether an apply has found this service as it was declared.
@@ -146,6 +153,9 @@ func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []pl
 	return []plan.EffectFinder{a.swarm.SecondWriters(in.Facts, u, others)}
 }
 
+var foreignServiceDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowTakeover,
+	When: "The removal of an `app` block deletes a service that clusterform has neither made nor adopted."}
+
 // removalEffects are those of deleting the service. Its named volumes stay on their nodes.
 func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 	u := v.change()
@@ -164,9 +174,8 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 			a.lostEncryption(in.Facts, v.Spec, want), a.changedTemplates(v.Spec, want, true))
 	}
 	if s.Owner == "" && !adopted(in, s) {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the service " + a.name,
-			Detail: v.origin(), Needs: plan.AllowTakeover,
-			Remedy: "To keep the service, give it the label " + swarm.OwnerLabel + " with the name of its owner."})
+		effects = append(effects, foreignServiceDeleted.On("the service "+a.name, v.origin(),
+			"To keep the service, give it the label "+swarm.OwnerLabel+" with the name of its owner."))
 	}
 	return effects
 }
@@ -229,6 +238,9 @@ func (k keptData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 	return effects
 }
 
+var replicasDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "An app without `instances` gets a new name, so it starts with one task, although it has more now."}
+
 // fewerTasks finds the new app that takes the place of a service, and starts with one task because it has no instances.
 type fewerTasks struct{ old object }
 
@@ -244,20 +256,24 @@ func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	}
 	for _, next := range likely {
 		if want := next.spec(); tasks > 1 && get(want, replicas) == nil && get(want, global) == nil {
-			return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of the service " + name,
-				Detail: fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name), Needs: plan.AllowDrops,
-				Remedy: fmt.Sprintf("Set instances = %d for this run.", tasks)}}
+			return []plan.Effect{replicasDropped.On("the replicas of the service "+name,
+				fmt.Sprintf("it has %d, and %s starts with 1", tasks, next.name),
+				fmt.Sprintf("Set instances = %d for this run.", tasks))}
 		}
 	}
 	return nil
 }
 
+var settingDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When:   "A service has a field or an item of a list that its `app` block lacks.",
+	Unless: "None if clusterform has made or adopted the service."}
+
 // drops names the fields and the items of lists that one normal form has and another lacks. It shows no
 // value of a field, because that may be a secret.
 func drops(have, want map[string]any) (effects []plan.Effect) {
 	for _, path := range different(have, want) {
-		e := plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops, Remedy: "Declare the settings that must stay."}
-		e.Object, _ = shown(path, nil)
+		field, _ := shown(path, nil)
+		e := settingDropped.On(field, "", "Declare the settings that must stay.")
 		if lost := lostItems(have[path], want[path]); slices.Contains(unordered, path) && len(lost) > 0 {
 			e.Detail = listed(lost, itemFields[path])
 		}
@@ -273,8 +289,7 @@ func drops(have, want map[string]any) (effects []plan.Effect) {
 func withoutDelta(dropped []plan.Effect, deltas []plan.Delta) (effects []plan.Effect) {
 	for _, e := range dropped {
 		if e.Detail != "" && !slices.ContainsFunc(deltas, func(d plan.Delta) bool { return d.Field == e.Object }) {
-			e.Needs = ""
-			effects = append(effects, e)
+			effects = append(effects, e.Waived())
 		}
 	}
 	return effects

@@ -41,6 +41,12 @@ func (w *writer) defaultNetworks() {
 	}
 }
 
+var networkJoined = plan.Rule{Kind: plan.Opens,
+	When: "An app joins a network, whose containers reach all of its ports."}
+
+var isolationEnds = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "An app that has only `internal` networks falls back to the default ones."}
+
 // joinedNetworks names the networks that a service gains. It needs consent if the default ones end its isolation.
 func (a App) joinedNetworks(f plan.Facts, have, want object) (effects []plan.Effect) {
 	byDefault := len(items(want, networks)) == 0 || slices.Contains(a.implied, networks)
@@ -48,16 +54,19 @@ func (a App) joinedNetworks(f plan.Facts, have, want object) (effects []plan.Eff
 		if name == hostNetwork {
 			continue
 		}
-		e := plan.Effect{Kind: plan.Opens, Object: "the service " + a.name + " to the network " + name,
-			Detail: "the containers there reach all of its ports"}
+		opened, detail := "the service "+a.name+" to the network "+name, "the containers there reach all of its ports"
 		if byDefault && a.isolated(f, have) {
-			e.Needs = plan.AllowAccess
-			e.Remedy = "It had only internal networks. Keep them, or name others in networks."
+			effects = append(effects, isolationEnds.On(opened, detail,
+				"It had only internal networks. Keep them, or name others in networks."))
+		} else {
+			effects = append(effects, networkJoined.On(opened, detail, ""))
 		}
-		effects = append(effects, e)
 	}
 	return append(effects, a.lostEncryption(f, have, want)...)
 }
+
+var encryptionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An app moves from an encrypted network to a plain one."}
 
 // lostEncryption names a service that exchanges an encrypted network for one that isn't.
 func (a App) lostEncryption(f plan.Facts, have, want object) []plan.Effect {
@@ -67,19 +76,14 @@ func (a App) lostEncryption(f plan.Facts, have, want object) []plan.Effect {
 	if !found || len(plain) == 0 {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: "the traffic of " + a.name + " between nodes",
-		Detail: "the network " + left + " is encrypted, and " + plain[0] + " isn't", Needs: plan.AllowAccess,
-		Remedy: "Use a network with encrypted = true."}}
+	return []plan.Effect{encryptionLost.On("the traffic of "+a.name+" between nodes",
+		"the network "+left+" is encrypted, and "+plain[0]+" isn't", "Use a network with encrypted = true.")}
 }
 
-// unusableNetworks checks the networks that a service gains. A new service has no traffic to lose.
+// unusableNetworks checks the networks that a service gains.
 func (a App) unusableNetworks(f plan.Facts, have, want object) []plan.EffectFinder {
-	needs := ""
-	if have != nil {
-		needs = plan.AllowInUse
-	}
 	return providers.Map(gained(have, want), func(name string) plan.EffectFinder {
-		return a.swarm.Joining(f, name, needs)
+		return a.swarm.Joining(f, name, have == nil)
 	})
 }
 

@@ -37,6 +37,13 @@ func portNames(spec object, picked bool) (names []string) {
 // namesPorts reports whether a proxy may serve a spec; see writer.proxied.
 func namesPorts(spec object) bool { return member(spec, container+"Labels")[relay.PortsLabel] != nil }
 
+var portPublished = plan.Rule{Kind: plan.Opens,
+	When: "An app begins to publish a port."}
+
+var portUnpublished = plan.Rule{Kind: plan.Drops,
+	When: "An app that has only `internal` networks declares a new port or route. Docker publishes no host port of " +
+		"such a task."}
+
 // portEffects names the ports that a change closes and opens. have is nil for a new service.
 func (a App) portEffects(f plan.Facts, have, want object) []plan.Effect {
 	effects := slices.Concat(a.closedPorts(f, have, want), a.hostNetworkEffects(have, want), shadowEffects(have, want))
@@ -45,9 +52,9 @@ func (a App) portEffects(f plan.Facts, have, want object) []plan.Effect {
 		switch added := !slices.Contains(portNames(have, true), name); {
 		case slices.Contains(shadowed(want), name):
 		case will && (added || was && namesPorts(want) && !namesPorts(have)):
-			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: name, Detail: onlyInternal})
+			effects = append(effects, portUnpublished.On(name, onlyInternal, ""))
 		case !will && (added || was || slices.Contains(shadowed(have), name)):
-			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: name})
+			effects = append(effects, portPublished.On(name, "", ""))
 		}
 	}
 	return effects
@@ -74,21 +81,36 @@ func shadowed(spec object) (names []string) {
 	return names
 }
 
+var newPortShadowed = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "A new fixed port wouldn't answer, because Docker publishes only the last host port of each `container` " +
+		"port."}
+
+var portShadowed = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When: "A fixed port stops answering, because a later `port` block has the same `container` port."}
+
 // shadowEffects names the ports that a change shadows.
 func shadowEffects(have, want object) (effects []plan.Effect) {
+	const (
+		detail = "Docker publishes only the last host port of each port in the container"
+		remedy = "Keep one port block for it, and add routes there; listen gives a route its own port."
+	)
 	for _, name := range shadowed(want) {
-		e := plan.Effect{Kind: plan.Drops, Object: name, Needs: plan.AllowDrops,
-			Detail: "Docker publishes only the last host port of each port in the container",
-			Remedy: "Keep one port block for it, and add routes there; listen gives a route its own port."}
-		if slices.Contains(portNames(have, false), name) {
-			e.Kind, e.Needs = plan.Closes, plan.AllowAccess
-		}
-		if !slices.Contains(shadowed(have), name) {
-			effects = append(effects, e)
+		switch {
+		case slices.Contains(shadowed(have), name):
+		case slices.Contains(portNames(have, false), name):
+			effects = append(effects, portShadowed.On(name, detail, remedy))
+		default:
+			effects = append(effects, newPortShadowed.On(name, detail, remedy))
 		}
 	}
 	return effects
 }
+
+var portRemoved = plan.Rule{Kind: plan.Closes,
+	When: "An app no longer declares a published port."}
+
+var portIsolated = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When: "An app keeps a port, but is left with only `internal` networks, so Docker no longer publishes it."}
 
 // closedPorts names the ports that stop answering. That needs consent if want still declares the port.
 func (a App) closedPorts(f plan.Facts, have, want object) (effects []plan.Effect) {
@@ -99,29 +121,42 @@ func (a App) closedPorts(f plan.Facts, have, want object) (effects []plan.Effect
 	for _, name := range portNames(have, want != nil) {
 		switch {
 		case !slices.Contains(portNames(want, true), name):
-			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: name})
+			effects = append(effects, portRemoved.On(name, "", ""))
 		case isolated:
-			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: name, Detail: onlyInternal,
-				Needs: plan.AllowAccess, Remedy: "Add a network that isn't internal, or remove the port."})
+			effects = append(effects, portIsolated.On(name, onlyInternal,
+				"Add a network that isn't internal, or remove the port."))
 		}
 	}
 	return effects
 }
 
+var hostNetworkJoined = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When:   "An app joins the network `host`, where every port that a task listens on is open on its node.",
+	Unless: "None for a new app."}
+
+var hostNetworkLeft = plan.Rule{Kind: plan.Closes,
+	When: "An app leaves the network `host`, so its undeclared ports close."}
+
 // hostNetworkEffects names the ports that answer without being published, because tasks share their node's network.
 func (a App) hostNetworkEffects(have, want object) []plan.Effect {
-	e := plan.Effect{Kind: plan.Opens, Object: "every undeclared port of " + a.name,
-		Detail: "in the network host, its tasks listen on the addresses of their nodes"}
+	undeclared := "every undeclared port of " + a.name
+	e := hostNetworkJoined.On(undeclared, "in the network host, its tasks listen on the addresses of their nodes",
+		"To open single ports, keep the networks and add port blocks.")
 	switch was := has(have, networks, "Target", hostNetwork); {
 	case was == has(want, networks, "Target", hostNetwork):
 		return nil
 	case was:
-		e.Kind, e.Detail = plan.Closes, "its tasks leave the network host"
-	case have != nil:
-		e.Needs, e.Remedy = plan.AllowAccess, "To open single ports, keep the networks and add port blocks."
+		e = hostNetworkLeft.On(undeclared, "its tasks leave the network host", "")
+	case have == nil:
+		e = e.Waived()
 	}
 	return []plan.Effect{e}
 }
+
+var oldTaskHoldsPort = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When: "An app without a `port` block updates `start-first` in the network `host`. The old task may hold the " +
+		"port, and pass the new task's health check.",
+	Unless: "None without `health`, or with `update_order`."}
 
 // contestedPorts names the risk of an update that may start a task beside an old one in the network host. An app
 // without a health check may listen nowhere, and one that sets update_order may share its ports.
@@ -129,11 +164,11 @@ func (a App) contestedPorts(have, want object) []plan.Effect {
 	if !has(have, networks, "Target", hostNetwork) || !has(want, networks, "Target", hostNetwork) {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Closes, Object: "any undeclared port of " + a.name,
-		Detail: "an old task on the same node may hold the port, and answer the new task's health check",
-		Remedy: `Declare its ports, or set update_order = "stop-first".`}
-	if hasHealthCheck(want) && !a.acceptsGaps {
-		e.Needs = plan.AllowAccess
+	e := oldTaskHoldsPort.On("any undeclared port of "+a.name,
+		"an old task on the same node may hold the port, and answer the new task's health check",
+		`Declare its ports, or set update_order = "stop-first".`)
+	if !hasHealthCheck(want) || a.acceptsGaps {
+		e = e.Waived()
 	}
 	return []plan.Effect{e}
 }
@@ -187,7 +222,7 @@ func (l listeners) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 		}
 		for _, e := range daemon.TakenPorts(q, host, l.ports, "no task can start there until it ends") {
 			if !l.runs {
-				e.Needs = ""
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}

@@ -40,16 +40,20 @@ func (p labelProxy) read(spec object) (served bool, protections map[string][]str
 	return served, protections
 }
 
+var labelProtectionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An app loses its last label of a kind that may restrict access in caddy-docker-proxy (logins, addresses, " +
+		"`import`) or Docker Flow Proxy (users, client certificates, methods).",
+	Unchecked: "the values of these labels, and the labels and variables of other proxies"}
+
 // lostProtections returns the effects of these proxies serving a spec in place of another.
 func (a App) lostProtections(old, want object) (effects []plan.Effect) {
 	for _, p := range labelProxies {
 		_, before := p.read(old)
 		served, after := p.read(want)
 		if lost := labelsBeyond(before, after); served && lost != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess,
-				Object: "the routes of " + p.name + " to " + a.name,
-				Detail: "they lose " + lost + ", which may restrict access",
-				Remedy: "Keep these labels, or remove all labels for that proxy."})
+			effects = append(effects, labelProtectionLost.On("the routes of "+p.name+" to "+a.name,
+				"they lose "+lost+", which may restrict access",
+				"Keep these labels, or remove all labels for that proxy."))
 		}
 	}
 	return effects

@@ -66,21 +66,29 @@ func unservedByTraefik(have, want object) string {
 	return ""
 }
 
+var labelRouteOpens = plan.Rule{Kind: plan.Opens,
+	When: "An app gains a rule of Traefik, or its first route of Caddy or Docker Flow Proxy."}
+
 // routeEffects names the routes that a change closes and opens. have is nil for a new service.
 func (a App) routeEffects(have, want object) []plan.Effect {
 	effects, before := a.closedRoutes(have, want), labelRoutes(have)
 	for _, route := range labelRoutes(want) {
 		if !slices.Contains(before, route) {
-			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: route + " to " + a.name})
+			effects = append(effects, labelRouteOpens.On(route+" to "+a.name, "", ""))
 		}
 	}
 	return effects
 }
 
+var labelRouteCloses = plan.Rule{Kind: plan.Closes,
+	When: "An app loses a rule of Traefik, `traefik.enable`, its last label for a port, the network in " +
+		"`traefik.docker.network`, or its last route of Caddy or Docker Flow Proxy.",
+	Unchecked: "whether a router loses an entry point, or refers to a middleware that ends"}
+
 // closedRoutes names the routes that stop answering. want is nil for a removal.
 func (a App) closedRoutes(have, want object) (effects []plan.Effect) {
 	for _, route := range labelRoutes(have) {
-		e := plan.Effect{Kind: plan.Closes, Object: route + " to " + a.name}
+		e := labelRouteCloses.On(route+" to "+a.name, "", "")
 		if slices.Contains(traefikRoutes(want), route) {
 			e.Detail = unservedByTraefik(have, want)
 		}

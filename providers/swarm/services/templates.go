@@ -16,6 +16,11 @@ func inFirstTask(spec object, template string) string {
 	return swarm.InFirstTask(template, text(spec, "Name"), as[map[string]string](spec["Labels"]))
 }
 
+var templateValueChanges = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When:      "The template of a variable gets another value from a label or from the service's name.",
+	Unless:    "None if the change replaces the tasks, because a failure then shows during the run.",
+	Unchecked: "templates in configs and secrets"}
+
 // changedTemplates names the variables that keep their template, and get another value. That needs consent unless the
 // change replaces the tasks: a failure would only come with the next one, after the run.
 func (a App) changedTemplates(have, want object, replaces bool) (effects []plan.Effect) {
@@ -25,11 +30,11 @@ func (a App) changedTemplates(have, want object, replaces bool) (effects []plan.
 			continue
 		}
 		name, _, _ := strings.Cut(pair, "=")
-		e := plan.Effect{Kind: plan.Drops, Object: "the present value of " + name + " in " + a.name,
-			Detail: "its template uses a label or the name of the service, so the next task gets another value",
-			Remedy: "Replace that template with the value that tasks should get."}
-		if !replaces {
-			e.Needs = plan.AllowDrops
+		e := templateValueChanges.On("the present value of "+name+" in "+a.name,
+			"its template uses a label or the name of the service, so the next task gets another value",
+			"Replace that template with the value that tasks should get.")
+		if replaces {
+			e = e.Waived()
 		}
 		effects = append(effects, e)
 	}

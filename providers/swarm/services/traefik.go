@@ -38,6 +38,10 @@ func sharesRule(a, b map[string]string) bool {
 	return false
 }
 
+var traefikProtectionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An app loses a label of Traefik that may restrict access, such as a middleware, or gains entry points or " +
+		"allowed networks. Or a new app has the rule of a service without its protections."}
+
 // unprotected returns the effect of Traefik serving a spec in place of others.
 func (a App) unprotected(want object, olds ...object) []plan.Effect {
 	var lost []string
@@ -47,9 +51,9 @@ func (a App) unprotected(want object, olds ...object) []plan.Effect {
 	if lost == nil {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: "the routes of Traefik to " + a.name, Needs: plan.AllowAccess,
-		Detail: "they lose or weaken " + strings.Join(providers.SortedSet(lost), ", ") + ", which may restrict access",
-		Remedy: "Keep these labels, or remove all labels of the router."}}
+	return []plan.Effect{traefikProtectionLost.On("the routes of Traefik to "+a.name,
+		"they lose or weaken "+strings.Join(providers.SortedSet(lost), ", ")+", which may restrict access",
+		"Keep these labels, or remove all labels of the router.")}
 }
 
 // lostLabels names the labels that may restrict access before, and do so less or not at all afterwards.
