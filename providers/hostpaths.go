@@ -6,9 +6,10 @@ import "path"
 type PathUse int
 
 const (
-	DataPath    PathUse = iota
-	SupportPath         // settings, programs, logs or caches; some apps keep data there too
-	SystemPath          // devices, sockets, the time zone or the host's identity, and never data
+	DataPath      PathUse = iota
+	SupportPath           // settings or programs; some apps keep data there too
+	TransientPath         // logs, caches or temporary files
+	SystemPath            // devices, sockets, the time zone or the host's identity, and never data
 )
 
 // pathUses follow the Filesystem Hierarchy Standard 3.0. The longest match counts.
@@ -18,7 +19,8 @@ var pathUses = map[string]PathUse{
 	"/etc/hostname": SystemPath, "/etc/machine-id": SystemPath, "/etc/os-release": SystemPath,
 
 	"/etc": SupportPath, "/lib": SupportPath, "/usr/bin": SupportPath, "/usr/lib": SupportPath,
-	"/tmp": SupportPath, "/var/cache": SupportPath, "/var/log": SupportPath,
+
+	"/tmp": TransientPath, "/var/cache": TransientPath, "/var/log": TransientPath,
 }
 
 // UseOf returns the use of a path of a host.

@@ -148,6 +148,7 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 		all.Effects = append(all.Effects, e.Effects...)
 		all.Finders = append(all.Finders, e.Finders...)
 		all.Refusal = cmp.Or(all.Refusal, e.Refusal)
+		all.Transition = cmp.Or(all.Transition, e.Transition)
 		if e.Risk.Level > all.Risk.Level || e.Risk.Level == plan.Kills && !e.Agreed {
 			all.Risk, all.Agreed, all.Agree = e.Risk, e.Agreed, e.Agree
 		}
@@ -301,6 +302,7 @@ func (h *host) start(in plan.Input) plan.Change {
 	e := h.evacuation(in)
 	c.Ops = slices.Concat(c.Ops, e.Started, checks)
 	c.Finders = append(c.Finders, e.Returned...)
+	c.Transition = e.Transition
 	if h.Operation == Undrain {
 		c.Action, c.Deltas = plan.Update, []plan.Delta{{Field: "in_service", Before: "false", After: "true"}}
 		return c

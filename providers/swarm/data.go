@@ -9,7 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/providers/onhost"
 )
 
@@ -51,7 +51,7 @@ func (m mount) isLocal() bool {
 		onDisk := driver.Name == "" || strings.Contains(driver.Name, "local")
 		return onDisk && !slices.Contains(notLocal, driver.Options.Type)
 	case m.Type == "bind" || m.Type == "":
-		return !m.ReadOnly && app.HoldsData(m.Source)
+		return !m.ReadOnly && placement.MayHoldData(m.Source)
 	}
 	return false
 }
@@ -133,12 +133,9 @@ func (s ServiceSpec) admits(n node) bool {
 	return traits.Meet(s.TaskTemplate.Placement.Constraints)
 }
 
-var dataLeft = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-	When: "A task may start on another node than its local data, or its service ends."}
-
 // leftBehind returns the effect for one mount. why completes a sentence.
 func (s ServiceSpec) leftBehind(m mount, on node, why, remedy string) plan.Effect {
-	e := dataLeft.On(s.nameOf(m), fmt.Sprintf("its data is on %s, and %s", on.name(), why),
+	e := placement.DataLeft(m.Source, s.nameOf(m), fmt.Sprintf("its data is on %s, and %s", on.name(), why),
 		fmt.Sprintf("%s If tasks can move without this data, first %s.", remedy, s.howToMove(m)))
 	e.FollowsTask = true
 	return e
@@ -155,9 +152,22 @@ func (s ServiceSpec) howToMove(m mount) string {
 }
 
 const (
-	startsElsewhere = "the next task may start without it on another node"
-	copyFirst       = "Copy the data first."
+	notAdmitted = "that node doesn't meet the constraints"
+	copyFirst   = "Copy the data first."
 )
+
+// explain says why tasks go on without their data on a node, and how to prevent that; "" if they don't.
+func (s ServiceSpec) explain(p placement.Parting, holder node) (why, remedy string) {
+	switch p {
+	case placement.NodeLeaves:
+		return "that node leaves the swarm", copyFirst
+	case placement.Excluded:
+		return notAdmitted, copyFirst
+	case placement.MayMove:
+		return "the next task may start without it on another node", s.pinTo(holder)
+	}
+	return "", ""
+}
 
 func (s ServiceSpec) pinTo(n node) string {
 	if r := s.Mode.Replicated; r != nil && r.Replicas > 1 {
@@ -168,42 +178,21 @@ func (s ServiceSpec) pinTo(n node) string {
 		s.Name, n.Description.Hostname)
 }
 
-// absence says for how long a node takes no tasks.
-type absence int
-
-const (
-	brief     absence = iota // it returns before the nodes that are declared as drained
-	lasting                  // any other node may return first
-	permanent                // it leaves the swarm
-)
-
-// partings returns the data that the drain of a node parts from its tasks. A task that no other node
-// can take waits for its own.
+// partings returns the data that the drain of a node parts from its tasks.
 func (s *Swarm) partings(w workload, all nodes, id string, away absence) (effects []plan.Effect) {
 	me, _ := all.find(func(n node) bool { return n.ID == id })
-	possible := slices.Concat(all, s.planned(all))
+	possible := s.declaredChanges(nil).around(all)
 	for _, x := range w.services {
-		if !w.placed(x, id) {
+		if !w.placed(x, id) || !x.Spec.HasData() {
 			continue
 		}
-		for _, m := range x.Spec.data() {
-			if away == permanent {
-				effects = append(effects, x.Spec.leftBehind(m, me, "that node leaves the swarm", copyFirst))
-			} else if w.mayMove(x, id, possible, away) {
-				effects = append(effects, x.Spec.leftBehind(m, me, startsElsewhere, x.Spec.pinTo(me)))
+		if why, remedy := x.Spec.explain(w.parting(x, id, possible, away), me); why != "" {
+			for _, m := range x.Spec.data() {
+				effects = append(effects, x.Spec.leftBehind(m, me, why, remedy))
 			}
 		}
 	}
 	return effects
-}
-
-// mayMove reports whether another of the possible nodes can take the task that a service has on a node.
-func (w workload) mayMove(x service, id string, possible nodes, away absence) bool {
-	takes := func(n node) bool {
-		full := x.Spec.onePerNode() && w.placed(x, n.ID)
-		return n.ID != id && (away != brief || n.Spec.Availability == active) && !full && x.Spec.admits(n)
-	}
-	return x.Spec.Mode.Global == nil && slices.ContainsFunc(possible, takes)
 }
 
 var unknownVolumes = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
@@ -252,8 +241,8 @@ func (s *Swarm) LeftBehind(f plan.Facts, u Update) (effects []plan.Effect) {
 	if !u.From.HasData() {
 		return effects
 	}
-	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
-	return append(effects, u.partings(all, s.planned(all))...)
+	all := s.nodesIn(f)
+	return append(effects, u.partings(all, s.declaredChanges(nil).madeTo(all))...)
 }
 
 // partings returns the data on nodes that the new tasks may not return to.
@@ -272,7 +261,8 @@ var mountChanges = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 	When: "After an update, a rename or a restore, a mount point shows other files, on any storage: the mount ends " +
 		"or moves, a new volume hides a part of it, or a template in the mount, in a variable or in the host name " +
 		"gets another label or service name.",
-	Unless: "None if the `volume` block of that path has `data = \"disposable\"`."}
+	Unless: "None if the `volume` block of that path has `data = \"disposable\"`, and for logs, caches and " +
+		"temporary files."}
 
 // unmounted returns the data that the new tasks don't have at its path, on whichever node they run.
 func (u Update) unmounted() (effects []plan.Effect) {
@@ -282,7 +272,7 @@ func (u Update) unmounted() (effects []plan.Effect) {
 			if slices.Contains(u.Disposable, path.Clean(m.Target)) {
 				e = e.Waived()
 			}
-			effects = append(effects, e)
+			effects = append(effects, placement.Excuse(m.Source, e))
 		}
 	}
 	return slices.CompactFunc(effects, plan.Effect.Equal) // a volume may have several paths
@@ -329,17 +319,9 @@ func (u Update) parts(m mount, holder node, after nodes) (why, remedy string) {
 		return "the service ends", fmt.Sprintf("If only the label of its block is new, set name = %q there. "+
 			"Otherwise, copy the data first if another app needs it.", u.From.Name)
 	}
-	admitted := after.where(u.To.admits)
-	_, admitsHolder := admitted.find(func(n node) bool { return n.ID == holder.ID })
-	others := admitted.where(func(n node) bool { return n.ID != holder.ID && n.Spec.Availability == active })
-	tasksStay := !u.Replaces && len(u.Nodes) > 0 && u.Tasks >= len(u.Nodes)
-	everywhere := u.To.Mode.Global != nil || u.To.onePerNode() && u.Tasks > len(others)
-	switch unmounted, _ := u.remounts(m); {
-	case u.To.movable(m), unmounted != "":
-	case !admitsHolder:
-		return "that node doesn't meet the constraints", copyFirst
-	case !tasksStay && !everywhere && len(others) > 0:
-		return startsElsewhere, u.From.pinTo(holder)
+	if unmounted, _ := u.remounts(m); unmounted != "" || u.To.movable(m) {
+		return "", ""
 	}
-	return "", ""
+	index := after.index()
+	return u.From.explain(u.among(index).Parting(holder.ID, index.keys()), holder)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/providertest/datatest"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -20,6 +21,35 @@ func (t *trial) database(hosts string, constraints ...string) {
 }
 
 const leavesOrders = "leaves behind the volume orders of the service db"
+
+func TestCasesOfAllPlatforms(t *testing.T) {
+	datatest.Run(t, datatest.Swarm, func(tt *testing.T, c datatest.Case) []plan.Effect {
+		const label = `labels = { w1 = { db = "yes" } }`
+		t := newTrial(tt)
+		t.apply(swarmOf("m1", "w1", label))
+		db := t.serve("db", "w1")
+		db.mounts = []mount{{Type: "bind", Source: c.Source}}
+		if c.Source == datatest.Volume {
+			db.mounts[0].Type = "volume"
+		}
+		if c.Pinned {
+			db.constraints = []string{"node.labels.db==yes"}
+		}
+		switch c.Cause {
+		case datatest.Drain:
+			return t.effects(swarmOf("m1", "w1", label, "drained = [host.w1]"))
+		case datatest.Exclusion:
+			return t.effects(swarmOf("m1", "w1", `labels = { m1 = { db = "yes" } }`))
+		case datatest.Departure:
+			return t.effects(swarmOf("m1", ""))
+		}
+		s, f := &Swarm{Managers: []string{"m1"}}, plan.Facts{}
+		f[askNodes(s.API()).Key()] = t.ask("m1", askNodes(s.API()))
+		var spec ServiceSpec
+		spec.TaskTemplate.ContainerSpec.Mounts, spec.TaskTemplate.Placement.Constraints = db.mounts, db.constraints
+		return s.LeftBehind(f, Update{From: spec, To: &spec, Nodes: db.tasks, Tasks: 1, Replaces: true})
+	})
+}
 
 func TestDrainsNameData(tt *testing.T) {
 	for name, text := range map[string]string{

@@ -83,7 +83,7 @@ func (d departure) compare(in plan.Input) plan.Change {
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
 			c.Risk.Level = plan.Restart
 			o.becomeWorker(&c, me)
-			c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleWorker)})
+			o.edit(&c, me, me.withRole(roleWorker))
 		}
 	default:
 		o.depart(&c, in, own, v, d.claim.Data["manager"] == "true")

@@ -83,7 +83,7 @@ func (d dissolution) stopped(q *plan.Inquiry, w workload, all nodes) (effects []
 	})
 	after := w.placeOn(staying)
 	for _, x := range w.services {
-		if w.placed(x, d.own.Swarm.NodeID) && after.fateOf(x).stops() {
+		if w.placed(x, d.own.Swarm.NodeID) && after.Fate(x.ID).Stops() {
 			e := serviceLosesItsNodes.On("the service "+x.Spec.Name,
 				"no node that stays in the swarm meets its constraints and has room", constrainFirst(x))
 			e.FollowsTask = true

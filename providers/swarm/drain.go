@@ -25,7 +25,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	all := o.plannedView(in.Lanes).nodes
 	var endangered []string
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
-		endangered = o.weigh(c, w, id, o.outlook(changes{nodes: o.Nodes}, all, in.Lanes).without(id))
+		endangered = o.weigh(c, w, id, o.declaredChanges(in.Lanes).madeTo(all).inService().without(id))
 	}
 	partings := func(w workload, all nodes) []plan.Effect {
 		return append(o.partings(w, all, id, away), o.vacatedPorts(w, all, id, away)...)
@@ -133,12 +133,12 @@ func (d draining) evacuate(f plan.Facts, w workload, me node, all nodes) steps.M
 		tasks := w.tasks[x.ID]
 		unplaced := slices.IndexFunc(tasks, task.unplaced)
 		current := func(t task) bool { return t.Spec.ForceUpdate == x.Spec.TaskTemplate.ForceUpdate }
-		switch fate := p.fateOf(x); {
+		switch fate := p.Fate(x.ID); {
 		case d.mayKill && (p.takers(x) == nil || unplaced >= 0):
 		case p.takers(x) == nil:
 			waiting = "no other node can run " + x.Spec.Name
-		case fate.stops() && !d.mayKill && !x.movesWithoutGap(here):
-			waiting = fmt.Sprintf("no other node has room for %s (%s)", x.Spec.Name, strings.Join(fate.scarce, ", "))
+		case fate.Stops() && !d.mayKill && !x.movesWithoutGap(here):
+			waiting = fmt.Sprintf("no other node has room for %s (%s)", x.Spec.Name, strings.Join(fate.Scarce, ", "))
 		case !x.movesWithoutGap(here), d.unfinished[x.ID]:
 		case me.Spec.Availability != paused:
 			return set(paused)
@@ -209,6 +209,7 @@ func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	after.Spec.Availability = m.availability() // the gate sets it
 	e.Notes = append(e.Notes, fmt.Sprintf("the node returns to service as declared: its availability goes "+
 		"from %q to %q", me.Spec.Availability, after.Spec.Availability))
+	e.Transition = nodeEdit{me, after}
 	e.Returned = []plan.EffectFinder{evictions{operator{m, v.api}, me, after}}
 	return e
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
 
 // hazard is something that a drain may do to a service.
@@ -59,8 +60,8 @@ func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) 
 		if tasks += here; here == 0 {
 			continue
 		}
-		f := p.fateOf(x)
-		if f.stops() {
+		f := p.Fate(x.ID)
+		if f.Stops() {
 			endangered = append(endangered, x.Spec.Name)
 		}
 		found := append(w.restartHazards(x, id, p), w.roomHazards(x, id, p, f)...)
@@ -87,18 +88,18 @@ func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) 
 }
 
 // detail follows the name of a service in the note.
-func (h hazard) detail(f fate) string {
+func (h hazard) detail(f placement.Fate) string {
 	switch h {
 	case noRoom, heldBack:
-		return " (" + strings.Join(f.scarce, ", ") + ")"
+		return " (" + strings.Join(f.Scarce, ", ") + ")"
 	case thinnedOut:
-		return fmt.Sprintf(" (%d of %d)", f.staying+f.room, f.staying+f.moving)
+		return fmt.Sprintf(" (%d of %d)", f.Staying+f.Room, f.Staying+f.Moving)
 	}
 	return ""
 }
 
 // restartHazards are those of replacing the tasks that a service has on a node, wherever the new ones run.
-func (w workload) restartHazards(x service, id string, p placement) (found []hazard) {
+func (w workload) restartHazards(x service, id string, p schedule) (found []hazard) {
 	if x.Spec.FollowsLatest() {
 		found = append(found, newerImage)
 	}
@@ -121,23 +122,23 @@ func (w workload) restartHazards(x service, id string, p placement) (found []haz
 }
 
 // roomHazards are those of finding other nodes for these tasks.
-func (w workload) roomHazards(x service, id string, p placement, f fate) (found []hazard) {
+func (w workload) roomHazards(x service, id string, p schedule, f placement.Fate) (found []hazard) {
 	here, elsewhere := w.serving(x, id)
 	updated := elsewhere == 0 && x.movesWithoutGap(here)
 	switch {
 	case x.isJob(), x.neverRestarts(), w.unfinished(x):
 		return nil
-	case f.stops() && !w.mayMove(x, id, p.takers(x), lasting):
+	case f.Stops() && w.parting(x, id, p.takers(x), lasting) == placement.Stays:
 		return []hazard{noNode}
-	case f.stops() && updated:
+	case f.Stops() && updated:
 		return []hazard{heldBack}
-	case f.stops():
+	case f.Stops():
 		return []hazard{noRoom}
 	}
 	if elsewhere == 0 && !updated {
 		found = append(found, gap)
 	}
-	if f.room < f.moving && x.Spec.Mode.Global == nil {
+	if f.Room < f.Moving && x.Spec.Mode.Global == nil {
 		found = append(found, thinnedOut)
 	}
 	return found

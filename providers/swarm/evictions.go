@@ -17,10 +17,16 @@ type evictions struct {
 	before, after node
 }
 
+// edit tells the finders of all changes that a node gets other settings, and adds its evictions.
+func (o operator) edit(c *plan.Change, before, after node) {
+	c.Transition = nodeEdit{before, after}
+	c.Finders = append(c.Finders, evictions{o, before, after})
+}
+
 // mayEvict adds the evictions of a node to its change. It also has the tasks read, so that the node's gate waits for
 // their successors.
 func (o operator) mayEvict(c *plan.Change, in plan.Input, before, after node) {
-	c.Finders = append(c.Finders, evictions{o, before, after})
+	o.edit(c, before, after)
 	host, answers := providers.First(o.Managers, func(host string) bool { return in.Lanes[host] != nil })
 	if _, err := o.workload(in.Lanes); err != nil && answers {
 		c.Wants = map[string][]plan.Query{host: askWorkload(o.API())}
@@ -83,20 +89,20 @@ func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
 				}
 			}
 		}
-		var after placement
+		var after schedule
 		if len(evicted) > 0 {
-			after = v.withJobs(q, lane, w).placeOn(v.prospect(q, all))
+			after = v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService())
 		}
 		for _, x := range evicted {
 			e := tasksEvicted.On("tasks of the service "+x.Spec.Name, "they are on "+v.before.name()+", and "+why,
 				constrainFirst(x))
 			e.FollowsTask = true
-			f := after.fateOf(x)
-			if f.staying == 0 {
+			f := after.Fate(x.ID)
+			if f.Staying == 0 {
 				e.Detail += "; it has downtime"
 			}
-			if f.room < f.moving && x.Spec.Mode.Global == nil {
-				e.Detail += fmt.Sprintf("; it may keep only %d of %d tasks", f.staying+f.room, f.staying+f.moving)
+			if f.Room < f.Moving && x.Spec.Mode.Global == nil {
+				e.Detail += fmt.Sprintf("; it may keep only %d of %d tasks", f.Staying+f.Room, f.Staying+f.Moving)
 			}
 			if reason := v.staysDown(q, x, w, after); reason != "" && !x.Spec.undeclared(q) {
 				e.Detail = reason
@@ -136,7 +142,7 @@ func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
 }
 
 // staysDown says why the other nodes don't make up for the evicted tasks of a service; "" if they do.
-func (v evictions) staysDown(q *plan.Inquiry, x service, w workload, after placement) string {
+func (v evictions) staysDown(q *plan.Inquiry, x service, w workload, after schedule) string {
 	switch {
 	case x.isJob():
 		return "the job on " + v.before.name() + " ends before it is complete"

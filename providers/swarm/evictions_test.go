@@ -94,7 +94,7 @@ func TestUpdateDoesNotCountOnADrainOutsideTheRun(t *testing.T) {
 	for want, planned := range map[string][]plan.Planned{
 		"": {drain}, "leaves behind the volume rows of the service db: data-loss": nil,
 	} {
-		if got := summary(e.unforeseen(s.reached(&plan.Inquiry{Planned: planned}, all))); got != want {
+		if got := summary(e.unforeseen(s.changesIn(&plan.Inquiry{Planned: planned}).madeTo(all))); got != want {
 			t.Errorf("with %d changes: %q", len(planned), got)
 		}
 	}
@@ -131,7 +131,8 @@ func TestRunningJobTakesRoom(t *testing.T) {
 		respond(f, askTasks(v.api), `[{"ServiceID": "db", "NodeID": "2"}]`)
 		respond(f, Get(v.api, "/tasks"+filter("node", "2")), `[]`)
 		respond(f, Get(v.api, "/tasks"+filter("desired-state", "complete")),
-			`[{"ServiceID": "job", "NodeID": "1", "DesiredState": "complete", "Status": {"State": "`+state+`"}}]`)
+			`[{"ServiceID": "job", "NodeID": "1", "DesiredState": "complete", "Status": {"State": "`+state+`"},
+			"Spec": {`+reserves+`}}]`)
 		if got := v.find(inquiryWith(f), "w1"); len(got) != 1 || got[0].Needs != needs {
 			t.Errorf("beside a job that is %s: %+v", state, got)
 		}

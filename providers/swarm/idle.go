@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -76,7 +77,8 @@ func (d idleData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		}
 		for _, m := range x.Spec.data() {
 			if d.hasFiles(q, lane, x.Spec.Name, m) {
-				effects = append(effects, x.Spec.leftBehind(m, me, "that node leaves the swarm", copyFirst))
+				why, remedy := x.Spec.explain(placement.NodeLeaves, me)
+				effects = append(effects, x.Spec.leftBehind(m, me, why, remedy))
 			}
 		}
 	}

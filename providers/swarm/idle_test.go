@@ -9,7 +9,7 @@ import (
 
 func TestFirstTasksMayMissTheirVolume(t *testing.T) {
 	s := &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.1"}, {Name: "w2", Address: "10.0.0.2"}}}
-	all := s.planned(nil)
+	all := s.declaredChanges(nil).madeTo(nil)
 	all[0].ID, all[1].ID = "1", "2"
 	listing := func(body string) plan.Facts {
 		return plan.Facts{s.local("/volumes").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
@@ -112,7 +112,7 @@ func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
 
 func TestStoppedEngineMayHoldTheData(t *testing.T) {
 	s := &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.1"}}}
-	holder := s.planned(nil)[0]
+	holder := s.declaredChanges(nil).madeTo(nil)[0]
 	holder.Status.State = "ready" // the managers notice late
 	d := waitingData{operator: operator{member: member{s, Node{Name: "w2"}}}}
 	if !d.mayHold(inquiryWith(plan.Facts{}), holder, service{}, mount{Type: "volume", Source: "orders"}) {

@@ -9,7 +9,7 @@ import (
 // LostNodes returns the finder of an update whose tasks have no node once the run has changed the swarm. The facts must
 // have the list of nodes.
 func (s *Swarm) LostNodes(f plan.Facts, u Update) plan.EffectFinder {
-	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	all := s.nodesIn(f)
 	return lostNodes{s, u, all}
 }
 
@@ -27,7 +27,8 @@ type lostNodes struct {
 func (l lostNodes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	u := l.update
 	takes := func(n node) bool { return n.Spec.Availability == active && u.To.admits(n) }
-	if !u.Replaces || u.Tasks == 0 || len(u.Nodes) == 0 || slices.ContainsFunc(l.swarm.prospect(q, l.nodes), takes) {
+	remaining := l.swarm.changesIn(q).madeTo(l.nodes).inService()
+	if !u.Replaces || u.Tasks == 0 || len(u.Nodes) == 0 || slices.ContainsFunc(remaining, takes) {
 		return nil
 	}
 	return []plan.Effect{updateHasNoNode.On("the update of the service "+u.From.Name,

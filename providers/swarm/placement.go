@@ -3,176 +3,163 @@ package swarm
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
+	"github.com/clusterform/clusterform/steps"
 )
 
-// All tasks that a plan displaces compete for the nodes that remain. Swarm places them one by one, in no fixed order,
-// and never moves one to make room for another. So a service can only count on the room that its rivals can't take.
+// This file describes a swarm to package placement, which decides for drains, labels, deployments and restores where
+// tasks may run.
 
-// placement is a swarm in which only some nodes keep their tasks.
-type placement struct {
-	sites   []site             // the nodes that take new tasks
-	staying map[string]int     // by the id of a service: the tasks that keep serving
-	moving  map[string]int     // the same for the tasks that must leave their node
-	seekers []seeker           // the least flexible first
-	options map[string][]*site // by the id of a seeker: the sites that it could use if they were empty
-}
+// key identifies a node in package placement, also one that has yet to join.
+func (n node) key() string { return cmp.Or(n.ID, "new "+n.name()) }
 
-// site is a node with what its remaining tasks use.
-type site struct {
-	node
-	used usage
-}
+// nodeIndex has nodes by their keys. If it is open whether a node has changed yet, it has both forms.
+type nodeIndex map[string]nodes
 
-// seeker is a service with tasks that look for a node.
-type seeker struct {
-	service
-	tasks int
-}
-
-// placeOn returns what becomes of a workload if only these nodes remain, with these labels and roles.
-func (w workload) placeOn(remaining nodes) placement {
-	p := placement{staying: map[string]int{}, moving: map[string]int{}, options: map[string][]*site{}}
-	byID := map[string]site{}
-	for _, n := range remaining {
-		byID[n.ID] = site{n, usage{}}
-		if n.Spec.Availability != paused {
-			p.sites = append(p.sites, byID[n.ID])
-		}
+func (ns nodes) index() nodeIndex {
+	index := nodeIndex{}
+	for _, n := range ns {
+		index[n.key()] = append(index[n.key()], n)
 	}
-	delete(byID, "") // nodes that have yet to join have no tasks
-	for _, x := range w.services {
-		seeking := 0
-		for _, t := range w.tasks[x.ID] {
-			at, remains := byID[t.NodeID]
-			stays := remains && x.Spec.admits(at.node)
-			switch {
-			case stays && t.serves():
-				p.staying[x.ID]++
-			case !stays && t.NodeID != "":
-				p.moving[x.ID]++
-			}
-			if stays {
-				at.used.add(x.demands(at.node), 1)
-			} else {
-				seeking++
-			}
-		}
-		if x.Spec.Mode.Global != nil {
-			seeking = len(p.sites)
-		}
-		if seeking > 0 {
-			p.seek(seeker{x, seeking})
-		}
-	}
-	slices.SortStableFunc(p.seekers, func(a, b seeker) int {
-		return cmp.Or(cmp.Compare(len(p.options[a.ID]), len(p.options[b.ID])),
-			cmp.Compare(b.Spec.reserves().MemoryBytes, a.Spec.reserves().MemoryBytes))
+	return index
+}
+
+func (i nodeIndex) keys() []string { return slices.Collect(maps.Keys(i)) }
+
+// among returns a service without its tasks. open reports whether a node takes new tasks at all.
+func (s ServiceSpec) among(index nodeIndex, open func(node) bool) placement.Workload {
+	takes := func(n node) bool { return open(n) && s.suits(n) }
+	return placement.Workload{Demands: s.uses(s.reserves()), Global: s.Mode.Global != nil, OnePerNode: s.onePerNode(),
+		Keeps: func(key string) bool { return slices.ContainsFunc(index[key], s.admits) },
+		Takes: func(key string) bool { return slices.ContainsFunc(index[key], takes) }}
+}
+
+func (w workload) tasksOf(x service) []placement.Task {
+	return providers.Map(w.tasks[x.ID], func(t task) placement.Task {
+		return placement.Task{Node: t.NodeID, Serves: t.serves(), Uses: x.Spec.uses(t.Spec.Resources.Reservations)}
 	})
-	return p
 }
 
-func (p *placement) seek(x seeker) {
-	p.seekers = append(p.seekers, x)
-	for i := range p.sites {
-		if x.Spec.suits(p.sites[i].node) {
-			p.options[x.ID] = append(p.options[x.ID], &p.sites[i])
-		}
+// schedule is a swarm in which only some nodes keep their tasks.
+type schedule struct {
+	placement.Schedule
+	nodes nodes
+}
+
+// placeOn returns what becomes of a workload if only these nodes remain, with these labels and roles. Large tasks go
+// first.
+func (w workload) placeOn(remaining nodes) schedule {
+	larger := func(a, b service) int {
+		return cmp.Compare(b.Spec.reserves().MemoryBytes, a.Spec.reserves().MemoryBytes)
 	}
+	state, index := placement.State{Nodes: providers.Map(remaining, node.offer)}, remaining.index()
+	for _, x := range slices.SortedStableFunc(slices.Values(w.services), larger) {
+		next := x.Spec.among(index, node.unpaused)
+		next.ID, next.Tasks = x.ID, w.tasksOf(x)
+		state.Workloads = append(state.Workloads, next)
+	}
+	return schedule{state.Schedule(), remaining}
 }
 
 // takers returns the nodes that could take a displaced task of a service if they were empty.
-func (p placement) takers(x service) nodes {
-	return providers.Map(p.options[x.ID], func(at *site) node { return at.node })
+func (p schedule) takers(x service) nodes {
+	keys := p.Takers(x.ID)
+	return providers.Filter(p.nodes, func(n node) bool { return slices.Contains(keys, n.key()) })
 }
 
-// fate is what is left of the tasks of a service.
-type fate struct {
-	staying, moving int
-	room            int      // how many of the moving tasks are sure to find a node
-	scarce          []string // what the others may lack; nil if no node could take them anyway
+// absence says for how long a node takes no tasks.
+type absence int
+
+const (
+	brief     absence = iota // it returns before the nodes that are declared as drained
+	lasting                  // any other node may return first
+	permanent                // it leaves the swarm
+)
+
+// parting says what becomes of a service's data on a node whose tasks stop. A task that none of the possible nodes can
+// take waits for its own.
+func (w workload) parting(x service, id string, possible nodes, away absence) placement.Parting {
+	index := possible.index()
+	index[id] = nil
+	if away == permanent {
+		delete(index, id)
+	}
+	next := x.Spec.among(index, func(n node) bool { return away != brief || n.active() })
+	next.Keeps = nil // other constraints of the node are another change
+	next.Tasks = providers.Filter(w.tasksOf(x), func(t placement.Task) bool { return t.Node != id })
+	next.New = len(w.tasks[x.ID]) - len(next.Tasks)
+	return next.Parting(id, index.keys())
 }
 
-func (f fate) stops() bool { return f.moving > 0 && f.staying+f.room == 0 }
+// among returns the service after the update. Swarm chooses the tasks that a scale-down ends, so none is sure to stay.
+func (u Update) among(index nodeIndex) placement.Workload {
+	next := u.To.among(index, node.active)
+	if u.Replaces || u.Tasks < len(u.Nodes) || len(u.Nodes) == 0 {
+		next.New = u.Tasks
+	} else {
+		next.Tasks = providers.Map(u.Nodes, func(id string) placement.Task { return placement.Task{Node: id} })
+	}
+	return next
+}
 
-// fateOf returns the worst case for a service, if it can't use the excluded nodes.
-func (p placement) fateOf(x service, excluded ...string) fate {
-	f := fate{staying: p.staying[x.ID], moving: p.moving[x.ID]}
-	placed := map[string]int{} // tasks of rivals, by their service
-	for _, at := range p.options[x.ID] {
-		if f.room < f.moving && !slices.Contains(excluded, at.name()) {
-			room, scarce := p.contest(x, at, f.moving-f.room, placed)
-			f.room, f.scarce = f.room+room, append(f.scarce, scarce...)
+// Room is what the nodes offer the tasks of an update now.
+type Room struct {
+	// Admitted counts the active nodes that meet the constraints. Suited of these have the platform and the plugins.
+	Admitted, Suited int
+	// All is the fate of all wanted tasks in place of the old ones, and Spare that of one more beside them.
+	All, Spare placement.Fate
+}
+
+// AskTasks lists the tasks that run, wait or are being removed.
+func (s *Swarm) AskTasks() steps.Ask {
+	return Get(s.API(), "/tasks"+filter("desired-state", "ready", "running", "remove"))
+}
+
+// Room checks an update. ending names a service that is removed first. The facts must have the lists of nodes,
+// services and networks, and AskTasks.
+func (s *Swarm) Room(f plan.Facts, u Update, ending string) Room {
+	services, _ := cached[[]service](s, "", f, Get(s.API(), "/services")) // the caller has read them too
+	tasks, _ := cached[[]task](s, "", f, s.AskTasks())
+	w := newWorkload(services, providers.Filter(tasks, func(t task) bool { return t.DesiredState != "remove" }))
+	spec := *u.To
+	spec.networkDrivers = s.networkDrivers(f, spec)
+	admitted := s.nodesIn(f).inService().where(node.active).where(spec.admits)
+	suited := admitted.where(spec.suits)
+	if spec.Mode.Global != nil {
+		u.Tasks = len(suited)
+	}
+	return Room{Admitted: len(admitted), Suited: len(suited),
+		All: w.start(spec, u.Tasks, suited, ending, spec.Name), Spare: w.start(spec, 1, suited, ending)}
+}
+
+// start returns the fate of new tasks on some nodes, beside the tasks there of all services but the ended ones.
+func (w workload) start(spec ServiceSpec, tasks int, on nodes, ended ...string) placement.Fate {
+	index := on.index()
+	present := placement.Workload{ID: "present"}
+	isThere := func(t placement.Task) bool { return index[t.Node] != nil }
+	for _, x := range w.services {
+		if !slices.Contains(ended, x.Spec.Name) {
+			present.Tasks = append(present.Tasks, providers.Filter(w.tasksOf(x), isThere)...)
 		}
 	}
-	f.scarce = providers.SortedSet(f.scarce)
-	return f
+	next := spec.among(index, node.active)
+	next.ID, next.New = "next", tasks
+	state := placement.State{Nodes: providers.Map(on, node.offer), Workloads: []placement.Workload{present, next}}
+	return state.Schedule().Fate(next.ID)
 }
 
-// contest lets the rivals of a service go first on a site, and returns the room that is left for the wanted tasks.
-// It counts in placed only those rivals that have made a difference.
-func (p placement) contest(x service, at *site, wanted int, placed map[string]int) (room int, scarce []string) {
-	own, used := x.demands(at.node), maps.Clone(at.used)
-	left := func() int { return min(wanted, used.room(own)) }
-	var rivals []service
-	for _, rival := range p.seekers {
-		needs := rival.demands(at.node)
-		if rival.ID == x.ID || !overlap(own, needs) || !slices.Contains(p.options[rival.ID], at) {
-			continue
-		}
-		for left() > 0 && placed[rival.ID] < rival.tasks && used.room(needs) > 0 {
-			used.add(needs, 1)
-			rivals = append(rivals, rival.service)
-			placed[rival.ID]++
-		}
-	}
-	room, scarce = left(), used.scarce(own, wanted)
-	for _, rival := range slices.Backward(rivals) {
-		if used.add(rival.demands(at.node), -1); left() > room {
-			used.add(rival.demands(at.node), 1)
-		} else {
-			placed[rival.ID]--
-		}
-	}
-	return room, scarce
-}
-
-// usage has the sums of demands, by their resource.
-type usage map[string]float64
-
-func (u usage) add(demands []demand, tasks float64) {
-	for _, d := range demands {
-		u[d.resource] += tasks * d.amount
-	}
-}
-
-// room returns how many more tasks with these demands fit.
-func (u usage) room(demands []demand) int {
-	room := float64(math.MaxInt32)
-	for _, d := range demands {
-		room = min(room, (d.total-u[d.resource])/d.amount)
-	}
-	return max(0, int(room))
-}
-
-// scarce returns the resources that don't suffice for so many more tasks.
-func (u usage) scarce(demands []demand, tasks int) (resources []string) {
-	for _, d := range demands {
-		if u.room([]demand{d}) < tasks {
-			resources = append(resources, d.resource)
-		}
-	}
-	return resources
-}
-
-// movable returns the services that lose tasks on these nodes, and that a placement expects to keep running. Swarm may
-// still find no node for them, because it has rules that a placement lacks.
+// movable returns the services that lose tasks on these nodes, and that the schedule expects to keep running. Swarm may
+// still find no node for them, because it has rules that the model lacks.
 func (w workload) movable(all nodes) []service {
 	p := w.placeOn(all.inService())
-	return providers.Filter(w.services, func(x service) bool { return p.moving[x.ID] > 0 && !p.fateOf(x).stops() })
+	return providers.Filter(w.services, func(x service) bool {
+		f := p.Fate(x.ID)
+		return f.Moving > 0 && !f.Stops()
+	})
 }
 
 // unscheduled describes one of the services that is down because no node takes its task; "" for none.

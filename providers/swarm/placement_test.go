@@ -24,6 +24,7 @@ func TestDrainCountsReservations(t *testing.T) {
 	for _, c := range [][2]string{{"db", "1"}, {"queue", "1"}, {"cache", "2"}} {
 		x, running := single(c[0], c[1])
 		x.Spec.TaskTemplate.Resources.Reservations.MemoryBytes = 100
+		running.Spec.Resources = x.Spec.TaskTemplate.Resources
 		services, tasks = append(services, x), append(tasks, running)
 	}
 	const both = "db (memory), queue (memory)"
@@ -94,6 +95,7 @@ func TestDisplacedTasksCompeteForRoom(t *testing.T) {
 		for i, d := range c.services {
 			x, running := single(fmt.Sprint(i), "")
 			decode(t, &x.Spec, "{"+d.spec+"}")
+			running.Spec.Resources = x.Spec.TaskTemplate.Resources
 			w.services = append(w.services, x)
 			for id := range strings.FieldsSeq(d.nodes) {
 				running.NodeID = strings.Trim(id, "-")
@@ -102,8 +104,8 @@ func TestDisplacedTasksCompeteForRoom(t *testing.T) {
 		}
 		var kept []string
 		for _, x := range w.services {
-			f := w.placeOn(remaining).fateOf(x)
-			kept = append(kept, fmt.Sprint(f.staying+f.room))
+			f := w.placeOn(remaining).Fate(x.ID)
+			kept = append(kept, fmt.Sprint(f.Staying+f.Room))
 		}
 		if got := strings.Join(kept, " "); got != c.want {
 			t.Errorf("%s: the services keep %s tasks, want %s", name, got, c.want)
@@ -129,6 +131,21 @@ func TestDrainWaitsForRoom(t *testing.T) {
 		d := draining{operator: operator{member: member{Swarm: new(Swarm)}}, id: "1", mayKill: mayKill}
 		if m := d.evacuate(nil, w, all[0], all); m.State != want || (m.Send != nil) != mayKill {
 			t.Errorf("with mayKill %t: %+v", mayKill, m)
+		}
+	}
+}
+
+func TestDrainNeedsTheDriverOfANetwork(t *testing.T) {
+	var other node
+	decode(t, &other, `{"ID": "2", "Description": {"Engine": {"Plugins": [{"Type": "Network", "Name": "overlay"}]}}}`)
+	for driver, kills := range map[string]bool{"overlay": false, "weave": true} {
+		x, running := single("db", "1")
+		decode(t, &running, `{"NetworksAttachments": [{"Network": {"DriverState": {"Name": "`+driver+`"}}}]}`)
+		var c plan.Change
+		w := newWorkload([]service{x}, []task{running})
+		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, w, "1", nodes{other})
+		if (c.Risk.Level == plan.Kills) != kills {
+			t.Errorf("%s: %+v, %q", driver, c.Risk, c.Notes)
 		}
 	}
 }

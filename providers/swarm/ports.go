@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 )
 
@@ -71,7 +72,7 @@ func portsOn(rule plan.Rule, ports []string, place, why string) []plan.Effect {
 // vacatedPorts returns the ports that stay closed on a node after its tasks have stopped.
 func (s *Swarm) vacatedPorts(w workload, all nodes, id string, away absence) (effects []plan.Effect) {
 	me, _ := all.find(func(n node) bool { return n.ID == id })
-	possible := slices.Concat(all, s.planned(all))
+	possible := s.declaredChanges(nil).around(all)
 	for _, x := range w.services {
 		closes := func(mode, why string) {
 			effects = append(effects, portsOn(portMayClose, x.Spec.fixedPorts(mode), me.name(), why)...)
@@ -80,7 +81,7 @@ func (s *Swarm) vacatedPorts(w workload, all nodes, id string, away absence) (ef
 		case x.Spec.fixedPorts(hostMode) == nil || !w.placed(x, id):
 		case away != brief:
 			closes(hostMode, x.Spec.Name+" no longer runs there")
-		case w.mayMove(x, id, possible, away):
+		case w.parting(x, id, possible, away) == placement.MayMove:
 			closes(hostMode, x.Spec.Name+" may move to another node with its port, and doesn't move back")
 		}
 		if away == permanent {
@@ -109,17 +110,18 @@ func (s *Swarm) MovedPorts(f plan.Facts, u Update) []plan.Effect {
 	if len(ports) == 0 {
 		return effects
 	}
-	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
-	after := s.planned(all).where(func(n node) bool { return n.Spec.Availability == active })
-	everywhere := global || u.Tasks >= len(after.where(u.To.admits))
+	after := s.declaredChanges(nil).madeTo(s.nodesIn(f)).where(node.active)
+	index := after.index()
+	next := u.among(index)
+	next.OnePerNode = true // any task can take over the port
 	for _, n := range after {
 		add := func(rule plan.Rule, why string) {
 			effects = append(effects, portsOn(rule, ports, n.name(), why)...)
 		}
 		switch holds := slices.Contains(u.Nodes, n.ID); {
 		case holds && !u.To.admits(n):
-			add(portMayClose, "that node doesn't meet the constraints")
-		case holds && !everywhere && (u.Replaces || u.Tasks < len(u.Nodes)):
+			add(portMayClose, notAdmitted)
+		case holds && next.Parting(n.ID, index.keys()) == placement.MayMove:
 			add(portMayClose, "possibly, because Swarm may choose other nodes for the tasks")
 		case !holds && u.To.admits(n) && !u.From.admits(n):
 			add(portMayOpen, "the new constraints let a task run there")

@@ -33,7 +33,7 @@ type prerequisites struct {
 // Effects implements plan.EffectFinder.
 func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, all := p.survey(q, lane)
-	after := p.withJobs(q, lane, w).placeOn(p.prospect(q, all).without(p.id))
+	after := p.withJobs(q, lane, w).placeOn(p.changesIn(q).madeTo(all).inService().without(p.id))
 	for _, x := range w.services {
 		if !w.placed(x, p.id) {
 			continue
@@ -83,27 +83,27 @@ func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, othe
 }
 
 // homeless says why no task of a service may be left when those on a host stop; "" if one is sure to run.
-func (s *Swarm) homeless(q *plan.Inquiry, p placement, x service, from string) string {
-	if p.fateOf(x).staying > 0 {
+func (s *Swarm) homeless(q *plan.Inquiry, p schedule, x service, from string) string {
+	if p.Fate(x.ID).Staying > 0 {
 		return ""
 	}
 	var excluded, reasons []string
 	for _, n := range p.takers(x) {
 		if host, declared := s.hostOf(n); declared {
 			if reason := s.obstacle(q, x.Spec, from, host); reason != "" {
-				excluded, reasons = append(excluded, n.name()), append(reasons, reason)
+				excluded, reasons = append(excluded, n.key()), append(reasons, reason)
 			}
 		}
 	}
 	slices.Sort(reasons)
-	f := p.fateOf(x, excluded...)
-	noRoom := "it may find no room on the other nodes (" + strings.Join(f.scarce, ", ") + ")"
+	f := p.Fate(x.ID, excluded...)
+	noRoom := "it may find no room on the other nodes (" + strings.Join(f.Scarce, ", ") + ")"
 	switch {
-	case !slices.ContainsFunc(p.sites, func(at site) bool { return x.Spec.admits(at.node) }):
+	case !x.fits(p.nodes.where(node.unpaused)):
 		return "no active node meets its constraints any more"
 	case p.takers(x) == nil:
 		return "the other nodes lack its platform or its plugins"
-	case !f.stops():
+	case !f.Stops():
 		return ""
 	case reasons == nil:
 		return noRoom

@@ -31,7 +31,7 @@ func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 		}
 	}
 	w, all := r.survey(q, lane)
-	remaining := append(r.prospect(q, all).without(r.old.ID), next)
+	remaining := append(r.changesIn(q).madeTo(all).inService().without(r.old.ID), next)
 	for _, x := range w.services {
 		if x.Spec.admits(r.old) && !slices.ContainsFunc(remaining, x.Spec.admits) && !x.Spec.undeclared(q) {
 			effects = append(effects, lastNodeReplaced.On("the last node of the service "+x.Spec.Name,

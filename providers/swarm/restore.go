@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
@@ -111,13 +112,13 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			effects = append(effects, m.orphanedData(q, w, x, all)...)
 		}
 	}
-	present, possible := slices.Concat(all, m.planned(all)), slices.Concat(all, all.revertedTo(n.states))
+	present, possible := m.declaredChanges(nil).around(all), slices.Concat(all, all.revertedTo(n.states))
 	for _, on := range all.where(node.ready) {
 		stops := on.address() == m.Address
 		ends := func(t task) bool { return t.NodeID == on.ID && (stops || !spared[t.ID]) }
 		replaced := workload{tasks: w.tasks}
 		for _, x := range w.services {
-			if stops && w.mayMove(x, on.ID, present, brief) { // interruption names it
+			if stops && w.parting(x, on.ID, present, brief) != placement.Stays { // interruption names it
 				continue
 			}
 			then, restored := constraints[x.Spec.Name]

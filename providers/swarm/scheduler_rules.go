@@ -5,7 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
 
 // This file has the rules by which Swarm chooses nodes (SwarmKit, manager/scheduler/filter.go). What a node that has
@@ -26,54 +28,43 @@ type genericResource struct {
 	}
 }
 
-func (r Resources) count(kind string) (sum float64) {
+// amounts returns the resources by their names in messages.
+func (r Resources) amounts() map[string]float64 {
+	amounts := map[string]float64{"CPUs": r.NanoCPUs, "memory": r.MemoryBytes}
 	for _, g := range r.GenericResources {
-		if g.NamedResourceSpec.Kind == kind {
-			sum++
-		} else if g.DiscreteResourceSpec.Kind == kind {
-			sum += g.DiscreteResourceSpec.Value
+		if kind := g.NamedResourceSpec.Kind; kind != "" {
+			amounts[kind]++
+		} else {
+			amounts[g.DiscreteResourceSpec.Kind] += g.DiscreteResourceSpec.Value
 		}
 	}
-	return sum
+	return amounts
+}
+
+func (n node) offer() placement.Node {
+	if n.ID == "" {
+		return placement.Node{ID: n.key()}
+	}
+	return placement.Node{ID: n.key(), Has: n.Description.Resources.amounts()}
 }
 
 func (s ServiceSpec) reserves() Resources { return s.TaskTemplate.Resources.Reservations }
 
-// demand is the amount of a resource that one task takes, and the total that a node has.
-type demand struct {
-	resource      string
-	amount, total float64
-}
-
-func (x service) demands(n node) []demand {
-	wants, has := x.Spec.reserves(), n.Description.Resources
-	all := []demand{{"CPUs", wants.NanoCPUs, has.NanoCPUs}, {"memory", wants.MemoryBytes, has.MemoryBytes}}
-	for _, g := range wants.GenericResources {
-		kind := g.DiscreteResourceSpec.Kind
-		all = append(all, demand{kind, g.DiscreteResourceSpec.Value, has.count(kind)})
-	}
-	if n.ID == "" {
-		for i := range all {
-			all[i].total = math.Inf(1)
+// uses returns what a task of the service takes, with its own reservations.
+func (s ServiceSpec) uses(reserved Resources) (all []placement.Demand) {
+	for resource, amount := range reserved.amounts() {
+		if amount > 0 {
+			all = append(all, placement.Demand{Resource: resource, Amount: amount})
 		}
 	}
-	for _, port := range providers.SortedSet(x.Spec.fixedPorts(hostMode)) {
-		all = append(all, demand{port, 1, 1})
+	for _, port := range providers.SortedSet(s.fixedPorts(hostMode)) {
+		all = append(all, placement.Demand{Resource: port, Amount: 1, Limit: 1})
 	}
-	most := x.Spec.TaskTemplate.Placement.MaxReplicas
-	if x.Spec.Mode.Global != nil {
+	most := cmp.Or(s.TaskTemplate.Placement.MaxReplicas, math.MaxInt32)
+	if s.Mode.Global != nil {
 		most = 1
 	}
-	if most > 0 {
-		all = append(all, demand{"the limit per node of " + x.Spec.Name, 1, float64(most)})
-	}
-	return slices.DeleteFunc(all, func(d demand) bool { return d.amount <= 0 })
-}
-
-func overlap(a, b []demand) bool {
-	return slices.ContainsFunc(a, func(d demand) bool {
-		return slices.ContainsFunc(b, func(other demand) bool { return other.resource == d.resource })
-	})
+	return append(all, placement.Demand{Resource: "the limit per node of " + s.Name, Amount: 1, Limit: float64(most)})
 }
 
 // suits reports whether a node meets the constraints, can run the image, and has the plugins.
@@ -111,8 +102,31 @@ func (s ServiceSpec) plugins() (plugins []Plugin) {
 			plugins = append(plugins, Plugin{"Volume", name})
 		}
 	}
+	for _, name := range s.networkDrivers {
+		plugins = append(plugins, Plugin{"Network", name})
+	}
 	if name := s.TaskTemplate.LogDriver.Name; name != "" && name != "none" {
 		plugins = append(plugins, Plugin{"Log", name})
 	}
 	return plugins
+}
+
+// networkDrivers returns those of the networks that a spec joins. The predefined networks need none.
+func (s *Swarm) networkDrivers(f plan.Facts, spec ServiceSpec) (names []string) {
+	for _, joined := range spec.TaskTemplate.Networks {
+		if name, _ := s.network(f, joined.Target).Driver.(string); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// networkDrivers returns those of the networks that a task has joined.
+func (t task) networkDrivers() (names []string) {
+	for _, joined := range t.NetworksAttachments {
+		if name := joined.Network.DriverState.Name; name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -71,6 +71,9 @@ type node struct {
 		Leader             bool
 		Reachability, Addr string
 	}
+
+	// Only changes.madeTo sets these. arrives: it joins, or its engine comes back. leaves: it is no longer declared.
+	arrives, leaves bool
 }
 
 type nodeSpec struct {
@@ -80,6 +83,8 @@ type nodeSpec struct {
 }
 
 func (n node) ready() bool     { return n.Status.State == "ready" }
+func (n node) active() bool    { return n.Spec.Availability == active }
+func (n node) unpaused() bool  { return n.Spec.Availability != paused }
 func (n node) votes() bool     { return n.ManagerStatus != nil }
 func (n node) reachable() bool { return n.votes() && n.ManagerStatus.Reachability == "reachable" }
 func (n node) leads() bool     { return n.votes() && n.ManagerStatus.Leader }
@@ -109,7 +114,7 @@ func (ns nodes) where(match func(node) bool) nodes {
 
 // inService returns the nodes that keep their tasks.
 func (ns nodes) inService() nodes {
-	return ns.where(func(n node) bool { return n.ready() && n.Spec.Availability != drained })
+	return ns.where(func(n node) bool { return (n.ready() || n.arrives) && !n.leaves && n.Spec.Availability != drained })
 }
 
 func (ns nodes) without(id string) nodes { return ns.where(func(n node) bool { return n.ID != id }) }

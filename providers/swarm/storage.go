@@ -121,7 +121,7 @@ func (o operator) survey(q *plan.Inquiry, lane string) (workload, nodes) {
 // ExistingVolumes returns the finder of the options that an update sets in vain, and of the hidden or idle data that
 // it leaves behind. The facts must have the list of nodes.
 func (s *Swarm) ExistingVolumes(f plan.Facts, u Update) plan.EffectFinder {
-	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	all := s.nodesIn(f)
 	return existingVolumes{s, u, all}
 }
 
@@ -133,7 +133,7 @@ type existingVolumes struct {
 
 // Effects implements plan.EffectFinder.
 func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	u, after := e.update, e.swarm.reached(q, e.nodes)
+	u, after := e.update, e.swarm.changesIn(q).madeTo(e.nodes)
 	for i, n := range e.nodes {
 		host, declared := e.swarm.hostOf(n)
 		if declared && u.To.admits(after[i]) {
@@ -166,7 +166,7 @@ func (e existingVolumes) unforeseen(after nodes) []plan.Effect {
 	if found == nil {
 		return nil
 	}
-	return plan.Unannounced(e.update.partings(e.nodes, e.swarm.planned(e.nodes)), found)
+	return plan.Unannounced(e.update.partings(e.nodes, e.swarm.declaredChanges(nil).madeTo(e.nodes)), found)
 }
 
 var volumeKeepsOptions = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,

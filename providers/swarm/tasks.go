@@ -38,10 +38,11 @@ func (x *service) UnmarshalJSON(text []byte) error {
 	return cmp.Or(json.Unmarshal(text, (*fields)(x)), json.Unmarshal(text, &whole))
 }
 
-// template identifies the settings of a task. They may have secrets, so it keeps only a digest.
+// template identifies the settings of a task. They may have secrets, so it keeps most only as a digest.
 type template struct {
 	ForceUpdate uint64
-	digest      string // of the other fields
+	Resources   struct{ Reservations Resources }
+	digest      string // of all fields but ForceUpdate
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -94,6 +95,8 @@ type ServiceSpec struct {
 		}
 	}
 	EndpointSpec struct{ Ports []relay.Port }
+
+	networkDrivers []string // the API has them only in networks and tasks
 }
 
 // reference puts a secret or a config into the tasks of a service.
@@ -122,6 +125,9 @@ type task struct {
 	ID, ServiceID, NodeID, DesiredState string
 	Spec                                template
 	Status                              struct{ State, Err string }
+	NetworksAttachments                 []struct {
+		Network struct{ DriverState struct{ Name string } }
+	}
 }
 
 func (t task) serves() bool { return t.DesiredState == "running" && t.Status.State == "running" }
@@ -149,14 +155,25 @@ func askTasksOn(api steps.API, node string) steps.Ask { return Get(api, "/tasks"
 
 func askNodes(api steps.API) steps.Ask { return Get(api, "/nodes") }
 
+// nodesIn returns the nodes in the facts of an app, which reports the error itself.
+func (s *Swarm) nodesIn(f plan.Facts) nodes {
+	all, _ := cached[nodes](s, "", f, askNodes(s.API()))
+	return all
+}
+
 func askWorkload(api steps.API) []plan.Query {
 	return []plan.Query{Get(api, "/services"), askTasks(api)}
 }
 
 func newWorkload(services []service, tasks []task) workload {
-	w := workload{services, map[string][]task{}}
+	w := workload{slices.Clone(services), map[string][]task{}}
 	for _, t := range tasks {
 		w.tasks[t.ServiceID] = append(w.tasks[t.ServiceID], t)
+	}
+	for i, x := range w.services {
+		if own := w.tasks[x.ID]; own != nil {
+			w.services[i].Spec.networkDrivers = own[0].networkDrivers()
+		}
 	}
 	return w
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
 
 // unnamedVolumes finds the files that the tasks on a node keep in volumes without a name. Only the node's engine
@@ -105,6 +106,7 @@ func (u unnamedVolumes) effect(s ServiceSpec, dir string) plan.Effect {
 
 var imageBypassesMount = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 	When:      "A new image has a `VOLUME` below a mount or in its place, which starts empty.",
+	Unless:    "None for logs, caches and temporary files.",
 	Unchecked: "an image that the node hasn't pulled yet"}
 
 // bypassedByImage returns the data on a host in whose place a new image has a volume without a name: below its mount,
@@ -132,9 +134,10 @@ func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects 
 			target := path.Clean(m.Target)
 			abandoned := slices.Contains(before, target) && !slices.Contains(after, target)
 			if (abandoned || strings.HasPrefix(dir, target+"/")) && !slices.Contains(u.Disposable, target) {
-				effects = append(effects, imageBypassesMount.On(u.From.nameOf(m),
+				bypassed := imageBypassesMount.On(u.From.nameOf(m),
 					fmt.Sprintf("the new image has VOLUME %s, which starts empty on %s", dir, host),
-					"Mount the data at that path."))
+					"Mount the data at that path.")
+				effects = append(effects, placement.Excuse(m.Source, bypassed))
 			}
 		}
 	}

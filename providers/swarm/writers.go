@@ -97,7 +97,7 @@ func (u Update) arrivals(before, after node) []mount {
 // SecondWriters returns the finder of the data that an update lets a service write beside one of the others, or beside
 // a container on a declared node. Of the others, only From and Nodes count. The facts must have the list of nodes.
 func (s *Swarm) SecondWriters(f plan.Facts, u Update, others []Update) plan.EffectFinder {
-	all, _ := cached[nodes](s, "", f, Get(s.API(), "/nodes")) // the caller has read them too
+	all := s.nodesIn(f)
 	return secondWriters{s, u, others, all}
 }
 
@@ -110,7 +110,7 @@ type secondWriters struct {
 
 // Effects implements plan.EffectFinder.
 func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	after := w.swarm.reached(q, w.nodes)
+	after := w.swarm.changesIn(q).madeTo(w.nodes)
 	for i, n := range w.nodes {
 		for _, m := range w.update.arrivals(n, after[i]) {
 			if writers := w.writers(q, n, m); writers != nil {

@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -95,24 +94,22 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Impossible = "A global app has one task on each node, so it can't be scaled. Change its constraints."
 	case s.Exists && !s.Replaces && s.Wanted <= s.Instances:
 	default:
-		c.Impossible = a.unplaceable(in, v, want, s.Wanted, startsFirst && s.Running > 0)
+		c.Impossible = a.unplaceable(in, v.update(s, want), want, startsFirst && s.Running > 0)
 		if c.Impossible != "" && swarmChanges {
 			c.Impossible, c.Unchecked = "", "they don't fit now, but this plan changes the swarm first"
-		} else if rival := a.sharesPort(in, v, want); rival != "" && swarmChanges {
-			c.Unchecked = "this plan changes the swarm first, which may move " + rival + " with the same host port"
+		} else if rivals := a.portHolders(in, want); rivals != nil && swarmChanges {
+			c.Unchecked = "this plan changes the swarm first, which may move " + rivals[0].name() +
+				" with the same host port"
 		}
 	}
 	return c
 }
 
-// sharesPort returns another service that has one of the host ports of a spec; "" for none.
-func (a App) sharesPort(in plan.Input, v view, want object) string {
-	services, _ := a.neighbours(in)
+// portHolders returns the other services that have one of the host ports of a spec.
+func (a App) portHolders(in plan.Input, want object) []service {
+	others, _ := a.neighbours(in)
 	wanted := func(p daemon.Port) bool { return slices.Contains(hostPorts(want), p) }
-	other, _ := providers.First(services, func(x service) bool {
-		return x.ID != v.ID && slices.ContainsFunc(hostPorts(x.Spec), wanted)
-	})
-	return other.name()
+	return providers.Filter(others, func(x service) bool { return slices.ContainsFunc(hostPorts(x.Spec), wanted) })
 }
 
 // twin returns the service whose name differs from the app's at most in case; "" for none.
@@ -164,19 +161,13 @@ func (a App) withoutProbe(v view, want object) (notes []string) {
 	return providers.SortedSet(notes)
 }
 
-// neighbours returns the services and tasks that exist when the app starts. An app that must not run twice starts
-// after the end of the one that it replaces.
-func (a App) neighbours(in plan.Input) ([]service, []task) {
-	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the errors
-	tasks, _ := read[[]task](a.Platform, in.Facts, a.everything().tasks)
-	old, found := providers.First(services, func(x service) bool {
-		return a.exclusive && x.name() != a.name && x.precedes(in)
-	})
-	if !found {
-		return services, tasks
-	}
-	return providers.Filter(services, func(x service) bool { return x.ID != old.ID }),
-		providers.Filter(tasks, func(t task) bool { return t.ServiceID != old.ID })
+// neighbours returns the other services that exist when the app starts. An app that must not run twice starts after
+// the end of the one that it replaces, which ending names.
+func (a App) neighbours(in plan.Input) (others []service, ending string) {
+	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the error
+	others = providers.Filter(services, func(x service) bool { return x.name() != a.name })
+	old, _ := providers.First(others, func(x service) bool { return a.exclusive && x.precedes(in) })
+	return providers.Filter(others, func(x service) bool { return x.ID != old.ID }), old.name()
 }
 
 // precedes reports whether the app with this input replaces the service.
@@ -184,78 +175,48 @@ func (x service) precedes(in plan.Input) bool { return slices.ContainsFunc(in.Pr
 
 func (x service) is(c plan.Orphan) bool { return c.Data[nameKey] == x.name() }
 
-// unplaceable says why the nodes can't run this many tasks of a spec, "" if they can. spare says that a
-// new task must also fit beside the old ones.
-func (a App) unplaceable(in plan.Input, v view, want object, tasks int, spare bool) string {
-	services, all := a.neighbours(in)
-	holders := map[string]bool{} // ids of the services that have one of its fixed ports
-	for _, p := range fixedPorts(want, "host", "ingress") {
-		for _, s := range services {
-			at := slices.IndexFunc(s.Endpoint.Ports, func(x relay.Port) bool {
-				return x.PublishedPort == p.PublishedPort && x.Protocol == cmp.Or(p.Protocol, "tcp")
-			})
-			if at >= 0 && s.ID != v.ID && (p.PublishMode != "host" || s.Endpoint.Ports[at].PublishMode != "host") {
-				return fmt.Sprintf("The service %s has the port %d. Use another one.", s.name(), p.PublishedPort)
-			}
-			holders[s.ID] = holders[s.ID] || at >= 0 && p.PublishMode == "host"
-		}
+// unplaceable says why the nodes can't run the tasks of an update to a spec, "" if they can. spare says that a new
+// task must also fit beside the old ones.
+func (a App) unplaceable(in plan.Input, u swarm.Update, want object, spare bool) string {
+	others, ending := a.neighbours(in)
+	if conflict := portConflict(want, others); conflict != "" {
+		return conflict
 	}
-	others, present := map[string][]task{}, map[string][]task{}
-	for _, t := range all {
-		if t.DesiredState != "remove" {
-			if present[t.NodeID] = append(present[t.NodeID], t); t.ServiceID != v.ID {
-				others[t.NodeID] = append(others[t.NodeID], t)
-			}
-		}
-	}
-	nodes, fit, beside, limits := eligible(want, v.nodes), 0, 0, []string(nil)
-	for _, n := range nodes {
-		room, limit := n.room(want, v.ID, others[n.ID], holders)
-		if get(want, global) != nil {
-			room, tasks = min(room, 1), len(nodes)
-		}
-		more, _ := n.room(want, v.ID, present[n.ID], holders)
-		fit, beside, limits = fit+room, beside+more, append(limits, limit)
-	}
-	limit := strings.Join(providers.SortedSet(limits), " and ")
+	room := a.swarm.Room(in.Facts, u, ending)
+	lacksRoom := room.All.Room < room.All.Moving
+	precedes := func(x service) bool { return x.precedes(in) }
 	switch {
-	case tasks == 0:
-	case len(nodes) == 0:
+	case u.Tasks == 0 && room.All.Moving == 0:
+	case room.Admitted == 0:
 		return "No active node meets the app's constraints. Change them, or the labels of the nodes."
-	case fit < tasks && slices.ContainsFunc(services, func(x service) bool { return holders[x.ID] && x.precedes(in) }):
+	case room.Suited == 0:
+		return "The nodes that meet its constraints lack the app's platform, or a plugin for its volumes, networks " +
+			"or logs. Install the plugin, or change these settings."
+	case lacksRoom && slices.ContainsFunc(a.portHolders(in, want), precedes):
 		return "The app that it replaces still has its fixed port. Set overlap = false to stop that first, or use " +
 			"another port."
-	case fit < tasks:
+	case lacksRoom:
 		return fmt.Sprintf("The nodes have room for %d of the app's %s, because of %s. Ask for less, or add nodes.",
-			fit, providers.Count(tasks, "task"), limit)
-	case spare && beside == 0:
+			room.All.Room, providers.Count(room.All.Moving, "task"), strings.Join(room.All.Scarce, " and "))
+	case spare && room.Spare.Room == 0:
 		return fmt.Sprintf("No new task fits beside the old ones, because of %s, so the update would never end. "+
-			`Set update_order = "stop-first" in swarm { … }, or add a node.`, limit)
+			`Set update_order = "stop-first" in swarm { … }, or add a node.`, strings.Join(room.Spare.Scarce, " and "))
 	}
 	return ""
 }
 
-// room returns how many tasks of a service fit on the node beside some tasks, and what limits that.
-func (n node) room(want object, id string, tasks []task, holders map[string]bool) (room int, limit string) {
-	room = math.MaxInt16
-	bound := func(what string, need, have float64, uses func(task) float64) {
-		for _, t := range tasks {
-			have -= uses(t)
+// portConflict names a service that has a fixed port of a spec, if that is an ingress port of either; "" for none.
+func portConflict(want object, others []service) string {
+	for _, p := range fixedPorts(want, "host", "ingress") {
+		conflicts := func(x relay.Port) bool {
+			same := x.PublishedPort == p.PublishedPort && x.Protocol == cmp.Or(p.Protocol, "tcp")
+			return same && (p.PublishMode != "host" || x.PublishMode != "host")
 		}
-		if need > 0 && have/need < float64(room) {
-			room, limit = max(0, int(have/need)), what
+		for _, s := range others {
+			if slices.ContainsFunc(s.Endpoint.Ports, conflicts) {
+				return fmt.Sprintf("The service %s has the port %d. Use another one.", s.name(), p.PublishedPort)
+			}
 		}
 	}
-	one := func(is bool) float64 { return map[bool]float64{true: 1}[is] }
-	reserves := func(field string) func(task) float64 {
-		return func(t task) float64 { return amount(t.Spec, "Resources.Reservations."+field) }
-	}
-	total, most := n.Description.Resources, amount(want, maxPerNode)
-	bound("cpus", amount(want, reserved+"NanoCPUs"), total.NanoCPUs, reserves("NanoCPUs"))
-	bound("memory", amount(want, reserved+"MemoryBytes"), total.MemoryBytes, reserves("MemoryBytes"))
-	bound("max_per_node", one(most > 0), most, func(t task) float64 { return one(t.ServiceID == id) })
-	bound("its fixed port", one(len(fixedPorts(want, "host")) > 0), 1, func(t task) float64 {
-		return one(holders[t.ServiceID])
-	})
-	return room, limit
+	return ""
 }

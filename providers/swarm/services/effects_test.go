@@ -66,6 +66,20 @@ func TestUpdatesNameData(t *testing.T) {
 	}
 }
 
+func TestLogsNeedNoConsent(t *testing.T) {
+	for _, dir := range []string{"/var/log/web", "/tmp/web"} {
+		volume := fmt.Sprintf("volume \"/out\" { host = %q }\n", dir)
+		e := withDatabase(t)
+		set(e.service("plain"), "Spec", database(t, volume, "").spec())
+		for _, update := range []string{volume + `env = { A = "b" }`, ""} {
+			effects := e.state(database(t, update, ""), plan.Input{}).Effects
+			if len(effects) != 1 || !strings.Contains(effects[0].Object, dir) || effects[0].Needs != "" {
+				t.Errorf("%s: %+v", update, effects)
+			}
+		}
+	}
+}
+
 func TestMountPointsKeepTheirData(t *testing.T) {
 	const (
 		shared = "volume \"/data\" {\nname = \"orders\"\ndata = \"shared\"\n}\n"

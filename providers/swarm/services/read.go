@@ -69,7 +69,7 @@ type scope struct{ services, tasks steps.Ask }
 
 // everything is what a plan reads, for all apps at once. It leaves out the tasks that have ended.
 func (p Platform) everything() scope {
-	return scope{p.get("/services"), p.filtered("/tasks", "desired-state", "ready", "running", "remove")}
+	return scope{p.get("/services"), p.swarm.AskTasks()}
 }
 
 // alone shows the app with all tasks that Swarm remembers. Both filters also match other names.

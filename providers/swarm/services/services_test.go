@@ -319,9 +319,9 @@ func TestCapacity(t *testing.T) {
 	lanes := map[string]plan.Facts{"s2": {swarm.IPVS().Key(): steps.OutputFact{Status: 1}}}
 	for body, want := range map[string]string{
 		"instances = 2\ncpus = 1.5":                                  "",
-		"instances = 3\ncpus = 1.5":                                  "2 of the app's three tasks, because of cpus",
-		"instances = 2\nport \"a\" { host = 8080 }":                  "two tasks, because of its fixed port",
-		"instances = 3\nswarm { max_per_node = 1 }":                  "because of max_per_node",
+		"instances = 3\ncpus = 1.5":                                  "2 of the app's three tasks, because of CPUs",
+		"instances = 2\nport \"a\" { host = 8080 }":                  "two tasks, because of port 8080",
+		"instances = 3\nswarm { max_per_node = 1 }":                  "because of the limit per node of web",
 		`swarm { constraints = ["node.labels.disk==SSD"] }`:          "",
 		`swarm { constraints = ["node.ip==10.78.0.0/16"] }`:          "No active node",
 		`swarm { networks = ["back"] }`:                              "",
@@ -338,6 +338,43 @@ func TestCapacity(t *testing.T) {
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q", body, got)
 		}
+	}
+}
+
+func TestDeploymentObeysAllRulesOfTheScheduler(t *testing.T) {
+	const lacking = "lack the app's platform, or a plugin"
+	e := captured(t)
+	add(e, "/networks", object{"Id": "w", "Name": "woven", "Driver": "weave"})
+	for _, n := range items(e, "/nodes") {
+		set(n, "Description.Engine.Plugins",
+			[]object{{"Type": "Log", "Name": "syslog"}, {"Type": "Network", "Name": "overlay"}})
+	}
+	tasks := func(fields string) string { return "spec = { TaskTemplate = { " + fields + " } }" }
+	for settings, want := range map[string]string{
+		tasks(`Resources = { Reservations = { GenericResources = ` +
+			`[{ DiscreteResourceSpec = { Kind = "gpu", Value = 1 } }] } }`): "because of gpu",
+
+		tasks(`Placement = { Platforms = [{ Architecture = "arm64" }] }`): lacking,
+		tasks(`Placement = { Platforms = [{ Architecture = "amd64" }] }`): "",
+		tasks(`LogDriver = { Name = "loki" }`):                            lacking,
+		tasks(`LogDriver = { Name = "syslog" }`):                          "",
+		`networks = ["woven"]`:                                            lacking,
+		`networks = ["back"]`:                                             "",
+	} {
+		got := e.state(declare(t, "swarm {\n"+settings+"\n}"), plan.Input{}).Impossible
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q", settings, got)
+		}
+	}
+}
+
+// The tasks that serve after a failed update don't have the reservations of the service.
+func TestOldTasksKeepTheirReservations(t *testing.T) {
+	const body = "name = \"plain\"\nswarm { constraints = [\"node.hostname==s1\"] }\n"
+	e := captured(t)
+	e.service("plain")["Spec"] = declare(t, body+"cpus = 64").spec()
+	if why := e.state(declare(t, body+"cpus = 1"), plan.Input{}).Impossible; why != "" {
+		t.Error(why)
 	}
 }
 
