@@ -8,7 +8,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 // attachments finds the containers of docker run or Compose that have joined a network of the swarm. They lose it when
@@ -212,26 +211,20 @@ var addressReused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 		"address to a task."}
 
 // newerAttachments finds the containers on workers whose addresses a backup doesn't reserve. They keep running, and the
-// restored manager hands out their addresses again.
-type newerAttachments struct {
-	swarm  *Swarm
-	states map[string]census.Node
-}
-
-// Effects implements plan.EffectFinder. It asks the workers, so it needs no quorum.
-func (a newerAttachments) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	for _, n := range a.swarm.Nodes {
-		f, _ := q.FactsBeyond(n.Name, a.swarm.local("/info"))
-		own, _ := a.swarm.engine(n.Name, f)
-		reserved := a.states[own.Swarm.NodeID].Attachments
-		if n.Name == lane || reserved == nil {
+// restored manager hands out their addresses again. It asks the workers, so it needs no quorum.
+func (c comparison) newerAttachments() (effects []plan.Effect) {
+	for _, n := range c.Nodes {
+		f, _ := c.q.FactsBeyond(n.Name, c.local("/info"))
+		own, _ := c.engine(n.Name, f)
+		reserved := c.then.NodeStates[own.Swarm.NodeID].Attachments
+		if n.Name == c.lane || reserved == nil {
 			continue
 		}
-		for _, c := range a.swarm.attachedOn(q, n.Name) {
-			if network := c.unreserved(reserved[c.id]); network != "" {
-				effects = append(effects, addressReused.On("the container "+c.name+" on "+n.Name,
+		for _, guest := range c.attachedOn(c.q, n.Name) {
+			if network := guest.unreserved(reserved[guest.id]); network != "" {
+				effects = append(effects, addressReused.On("the container "+guest.name+" on "+n.Name,
 					"it joined the network "+network+" after the backup, so the swarm may give its address "+
-						c.addresses[network]+" to a task",
+						guest.addresses[network]+" to a task",
 					"Stop the container first, and start it after the restore."))
 			}
 		}

@@ -195,32 +195,6 @@ func (s *Swarm) partings(w workload, all nodes, id string, away absence) (effect
 	return effects
 }
 
-var unknownVolumes = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-	When: "A node with running containers is drained, or gets other labels or another role, while no manager lists " +
-		"the tasks."}
-
-// workloadFinder finds effects in the tasks and nodes of a swarm.
-type workloadFinder struct {
-	operator
-	find func(workload, nodes) []plan.Effect
-}
-
-func (w workloadFinder) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, append(askWorkload(w.api), w.nodes())...)
-	own, _ := w.engine(lane, f)
-	all, err := Read[nodes](f, w.nodes())
-	load, other := readWorkload(f, w.api)
-	switch {
-	case err == nil && other == nil:
-		return w.find(load, all)
-	case own.ContainersRunning == 0:
-		return nil
-	}
-	e := unknownVolumes.On("the volumes on "+w.Node.Name, "no manager tells which tasks use them",
-		"Bring the managers back first.")
-	return []plan.Effect{IfSilent(e, f, append(askWorkload(w.api), w.nodes())...)}
-}
-
 // Update is a change of a service.
 type Update struct {
 	From ServiceSpec
@@ -231,6 +205,8 @@ type Update struct {
 	// Tasks is the number of tasks afterwards. Replaces says that all of them are new.
 	Tasks    int
 	Replaces bool
+	// AfterNodes says that the run changes the swarm first.
+	AfterNodes bool
 	// Disposable are the mount points whose data the new tasks can do without.
 	Disposable []string
 }

@@ -145,7 +145,7 @@ func TestDestroyNamesForeignObjects(tt *testing.T) {
 
 func TestRestoreNamesDataOfTasks(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
-	api := m.Engines("m1")
+	api := m.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
 	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
@@ -175,7 +175,7 @@ func TestRestoreNamesDataOfTasks(t *testing.T) {
 }
 
 func TestUnknownVolumesNeedConsent(t *testing.T) {
-	w := workloadFinder{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}}
+	w := vacancy{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}}
 	info := steps.HTTPFact{Status: 200, Body: []byte(`{"ContainersRunning": 1}`)}
 	facts := plan.Facts{w.local("/info").Key(): info}
 	for _, q := range append(askWorkload(w.api), w.nodes()) {
@@ -224,7 +224,7 @@ func TestSecondWriterBehindALink(t *testing.T) {
 	worker.Status.Addr = "10.0.0.2"
 	other := Update{From: ServiceSpec{Name: "db"}, Nodes: []string{worker.ID}}
 	other.From.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "bind", Source: "/srv/disk/db"}}
-	w := secondWriters{swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, others: []Update{other},
+	w := Deployment{swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, others: []Update{other},
 		update: Update{To: &ServiceSpec{Name: "report"}}}
 	for target, want := range map[string]int{"/srv/disk/db\n": 1, "/srv/db\n": 0} {
 		q := inquiryWith(plan.Facts{askRealPath("/srv/db").Key(): steps.OutputFact{Stdout: []byte(target)}})
@@ -235,18 +235,16 @@ func TestSecondWriterBehindALink(t *testing.T) {
 }
 
 func TestTwoWritersStartInOneRun(t *testing.T) {
-	s := &Swarm{}
-	starting := func(name, volume string) plan.EffectFinder {
+	starting := func(name, volume string) Update {
 		spec := ServiceSpec{Name: name}
 		spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: volume}}
-		return secondWriters{swarm: s, update: Update{To: &spec, Tasks: 1}, nodes: nodes{{ID: "1"}}}
+		return Update{To: &spec, Tasks: 1}
 	}
-	for volume, want := range map[string]int{"orders": 1, "other": 0} {
-		finders := []plan.EffectFinder{starting("one", "orders"), starting("two", volume)}
-		both := plan.Planned{Resource: new(plan.Resource), Change: plan.Change{Finders: finders}}
-		q := &plan.Inquiry{Planned: []plan.Planned{both}}
-		if effects := finders[0].Effects(q, ""); len(effects) != want {
-			t.Errorf("beside the volume %s: %+v", volume, effects)
+	for volume, want := range map[string]string{"orders": "shares the volume orders on 1", "other": ""} {
+		both := []Update{starting("one", "orders"), starting("two", volume)}
+		d := Deployment{swarm: new(Swarm), update: both[0], nodes: nodes{{ID: "1"}}}
+		if got := summary(d.Find(inquiryWith(nil), both)); got != want {
+			t.Errorf("beside the volume %s: %q", volume, got)
 		}
 	}
 }
@@ -255,8 +253,8 @@ func TestTwoTasksStartOnOneVolume(t *testing.T) {
 	spec := ServiceSpec{Name: "db"}
 	spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders"}}
 	for needs, from := range map[string]ServiceSpec{plan.AllowDataLoss: spec, "": {}} {
-		w := secondWriters{swarm: &Swarm{}, update: Update{From: from, To: &spec, Tasks: 2}, nodes: nodes{{ID: "1"}}}
-		if effects := w.Effects(&plan.Inquiry{}, ""); len(effects) != 1 || effects[0].Needs != needs {
+		w := Deployment{swarm: &Swarm{}, update: Update{From: from, To: &spec, Tasks: 2}, nodes: nodes{{ID: "1"}}}
+		if effects := w.Find(inquiryWith(nil), nil); len(effects) != 1 || effects[0].Needs != needs {
 			t.Errorf("from %q: %+v", from.Name, effects)
 		}
 	}
@@ -286,7 +284,7 @@ func TestSecondWriterThroughATemplate(t *testing.T) {
 	} {
 		other := Update{From: ServiceSpec{Name: "db"}, Nodes: []string{"1"}}
 		other.From.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: c.running}}
-		w := secondWriters{swarm: &Swarm{}, update: Update{To: &ServiceSpec{Name: "report"}}, others: []Update{other}}
+		w := Deployment{swarm: &Swarm{}, update: Update{To: &ServiceSpec{Name: "report"}}, others: []Update{other}}
 		got := w.writers(&plan.Inquiry{}, node{ID: "1"}, mount{Type: "volume", Source: c.arriving})
 		if len(got) != c.want {
 			t.Errorf("%+v: %q", c, got)

@@ -38,11 +38,11 @@ type demotion struct {
 
 // Effects implements plan.EffectFinder.
 func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	w, all := d.survey(q, lane)
+	w, all, _ := d.survey(q, lane)
 	staying := workload{tasks: w.tasks}
 	var names []string
 	for _, x := range w.services {
-		if w.placed(x, d.me.ID) && x.Spec.admits(d.me.withRole(roleWorker)) { // evictions finds the others
+		if w.placed(x, d.me.ID) && x.Spec.admits(d.me.withRole(roleWorker)) { // nodeChange finds the others
 			staying.services = append(staying.services, x)
 			names = append(names, x.Spec.Name)
 		}

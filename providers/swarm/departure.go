@@ -106,7 +106,6 @@ func (o operator) depart(c *plan.Change, in plan.Input, own info, v view, demote
 			c.Ops = append(c.Ops, o.demote(false))
 		}
 		c.Ops = append(c.Ops, o.drain(c, in, own, permanent), o.leave(false))
-		c.Finders = append(c.Finders, idleData{o, own.Swarm.NodeID})
 	default:
 		c.Ops = append(c.Ops, o.leave(true))
 	}

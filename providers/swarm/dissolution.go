@@ -46,12 +46,9 @@ func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if manages { // the other managers of its claim may be gone
 		s = &Swarm{Owner: s.Owner, Managers: []string{lane}, socket: s.socket}
 	}
-	list := Get(s.API(), "/nodes")
-	f, _ := q.Facts(lane, append(askWorkload(s.API()), list)...)
-	all, err := Read[nodes](f, list)
-	w, other := readWorkload(f, s.API())
-	if manages && (err != nil || other != nil) {
-		return unknownContents(f, append(askWorkload(s.API()), list)...)
+	w, all, listed := surveyAt(q, lane, s.API())
+	if manages && !listed {
+		return unknownContents(q.Known[lane], askSurvey(s.API())...)
 	}
 	w.services = slices.DeleteFunc(w.services, func(x service) bool { return x.Spec.Labels[OwnerLabel] == s.Owner })
 	_, survives := all.find(func(n node) bool {
@@ -64,7 +61,7 @@ func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if leader, found := all.find(node.leads); !found || leader.ID != d.own.Swarm.NodeID {
 		return nil
 	}
-	f, _ = q.Facts(lane, s.askObjects()...)
+	f, _ := q.Facts(lane, s.askObjects()...)
 	effects := s.foreignObjects(f)
 	for _, x := range w.services {
 		effects = append(effects, foreignServiceEnds.On("the service "+x.Spec.Name, endsWithSwarm, ""))

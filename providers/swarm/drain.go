@@ -23,25 +23,16 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	id := own.Swarm.NodeID
 	w, err := o.workload(in.Lanes)
 	all := o.plannedView(in.Lanes).nodes
-	var endangered []string
+	v := vacancy{operator: o, id: id, away: away, busy: own.ContainersRunning > 0, named: err == nil && all != nil}
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
-		endangered = o.weigh(c, w, id, o.declaredChanges(in.Lanes).madeTo(all).inService().without(id))
-	}
-	partings := func(w workload, all nodes) []plan.Effect {
-		return append(o.partings(w, all, id, away), o.vacatedPorts(w, all, id, away)...)
-	}
-	if err == nil && all != nil {
-		c.Effects = append(c.Effects, partings(w, all)...)
-	} else {
-		c.Finders = append(c.Finders, workloadFinder{o, partings})
-	}
-	if err != nil && own.ContainersRunning > 0 {
+		v.endangered = o.weigh(c, w, id, o.declaredChanges(in.Lanes).madeTo(all).inService().without(id))
+	} else if v.busy {
 		c.Notes = append(c.Notes, "the plan can't tell which services stop or have downtime: "+err.Error())
 	}
-	if own.ContainersRunning > 0 {
-		c.Finders = append(c.Finders, drainedVolumes{o}, hiddenPartings{o, id, away},
-			prerequisites{o, id, endangered}, awaitedJobs{o, id})
+	if v.named {
+		c.Effects = append(c.Effects, v.dataAndPorts(w, all)...)
 	}
+	c.Finders = append(c.Finders, v)
 	d := draining{operator: o, id: id, before: w.shortfalls(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
 	d.unfinished, d.moving = map[string]bool{}, map[string]service{}
 	for _, x := range w.stranded(id) {
@@ -210,7 +201,7 @@ func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	e.Notes = append(e.Notes, fmt.Sprintf("the node returns to service as declared: its availability goes "+
 		"from %q to %q", me.Spec.Availability, after.Spec.Availability))
 	e.Transition = nodeEdit{me, after}
-	e.Returned = []plan.EffectFinder{evictions{operator{m, v.api}, me, after}}
+	e.Returned = []plan.EffectFinder{nodeChange{operator{m, v.api}, me, after}}
 	return e
 }
 

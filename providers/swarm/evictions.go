@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -10,17 +11,17 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 )
 
-// evictions finds the tasks that Swarm stops because their node gets other labels or another role, and their data
-// (SwarmKit, manager/orchestrator/constraintenforcer).
-type evictions struct {
+// nodeChange finds what other labels, another role or another availability of a node do to tasks and their data. Swarm
+// stops the tasks whose constraints the node no longer meets (SwarmKit, manager/orchestrator/constraintenforcer).
+type nodeChange struct {
 	operator
-	before, after node
+	before, after node // before has no id if the node joins
 }
 
 // edit tells the finders of all changes that a node gets other settings, and adds its evictions.
 func (o operator) edit(c *plan.Change, before, after node) {
 	c.Transition = nodeEdit{before, after}
-	c.Finders = append(c.Finders, evictions{o, before, after})
+	c.Finders = append(c.Finders, nodeChange{o, before, after})
 }
 
 // mayEvict adds the evictions of a node to its change. It also has the tasks read, so that the node's gate waits for
@@ -34,23 +35,32 @@ func (o operator) mayEvict(c *plan.Change, in plan.Input, before, after node) {
 }
 
 // Effects implements plan.EffectFinder.
-func (v evictions) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	effects := v.find(q, lane)
-	if effects == nil || v.Drained { // a drain names the volumes itself
+func (v nodeChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	w, all, listed := v.survey(q, lane)
+	switch {
+	case v.before.ID == "":
+		return v.waitingData(q, w, all)
+	case !listed:
+		return v.withoutSurvey(q, lane)
+	}
+	evicted := v.evicted(q, lane, w)
+	effects := slices.Concat(v.excludedData(q, w, all, evicted), v.stoppedTasks(q, lane, w, all, evicted),
+		v.openedPorts(w), v.socketUsers(w), v.waitingData(q, w, all))
+	drains := v.Drained || !maps.Equal(v.before.Description.Engine.Labels, v.after.Description.Engine.Labels)
+	if evicted == nil || drains { // a drain names the volumes itself
 		return effects
 	}
-	w, _ := v.survey(q, lane)
-	return append(effects, v.unnamedOf(workload{services: v.evicted(q, lane, w)}).Effects(q, lane)...)
+	return append(effects, v.unnamedOf(workload{services: evicted}).Effects(q, lane)...)
 }
 
 // evicted returns the services and jobs whose tasks on the node stop.
-func (v evictions) evicted(q *plan.Inquiry, lane string, w workload) []service {
+func (v nodeChange) evicted(q *plan.Inquiry, lane string, w workload) []service {
 	placed := providers.Filter(w.services, func(x service) bool { return w.placed(x, v.before.ID) })
 	return providers.Filter(append(placed, v.runningJobs(q, lane, w, v.before.ID)...), v.excludes)
 }
 
 // excludes reports whether the node ceases to meet the constraints of a service.
-func (v evictions) excludes(x service) bool {
+func (v nodeChange) excludes(x service) bool {
 	return x.Spec.admits(v.before) && !x.Spec.admits(v.after)
 }
 
@@ -65,9 +75,24 @@ func (e engineClient) Relabelled(q *plan.Inquiry, labels map[string]string) []pl
 	if !listed {
 		return nil
 	}
-	v := evictions{operator{e.m, view.api}, me, me}
+	v := nodeChange{operator{e.m, view.api}, me, me}
 	v.after.Description.Engine.Labels = labels
-	return v.find(q, lane)
+	return v.Effects(q, lane)
+}
+
+const noLongerMeets = "that node no longer meets its constraints"
+
+// excludedData returns the data on the node whose services may no longer run there.
+func (v nodeChange) excludedData(q *plan.Inquiry, w workload, all nodes, evicted []service) (effects []plan.Effect) {
+	for _, x := range providers.Filter(w.services, v.excludes) {
+		runsHere := slices.ContainsFunc(evicted, func(other service) bool { return other.ID == x.ID })
+		for _, m := range x.Spec.data() {
+			if runsHere || w.idle(x, all) && v.hasFiles(q, v.Node.Name, x.Spec.Name, m) {
+				effects = append(effects, x.Spec.leftBehind(m, v.before, noLongerMeets, constrainFirst(x)))
+			}
+		}
+	}
+	return effects
 }
 
 var tasksEvicted = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
@@ -76,58 +101,52 @@ var tasksEvicted = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
 	Unless: "None if another task of the service is sure to run, or if its `app` block is removed. A running job, " +
 		"the restart condition `none` and an unfinished update always need it."}
 
-// find returns the evictions.
-func (v evictions) find(q *plan.Inquiry, lane string) []plan.Effect {
-	return workloadFinder{v.operator, func(w workload, all nodes) (effects []plan.Effect) {
-		const why = "that node no longer meets its constraints"
-		evicted := v.evicted(q, lane, w)
-		for _, x := range providers.Filter(w.services, v.excludes) {
-			runsHere := slices.ContainsFunc(evicted, func(other service) bool { return other.ID == x.ID })
-			for _, m := range x.Spec.data() {
-				if runsHere || w.idle(x, all) && v.hasFiles(q, v.Node.Name, x.Spec.Name, m) {
-					effects = append(effects, x.Spec.leftBehind(m, v.before, why, constrainFirst(x)))
-				}
-			}
+// stoppedTasks names the evicted services, and their host ports.
+func (v nodeChange) stoppedTasks(q *plan.Inquiry, lane string, w workload, all nodes, evicted []service) []plan.Effect {
+	if evicted == nil {
+		return nil
+	}
+	var effects []plan.Effect
+	after := v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService())
+	for _, x := range evicted {
+		e := tasksEvicted.On("tasks of the service "+x.Spec.Name,
+			"they are on "+v.before.name()+", and "+noLongerMeets, constrainFirst(x))
+		e.FollowsTask = true
+		f := after.Fate(x.ID)
+		if f.Staying == 0 {
+			e.Detail += "; it has downtime"
 		}
-		var after schedule
-		if len(evicted) > 0 {
-			after = v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService())
+		if f.Room < f.Moving && x.Spec.Mode.Global == nil {
+			e.Detail += fmt.Sprintf("; it may keep only %d of %d tasks", f.Staying+f.Room, f.Staying+f.Moving)
 		}
-		for _, x := range evicted {
-			e := tasksEvicted.On("tasks of the service "+x.Spec.Name, "they are on "+v.before.name()+", and "+why,
-				constrainFirst(x))
-			e.FollowsTask = true
-			f := after.Fate(x.ID)
-			if f.Staying == 0 {
-				e.Detail += "; it has downtime"
-			}
-			if f.Room < f.Moving && x.Spec.Mode.Global == nil {
-				e.Detail += fmt.Sprintf("; it may keep only %d of %d tasks", f.Staying+f.Room, f.Staying+f.Moving)
-			}
-			if reason := v.staysDown(q, x, w, after); reason != "" && !x.Spec.undeclared(q) {
-				e.Detail = reason
-			} else {
-				e = e.Waived()
-			}
-			effects = append(effects, e)
-			effects = append(effects, portsOn(portMayClose, x.Spec.fixedPorts(hostMode), v.before.name(),
-				x.Spec.Name+" no longer runs there")...)
+		if reason := v.staysDown(q, x, w, after); reason != "" && !x.Spec.undeclared(q) {
+			e.Detail = reason
+		} else {
+			e = e.Waived()
 		}
-		for _, x := range w.services {
-			if x.Spec.Mode.Global != nil && !v.Drained && !x.Spec.admits(v.before) && x.Spec.admits(v.after) {
-				effects = append(effects, portsOn(portMayOpen, x.Spec.fixedPorts(hostMode), v.before.name(),
-					"the global service "+x.Spec.Name+" starts there")...)
-			}
+		effects = append(effects, e)
+		effects = append(effects, portsOn(portMayClose, x.Spec.fixedPorts(hostMode), v.before.name(),
+			x.Spec.Name+" no longer runs there")...)
+	}
+	return effects
+}
+
+// openedPorts names the host ports of the global services that start on the node.
+func (v nodeChange) openedPorts(w workload) (effects []plan.Effect) {
+	for _, x := range w.services {
+		if x.Spec.Mode.Global != nil && !v.Drained && !x.Spec.admits(v.before) && x.Spec.admits(v.after) {
+			effects = append(effects, portsOn(portMayOpen, x.Spec.fixedPorts(hostMode), v.before.name(),
+				"the global service "+x.Spec.Name+" starts there")...)
 		}
-		return slices.Concat(effects, v.socketUsers(w), waitingData(v).Effects(q, lane))
-	}}.Effects(q, lane)
+	}
+	return effects
 }
 
 var socketLosesAPI = plan.Rule{Kind: plan.Closes,
 	When: "A manager becomes a worker while a service on it mounts Docker's socket."}
 
 // socketUsers names the services that stay on a demoted node with its engine's socket. Many need only the engine.
-func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
+func (v nodeChange) socketUsers(w workload) (effects []plan.Effect) {
 	if v.before.Spec.Role != roleManager || v.after.Spec.Role == roleManager {
 		return nil
 	}
@@ -142,7 +161,7 @@ func (v evictions) socketUsers(w workload) (effects []plan.Effect) {
 }
 
 // staysDown says why the other nodes don't make up for the evicted tasks of a service; "" if they do.
-func (v evictions) staysDown(q *plan.Inquiry, x service, w workload, after schedule) string {
+func (v nodeChange) staysDown(q *plan.Inquiry, x service, w workload, after schedule) string {
 	switch {
 	case x.isJob():
 		return "the job on " + v.before.name() + " ends before it is complete"

@@ -12,7 +12,7 @@ func TestEvictedTasksThatStayDownNeedConsent(t *testing.T) {
 	const stops, replicated = "stops tasks of the service db", `"Replicated": {"Replicas": 1}`
 	s := &Swarm{Nodes: []Node{{Name: "m1", Address: "10.0.0.1"}}}
 	before := node{ID: "2", Spec: nodeSpec{Labels: map[string]string{"db": "yes"}}}
-	v := evictions{operator{member: member{s, Node{Name: "w1"}}}, before, node{ID: "2"}}
+	v := nodeChange{operator{member: member{s, Node{Name: "w1"}}}, before, node{ID: "2"}}
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
 	for _, c := range []struct{ mode, template, volume, want string }{
@@ -66,7 +66,7 @@ func TestDemotionNamesUsersOfTheSocket(t *testing.T) {
 	manager := node{ID: "1"}.withRole(roleManager)
 	const closes = "closes the swarm's API to the service viz"
 	for role, want := range map[string]string{roleManager: "", roleWorker: closes} {
-		v := evictions{operator{member: member{Swarm: s}}, manager, manager.withRole(role)}
+		v := nodeChange{operator{member: member{Swarm: s}}, manager, manager.withRole(role)}
 		if got := summary(v.socketUsers(newWorkload([]service{x}, []task{running}))); got != want {
 			t.Errorf("as a %s: %q", role, got)
 		}
@@ -82,6 +82,19 @@ func TestLabelMovesToAHostThatTheRunLeavesOut(tt *testing.T) {
 	t.apply(on("w2"))
 }
 
+func TestOtherChangesSeeANodeThatReturnsToService(t *testing.T) {
+	s := &Swarm{Managers: []string{"m1"}, Nodes: []Node{{Name: "m1", Manager: true}}}
+	f := plan.Facts{}
+	respond(f, s.local("/info"), `{"Swarm": {"NodeID": "1", "LocalNodeState": "active"}}`)
+	respond(f, s.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "drain"}}]`)
+	q := inquiryWith(f)
+	returned := member{s, s.Nodes[0]}.Evacuate(plan.Input{Facts: f, Lanes: q.Known})
+	q.Planned = []plan.Planned{{Resource: new(plan.Resource), Change: plan.Change{Transition: returned.Transition}}}
+	if after := s.changesIn(q).madeTo(s.view(q.Known).nodes); !after[0].active() {
+		t.Errorf("the nodes are %+v", after)
+	}
+}
+
 func TestUpdateDoesNotCountOnADrainOutsideTheRun(t *testing.T) {
 	s := &Swarm{Nodes: []Node{{Name: "a", Address: "10.0.0.1"}, {Name: "b", Address: "10.0.0.2", Drained: true}}}
 	var all nodes
@@ -89,7 +102,7 @@ func TestUpdateDoesNotCountOnADrainOutsideTheRun(t *testing.T) {
 		{"ID": "b", "Spec": {"Availability": "active"}, "Status": {"Addr": "10.0.0.2"}}]`)
 	spec := ServiceSpec{Name: "db"}
 	spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "rows"}}
-	e := existingVolumes{s, Update{From: spec, To: &spec, Nodes: []string{"a"}, Tasks: 1, Replaces: true}, all}
+	e := Deployment{s, Update{From: spec, To: &spec, Nodes: []string{"a"}, Tasks: 1, Replaces: true}, nil, all}
 	drain := plan.Planned{Resource: &plan.Resource{Spec: member{s, s.Nodes[1]}}}
 	for want, planned := range map[string][]plan.Planned{
 		"": {drain}, "leaves behind the volume rows of the service db: data-loss": nil,
@@ -106,12 +119,13 @@ func TestUpdateNeedsANodeAfterTheRun(t *testing.T) {
 	decode(t, &all, `[{"ID": "b", "Spec": {"Availability": "active"},
 		"Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
 	spec := ServiceSpec{Name: "db"}
-	finder := lostNodes{s, Update{From: spec, To: &spec, Nodes: []string{"a"}, Tasks: 1, Replaces: true}, all}
+	u := Update{From: spec, To: &spec, Nodes: []string{"a"}, Tasks: 1, Replaces: true, AfterNodes: true}
+	d := Deployment{s, u, nil, all}
 	drain := plan.Planned{Resource: &plan.Resource{Spec: member{s, s.Nodes[0]}}}
 	for want, planned := range map[string][]plan.Planned{
 		"": nil, "breaks the update of the service db: in-use": {drain},
 	} {
-		if got := summary(finder.Effects(&plan.Inquiry{Planned: planned}, "")); got != want {
+		if got := summary(d.Find(&plan.Inquiry{Planned: planned}, nil)); got != want {
 			t.Errorf("with %d changes: %q", len(planned), got)
 		}
 	}
@@ -120,7 +134,7 @@ func TestUpdateNeedsANodeAfterTheRun(t *testing.T) {
 func TestRunningJobTakesRoom(t *testing.T) {
 	const reserves = `"Resources": {"Reservations": {"MemoryBytes": 60}}`
 	before := node{ID: "2", Spec: nodeSpec{Labels: map[string]string{"db": "yes"}}}
-	v := evictions{operator{member: member{new(Swarm), Node{Name: "w1"}}}, before, node{ID: "2"}}
+	v := nodeChange{operator{member: member{new(Swarm), Node{Name: "w1"}}}, before, node{ID: "2"}}
 	for state, needs := range map[string]string{"running": plan.AllowInUse, "complete": ""} {
 		f := plan.Facts{}
 		respond(f, v.nodes(), `[{"ID": "1", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready"},
@@ -133,7 +147,7 @@ func TestRunningJobTakesRoom(t *testing.T) {
 		respond(f, Get(v.api, "/tasks"+filter("desired-state", "complete")),
 			`[{"ServiceID": "job", "NodeID": "1", "DesiredState": "complete", "Status": {"State": "`+state+`"},
 			"Spec": {`+reserves+`}}]`)
-		if got := v.find(inquiryWith(f), "w1"); len(got) != 1 || got[0].Needs != needs {
+		if got := v.Effects(inquiryWith(f), "w1"); len(got) != 1 || got[0].Needs != needs {
 			t.Errorf("beside a job that is %s: %+v", state, got)
 		}
 	}

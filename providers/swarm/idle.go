@@ -28,16 +28,16 @@ func (m mount) mayUse(service, volume string) bool {
 }
 
 // idle returns the existing volumes that the first tasks of a service may miss. after are the nodes after the plan.
-func (e existingVolumes) idle(q *plan.Inquiry, after nodes) (effects []plan.Effect) {
-	u := e.update
+func (d Deployment) idle(q *plan.Inquiry, after nodes) (effects []plan.Effect) {
+	u := d.update
 	if u.From.Name == "" {
 		u.From = *u.To
 	}
-	if u.Tasks == 0 || len(u.holders(e.nodes)) > 0 { // LeftBehind checks these nodes
+	if u.Tasks == 0 || len(u.holders(d.nodes)) > 0 { // LeftBehind checks these nodes
 		return nil
 	}
 	for _, m := range u.From.data() {
-		holders := e.nodes.where(func(n node) bool { return u.From.admits(n) && e.holds(q, n, m) })
+		holders := d.nodes.where(func(n node) bool { return u.From.admits(n) && d.holds(q, n, m) })
 		if chosen := holders.where(u.To.admits); len(chosen) > 0 { // constraints may choose one of several copies
 			holders = chosen
 		}
@@ -51,9 +51,9 @@ func (e existingVolumes) idle(q *plan.Inquiry, after nodes) (effects []plan.Effe
 }
 
 // holds reports whether a node is declared, answers, and has a volume of the mount.
-func (e existingVolumes) holds(q *plan.Inquiry, n node, m mount) bool {
-	host, declared := e.swarm.hostOf(n)
-	return declared && m.isVolume() && e.swarm.hasFiles(q, host, e.update.To.Name, m)
+func (d Deployment) holds(q *plan.Inquiry, n node, m mount) bool {
+	host, declared := d.swarm.hostOf(n)
+	return declared && m.isVolume() && d.swarm.hasFiles(q, host, d.update.To.Name, m)
 }
 
 // idle reports whether no node has a task of a service.
@@ -62,21 +62,14 @@ func (w workload) idle(x service, all nodes) bool {
 }
 
 // idleData finds the data on a leaving node whose services have no tasks.
-type idleData struct {
-	operator
-	id string
-}
-
-// Effects implements plan.EffectFinder.
-func (d idleData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, all := d.survey(q, lane)
-	me, _ := all.find(func(n node) bool { return n.ID == d.id })
+func (v vacancy) idleData(q *plan.Inquiry, lane string, w workload, all nodes) (effects []plan.Effect) {
+	me, _ := all.find(func(n node) bool { return n.ID == v.id })
 	for _, x := range w.services {
 		if !w.idle(x, all) || !x.Spec.admits(me) {
 			continue
 		}
 		for _, m := range x.Spec.data() {
-			if d.hasFiles(q, lane, x.Spec.Name, m) {
+			if v.hasFiles(q, lane, x.Spec.Name, m) {
 				why, remedy := x.Spec.explain(placement.NodeLeaves, me)
 				effects = append(effects, x.Spec.leftBehind(m, me, why, remedy))
 			}
@@ -85,31 +78,22 @@ func (d idleData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 	return effects
 }
 
-// waitingData finds the tasks that wait for the node with their data, and start on another one as soon as that admits
-// them. The node before is zero for one that joins.
-type waitingData struct {
-	operator
-	before, after node
-}
-
-// Effects implements plan.EffectFinder.
-func (d waitingData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, all := d.survey(q, lane)
-	for _, x := range providers.Filter(w.services, func(x service) bool { return d.attracts(w, x) }) {
-		returns := d.before.ID != "" && x.Spec.admits(d.before)
+// waitingData finds the tasks that wait for the node with their data, and start on this one as soon as it admits them.
+func (v nodeChange) waitingData(q *plan.Inquiry, w workload, all nodes) (effects []plan.Effect) {
+	for _, x := range providers.Filter(w.services, func(x service) bool { return v.attracts(w, x) }) {
+		returns := v.before.ID != "" && x.Spec.admits(v.before)
 		for _, m := range x.Spec.data() {
-			if returns && d.hasFiles(q, d.Node.Name, x.Spec.Name, m) {
+			if returns && v.hasFiles(q, v.Node.Name, x.Spec.Name, m) {
 				continue
 			}
 			for _, n := range all {
-				if n.ID != d.before.ID && x.Spec.admits(n) && !w.placed(x, n.ID) && d.mayHold(q, n, x, m) {
-					why := "a task that waits for a node may start without it on " + d.Node.Name
-					effects = append(effects, x.Spec.leftBehind(m, n, why, x.Spec.pinTo(n)))
+				if n.ID != v.before.ID && x.Spec.admits(n) && !w.placed(x, n.ID) {
+					effects = append(effects, v.awaited(q, n, x, m)...)
 				}
 			}
 		}
 	}
-	return append(effects, d.unpinned(w, all)...)
+	return append(effects, v.unpinned(w, all)...)
 }
 
 var taskUnpinned = plan.Rule{Kind: plan.LeavesBehind,
@@ -118,15 +102,15 @@ var taskUnpinned = plan.Rule{Kind: plan.LeavesBehind,
 
 // unpinned names the data of running tasks that only their own node could take so far. They don't move now, so that
 // needs no consent.
-func (d waitingData) unpinned(w workload, all nodes) (effects []plan.Effect) {
+func (v nodeChange) unpinned(w workload, all nodes) (effects []plan.Effect) {
 	for _, x := range providers.Filter(w.services, func(x service) bool { return x.Spec.Alone() }) {
 		admitted := all.where(x.Spec.admits)
-		if len(admitted) != 1 || admitted[0].ID == d.before.ID || !w.placed(x, admitted[0].ID) {
+		if len(admitted) != 1 || admitted[0].ID == v.before.ID || !w.placed(x, admitted[0].ID) {
 			continue
 		}
-		if x.Spec.admits(d.after) {
+		if x.Spec.admits(v.after) {
 			e := taskUnpinned.On("the data of the service "+x.Spec.Name+" on "+admitted[0].name(),
-				"possibly after a later crash, because "+d.Node.Name+" also meets its constraints now", "")
+				"possibly after a later crash, because "+v.Node.Name+" also meets its constraints now", "")
 			e.FollowsTask = true
 			effects = append(effects, e)
 		}
@@ -135,24 +119,36 @@ func (d waitingData) unpinned(w workload, all nodes) (effects []plan.Effect) {
 }
 
 // attracts reports whether the change lets the node take a waiting task of a service.
-func (d waitingData) attracts(w workload, x service) bool {
+func (v nodeChange) attracts(w workload, x service) bool {
 	takes := func(n node) bool { return n.Spec.Availability == active && x.Spec.admits(n) }
 	waits := slices.ContainsFunc(w.tasks[x.ID], func(t task) bool { return t.NodeID == "" })
-	return waits && takes(d.after) && !takes(d.before)
+	return waits && takes(v.after) && !takes(v.before)
 }
 
-// mayHold reports whether another host has the files of a mount, or can't be asked.
-func (d waitingData) mayHold(q *plan.Inquiry, n node, x service, m mount) bool {
-	host, declared := d.hostOf(n)
+// awaited returns the effect on the files of a mount, if another host has them or can't be asked.
+func (v nodeChange) awaited(q *plan.Inquiry, n node, x service, m mount) []plan.Effect {
+	why := "a task that waits for a node may start without it on " + v.Node.Name
+	e := x.Spec.leftBehind(m, n, why, x.Spec.pinTo(n))
+	host, declared := v.hostOf(n)
 	switch {
-	case host == d.Node.Name: // its old node, which has the same disk
-		return false
+	case host == v.Node.Name: // its old node, which has the same disk
+		return nil
 	case !declared || !n.ready():
-		return true
+		return []plan.Effect{e}
 	}
-	var holds bool
-	silent := q.Unanswered(func() { holds = d.hasFiles(q, host, x.Spec.Name, m) })
-	return holds || len(silent) > 0
+	return ifFound(q, e, func() bool { return v.hasFiles(q, host, x.Spec.Name, m) })
+}
+
+// ifFound returns an effect if a search on hosts finds data. Without their answer, it assumes so.
+func ifFound(q *plan.Inquiry, e plan.Effect, search func() bool) []plan.Effect {
+	var found bool
+	switch silent := q.Unanswered(func() { found = search() }); {
+	case len(silent) > 0:
+		return []plan.Effect{e.Assumed(hostIsSilent)}
+	case found:
+		return []plan.Effect{e}
+	}
+	return nil
 }
 
 // hasFiles reports whether a host has the volume of a service's mount, or entries in its directory.

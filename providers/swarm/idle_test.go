@@ -35,14 +35,15 @@ func TestFirstTasksMayMissTheirVolume(t *testing.T) {
 			u.From = *u.To
 		}
 		u.To.TaskTemplate.Placement.Constraints = []string{c.constraint}
-		if got := (existingVolumes{s, u, all}).Effects(&plan.Inquiry{Known: known}, "w1"); len(got) != c.want {
+		q := &plan.Inquiry{Known: known, Missing: map[string][]plan.Query{}}
+		if got := (Deployment{s, u, nil, all}).Find(q, nil); len(got) != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }
 
 func TestLeavingNodeHasDataOfAStoppedService(t *testing.T) {
-	d := idleData{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, "2"}
+	d := vacancy{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}, id: "2", away: permanent}
 	for volume, want := range map[string]string{
 		"orders": "leaves behind the volume orders of the service db: data-loss", "other": "",
 	} {
@@ -60,7 +61,7 @@ func TestLeavingNodeHasDataOfAStoppedService(t *testing.T) {
 
 func TestRelabelledNodeHasDataOfAStoppedService(t *testing.T) {
 	before := node{ID: "2", Spec: nodeSpec{Labels: map[string]string{"db": "yes"}}}
-	v := evictions{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, before, node{ID: "2"}}
+	v := nodeChange{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, before, node{ID: "2"}}
 	for volume, want := range map[string]string{
 		"orders": "leaves behind the volume orders of the service db: data-loss", "other": "",
 	} {
@@ -94,7 +95,7 @@ func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
 		"it returns with the data": {as(roleWorker, drained), worker, "", "orders", ""},
 		"no task waits":            {node{}, worker, "1", "", "leaves behind the data of the service db on w0"},
 	} {
-		d := waitingData{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, c.before, c.after}
+		d := nodeChange{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, c.before, c.after}
 		f := plan.Facts{}
 		respond(f, d.nodes(), `[{"ID": "1", "Description": {"Hostname": "w0"},
 			"Spec": {"Role": "worker", "Availability": "drain"}}]`)
@@ -114,8 +115,9 @@ func TestStoppedEngineMayHoldTheData(t *testing.T) {
 	s := &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.1"}}}
 	holder := s.declaredChanges(nil).madeTo(nil)[0]
 	holder.Status.State = "ready" // the managers notice late
-	d := waitingData{operator: operator{member: member{s, Node{Name: "w2"}}}}
-	if !d.mayHold(inquiryWith(plan.Facts{}), holder, service{}, mount{Type: "volume", Source: "orders"}) {
-		t.Error("a node that doesn't answer counts as empty")
+	d := nodeChange{operator: operator{member: member{s, Node{Name: "w2"}}}}
+	effects := d.awaited(inquiryWith(plan.Facts{}), holder, service{}, mount{Type: "volume", Source: "orders"})
+	if len(effects) != 1 || effects[0].Unread == "" {
+		t.Errorf("a node that doesn't answer has the effects %+v", effects)
 	}
 }

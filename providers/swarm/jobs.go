@@ -11,7 +11,7 @@ import (
 func (o operator) jobTasks(q *plan.Inquiry, lane, matching string) []task {
 	ask := Get(o.api, "/tasks"+matching)
 	f, _ := q.Facts(lane, ask)
-	tasks, _ := Read[[]task](f, ask) // workloadFinder reports managers that don't answer
+	tasks, _ := Read[[]task](f, ask) // withoutSurvey reports managers that don't answer
 	return providers.Filter(tasks, func(t task) bool { return t.DesiredState == "complete" && !t.ended() })
 }
 
@@ -43,16 +43,9 @@ var jobHoldsDrain = plan.Rule{Kind: plan.WaitsFor,
 		"`drain_timeout`."}
 
 // awaitedJobs finds the jobs that hold up the drain of a node. Swarm leaves their tasks on it.
-type awaitedJobs struct {
-	operator
-	id string
-}
-
-// Effects implements plan.EffectFinder.
-func (a awaitedJobs) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, _ := a.survey(q, lane)
+func (v vacancy) awaitedJobs(q *plan.Inquiry, lane string, w workload) (effects []plan.Effect) {
 	var names []string
-	for _, t := range a.jobTasks(q, lane, filter("node", a.id)) {
+	for _, t := range v.jobTasks(q, lane, filter("node", v.id)) {
 		if x, exists := providers.First(w.services, func(x service) bool { return x.ID == t.ServiceID }); exists {
 			names = append(names, "the job "+x.Spec.Name)
 		} else { // docker service rm doesn't stop the tasks of a job (Docker 20.10)
@@ -61,7 +54,7 @@ func (a awaitedJobs) Effects(q *plan.Inquiry, lane string) (effects []plan.Effec
 	}
 	for _, name := range providers.SortedSet(names) {
 		effects = append(effects, jobHoldsDrain.On(name,
-			"its tasks don't move, so the drain fails unless they end within "+a.rules.drainTimeout.String(), ""))
+			"its tasks don't move, so the drain fails unless they end within "+v.rules.drainTimeout.String(), ""))
 	}
 	return effects
 }

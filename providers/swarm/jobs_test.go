@@ -34,7 +34,8 @@ func TestDrainNamesRunningJobs(t *testing.T) {
 		{"ID": "c", "ServiceID": "gone", "DesiredState": "complete", "Status": {"State": "complete"}},
 		{"ID": "d", "ServiceID": "web", "DesiredState": "running", "Status": {"State": "running"}}]`)
 	const want = "waits for the job migrate; waits for the removed job with the task b"
-	if got := summary(awaitedJobs{o, "1"}.Effects(inquiryWith(f), "w1")); got != want {
+	w, _, _ := o.survey(inquiryWith(f), "w1")
+	if got := summary(vacancy{operator: o, id: "1"}.awaitedJobs(inquiryWith(f), "w1", w)); got != want {
 		t.Errorf("the effects are %q", got)
 	}
 }

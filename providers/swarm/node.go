@@ -136,7 +136,7 @@ func (m member) enter(in plan.Input) plan.Change {
 		c.Finders = append(c.Finders, rejoin{o, old})
 	}
 	if v.nodes != nil {
-		c.Finders = append(c.Finders, waitingData{o, node{}, m.applied(node{}).withRole(roleWorker)})
+		c.Finders = append(c.Finders, nodeChange{o, node{}, m.applied(node{}).withRole(roleWorker)})
 	}
 	if stale || v.nodes == nil && len(v.members) > 0 {
 		c.Ops = append(c.Ops, o.remove(""))
@@ -242,7 +242,7 @@ func (r role) compare(in plan.Input) plan.Change {
 		o.mayEvict(&c, in, me, me.withRole(roleManager))
 	} else if v.nodes != nil {
 		joined := r.m.applied(node{})
-		c.Finders = append(c.Finders, waitingData{o, joined.withRole(roleWorker), joined})
+		c.Finders = append(c.Finders, nodeChange{o, joined.withRole(roleWorker), joined})
 	}
 	return c
 }

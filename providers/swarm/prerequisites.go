@@ -24,27 +24,19 @@ var taskCannotStart = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // prerequisites finds the services that a drain sends to nodes where they can't start. Swarm places a task without
 // checking that the node can get its image, or has the sources of its bind mounts and the settings of its networks.
 // It also stops the old task without checking that its host ports are free elsewhere.
-type prerequisites struct {
-	operator
-	id    string
-	named []string // the services for which the drain's change has found no node anyway
-}
-
-// Effects implements plan.EffectFinder.
-func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, all := p.survey(q, lane)
-	after := p.withJobs(q, lane, w).placeOn(p.changesIn(q).madeTo(all).inService().without(p.id))
+func (v vacancy) prerequisites(q *plan.Inquiry, lane string, w workload, all nodes) (effects []plan.Effect) {
+	after := v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService().without(v.id))
 	for _, x := range w.services {
-		if !w.placed(x, p.id) {
+		if !w.placed(x, v.id) {
 			continue
 		}
 		if x.Spec.Mode.Global == nil {
-			effects = append(effects, p.otherImages(q, x.Spec, lane, after.takers(x))...)
+			effects = append(effects, v.otherImages(q, x.Spec, lane, after.takers(x))...)
 		}
-		if here, _ := w.serving(x, p.id); here == 0 || x.isJob() || slices.Contains(p.named, x.Spec.Name) {
+		if here, _ := w.serving(x, v.id); here == 0 || x.isJob() || slices.Contains(v.endangered, x.Spec.Name) {
 			continue
 		}
-		if reason := p.homeless(q, after, x, lane); reason != "" {
+		if reason := v.homeless(q, after, x, lane); reason != "" {
 			effects = append(effects, taskCannotStart.On("the service "+x.Spec.Name,
 				reason+"; either the drain fails, or the service stops",
 				"First correct that on another node, or give the service a constraint that only this node meets."))

@@ -30,7 +30,7 @@ func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 				"only the old node has it", ""))
 		}
 	}
-	w, all := r.survey(q, lane)
+	w, all, _ := r.survey(q, lane)
 	remaining := append(r.changesIn(q).madeTo(all).inService().without(r.old.ID), next)
 	for _, x := range w.services {
 		if x.Spec.admits(r.old) && !slices.ContainsFunc(remaining, x.Spec.admits) && !x.Spec.undeclared(q) {

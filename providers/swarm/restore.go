@@ -17,22 +17,55 @@ import (
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
-// reverts implements daemon.Store.Reverts. The backups of earlier releases record no nodes, objects or workloads.
-func (m member) reverts(then backupfile.Entry) (finders []plan.EffectFinder) {
-	if then.Nodes != nil {
-		finders = append(finders, disconnection{m.Swarm, then.Nodes})
+// reverts implements daemon.Store.Reverts.
+func (m member) reverts(then backupfile.Entry) []plan.EffectFinder {
+	return []plan.EffectFinder{restoration{m, then}}
+}
+
+// restoration finds what a swarm loses when it goes back to a backup.
+type restoration struct {
+	member
+	then backupfile.Entry
+}
+
+// Effects implements plan.EffectFinder. The backups of earlier releases record no nodes, objects or workloads.
+func (r restoration) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	c := r.compare(q, lane)
+	if r.then.Nodes != nil {
+		effects = c.disconnection()
 	}
-	if then.Objects != nil {
-		finders = append(finders, newerObjects{m.Swarm, then.Objects})
+	if r.then.Objects != nil {
+		effects = append(effects, c.newerObjects()...)
 	}
-	list, recorded := then.Workloads[m.Swarm.Name]
-	if recorded {
-		finders = append(finders, newerTasks{m, then.NodeStates, list}, revertedPorts{m.Swarm, list},
-			revertedNetworks{m.Swarm, list, then.Objects})
+	if _, recorded := r.then.Workloads[r.Swarm.Name]; recorded {
+		effects = slices.Concat(effects, c.newerTasks(), c.revertedPorts(), c.revertedNetworks())
 	}
-	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
-		newerAttachments{m.Swarm, then.NodeStates}, otherManagers{m}, lostAutolock{m.Swarm},
-		revokedTokens{m.Swarm, then.Tokens})
+	return slices.Concat(effects, c.revertedNodes(), c.revertedMounts(), c.newerAttachments(), c.otherManagers(),
+		c.lostAutolock(), c.revokedTokens())
+}
+
+// comparison is a swarm as its manager shows it now, and as a backup has it. Without a quorum, the present is empty;
+// the plan notes that the swarm doesn't answer.
+type comparison struct {
+	restoration
+	q     *plan.Inquiry
+	lane  string
+	facts plan.Facts
+
+	now    workload
+	nodes  nodes
+	listed bool // now and nodes are complete
+
+	backup   []census.Workload
+	restored nodes // those of the present nodes that the backup has, with their settings from there
+}
+
+func (r restoration) compare(q *plan.Inquiry, lane string) comparison {
+	c := comparison{restoration: r, q: q, lane: lane, backup: r.then.Workloads[r.Swarm.Name]}
+	c.facts, _ = q.Facts(lane, append(r.askObjectLists(), r.local("/networks"), r.local("/info"), r.local("/swarm"))...)
+	c.now, c.nodes, c.listed = surveyAt(q, lane, r.localAPI())
+	c.restored = c.nodes.revertedTo(r.then.NodeStates)
+	return c
 }
 
 // askObjectLists asks one manager, because the others may be gone.
@@ -58,20 +91,13 @@ var newerObjectEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 	When: "A restore ends a network, secret or config that somebody else made after the backup."}
 
 // newerObjects finds the networks, secrets and configs of others that a backup lacks. No apply brings these back.
-type newerObjects struct {
-	swarm  *Swarm
-	backup []string // ids
-}
-
-// Effects implements plan.EffectFinder.
-func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, n.swarm.askObjectLists()...)
+func (c comparison) newerObjects() (effects []plan.Effect) {
 	for _, kind := range kinds {
-		list, _ := readObjects(f, n.swarm.askObjectList(kind)) // the plan notes that the swarm doesn't answer
+		list, _ := readObjects(c.facts, c.askObjectList(kind))
 		slices.SortFunc(list, func(a, b stored) int { return strings.Compare(a.Name, b.Name) })
 		for _, x := range list {
-			own := x.Labels[OwnerLabel] == n.swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
-			if !own && !slices.Contains(n.backup, x.ID) {
+			own := x.Labels[OwnerLabel] == c.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
+			if !own && !slices.Contains(c.then.Objects, x.ID) {
 				effects = append(effects, newerObjectEnds.On("the "+string(kind)+" "+x.Name,
 					"it is newer than the backup", "Make sure that their owners can create these again."))
 			}
@@ -84,24 +110,13 @@ const pinAfterRestore = "After the restore, give the service a constraint that o
 
 // newerTasks finds the data of the tasks that a restore replaces: those that started after the backup, and those on the
 // manager. Their successors go by the constraints and the nodes of the backup.
-type newerTasks struct {
-	m      member
-	states map[string]census.Node
-	backup []census.Workload
-}
-
-// Effects implements plan.EffectFinder.
-func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	m := n.m
-	api := m.Engines(m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), m.local("/nodes"))...)
-	all, err := Read[nodes](f, m.local("/nodes"))
-	w, other := readWorkload(f, api)
-	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
+func (c comparison) newerTasks() (effects []plan.Effect) {
+	if !c.listed {
 		return nil
 	}
+	w, all := c.now, c.nodes
 	constraints, spared := map[string][]string{}, map[string]bool{}
-	for _, x := range n.backup {
+	for _, x := range c.backup {
 		constraints[x.Name] = x.Constraints
 		for _, t := range x.Tasks {
 			spared[t.ID] = true
@@ -109,12 +124,12 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	}
 	for _, x := range w.services {
 		if _, restored := constraints[x.Spec.Name]; !restored {
-			effects = append(effects, m.orphanedData(q, w, x, all)...)
+			effects = append(effects, c.orphanedData(c.q, w, x, all)...)
 		}
 	}
-	present, possible := m.declaredChanges(nil).around(all), slices.Concat(all, all.revertedTo(n.states))
+	present, possible := c.declaredChanges(nil).around(all), slices.Concat(all, c.restored)
 	for _, on := range all.where(node.ready) {
-		stops := on.address() == m.Address
+		stops := on.address() == c.Address
 		ends := func(t task) bool { return t.NodeID == on.ID && (stops || !spared[t.ID]) }
 		replaced := workload{tasks: w.tasks}
 		for _, x := range w.services {
@@ -129,15 +144,15 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 				replaced.services = append(replaced.services, x)
 			}
 		}
-		for _, e := range m.partings(replaced, possible, on.ID, brief) {
+		for _, e := range c.partings(replaced, possible, on.ID, brief) {
 			e.Remedy = pinAfterRestore
 			effects = append(effects, e)
 		}
-		effects = append(effects, m.vacatedPorts(replaced, possible, on.ID, brief)...)
-		if host, declared := m.hostOf(on); declared && !stops {
-			unnamed := m.unnamedOf(w)
+		effects = append(effects, c.vacatedPorts(replaced, possible, on.ID, brief)...)
+		if host, declared := c.hostOf(on); declared && !stops {
+			unnamed := c.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
-			effects = append(effects, unnamed.Effects(q, host)...)
+			effects = append(effects, unnamed.Effects(c.q, host)...)
 		}
 	}
 	return effects
@@ -156,7 +171,7 @@ func (ns nodes) revertedTo(states map[string]census.Node) (restored nodes) {
 
 // orphanedData returns the local data of a service that a restore removes.
 func (s *Swarm) orphanedData(q *plan.Inquiry, w workload, x service, all nodes) (effects []plan.Effect) {
-	idle := !slices.ContainsFunc(all, func(n node) bool { return w.placed(x, n.ID) })
+	idle := w.idle(x, all)
 	for _, n := range all {
 		host, declared := s.hostOf(n)
 		for _, m := range x.Spec.data() {
@@ -175,22 +190,10 @@ var restoreStrands = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
 
 // revertedNodes finds the nodes that get another availability or other labels from a backup, and the services that
 // can't run afterwards. The data of tasks that move is left to newerTasks.
-type revertedNodes struct {
-	m      member
-	states map[string]census.Node
-	backup []census.Workload
-}
-
-// Effects implements plan.EffectFinder.
-func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	api := r.m.Engines(r.m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), r.m.local("/nodes"))...)
-	all, _ := Read[nodes](f, r.m.local("/nodes")) // the plan notes that the swarm doesn't answer
-	w, _ := readWorkload(f, api)
-	restored := all.revertedTo(r.states)
+func (c comparison) revertedNodes() (effects []plan.Effect) {
 	var changed nodes
-	for _, n := range all {
-		then, recorded := r.states[n.ID]
+	for _, n := range c.nodes {
+		then, recorded := c.then.NodeStates[n.ID]
 		if !recorded {
 			continue
 		}
@@ -201,12 +204,12 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 			effects, changed = append(effects, lost...), append(changed, n)
 		}
 	}
-	if len(restored) > 0 { // otherwise the host has made a new swarm, which has removed nobody
-		effects = append(effects, r.readmitted(all)...)
+	if len(c.restored) > 0 { // otherwise the host has made a new swarm, which has removed nobody
+		effects = append(effects, c.readmitted()...)
 	}
-	for _, x := range w.services {
-		on, affected := changed.find(func(n node) bool { return w.placed(x, n.ID) })
-		if affected && r.strands(x, w, restored) {
+	for _, x := range c.now.services {
+		on, affected := changed.find(func(n node) bool { return c.now.placed(x, n.ID) })
+		if affected && c.strands(x) {
 			effects = append(effects, restoreStrands.On("the service "+x.Spec.Name,
 				"it runs on "+on.name()+", and no active node meets its constraints after the restore",
 				"After the restore, run clusterform apply to give the nodes their declared settings."))
@@ -237,12 +240,13 @@ var nodeReadmitted = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
 
 // readmitted names the nodes of the backup that the swarm has removed since. One that hasn't left still has a valid
 // certificate, and the swarm can't tell that from one that has.
-func (r revertedNodes) readmitted(all nodes) (effects []plan.Effect) {
-	for _, id := range slices.Sorted(maps.Keys(r.states)) {
-		if _, listed := all.find(func(n node) bool { return n.ID == id }); listed {
+func (c comparison) readmitted() (effects []plan.Effect) {
+	states := c.then.NodeStates
+	for _, id := range slices.Sorted(maps.Keys(states)) {
+		if _, listed := c.nodes.find(func(n node) bool { return n.ID == id }); listed {
 			continue
 		}
-		effects = append(effects, nodeReadmitted.On("the swarm to the removed node "+cmp.Or(r.states[id].Name, id),
+		effects = append(effects, nodeReadmitted.On("the swarm to the removed node "+cmp.Or(states[id].Name, id),
 			"unless its engine has left the swarm, it gets tasks and their secrets again",
 			"Make sure that it has left or stays off, or block it in the firewall of the manager."))
 	}
@@ -250,15 +254,15 @@ func (r revertedNodes) readmitted(all nodes) (effects []plan.Effect) {
 }
 
 // strands reports whether the backup wants tasks of a service, and none of the restored nodes can run one.
-func (r revertedNodes) strands(x service, w workload, restored nodes) bool {
-	then, _ := providers.First(r.backup, func(b census.Workload) bool { return b.Name == x.Spec.Name })
+func (c comparison) strands(x service) bool {
+	then, _ := providers.First(c.backup, func(b census.Workload) bool { return b.Name == x.Spec.Name })
 	x.Spec.TaskTemplate.Placement.Constraints = then.Constraints
-	usable := restored.where(func(n node) bool {
+	usable := c.restored.where(func(n node) bool {
 		survives := func(t task) bool {
 			return t.NodeID == n.ID && !n.votes() &&
 				slices.ContainsFunc(then.Tasks, func(old census.Task) bool { return old.ID == t.ID })
 		}
-		keepsTask := n.Spec.Availability == paused && slices.ContainsFunc(w.tasks[x.ID], survives)
+		keepsTask := n.Spec.Availability == paused && slices.ContainsFunc(c.now.tasks[x.ID], survives)
 		return n.ready() && (n.Spec.Availability == active || keepsTask)
 	})
 	return (then.Wanted > 0 || then.Kind == census.PerNode) && !x.fits(usable)
@@ -311,17 +315,10 @@ var tokenReturns = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
 	When: "A restore makes a join token valid again that was rotated after the backup."}
 
 // revokedTokens finds the join tokens that were rotated after a backup. A restore makes them valid again.
-type revokedTokens struct {
-	swarm  *Swarm
-	backup map[string]string
-}
-
-// Effects implements plan.EffectFinder.
-func (r revokedTokens) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, r.swarm.local("/swarm"))
-	now := r.swarm.tokenDigests(f)
+func (c comparison) revokedTokens() (effects []plan.Effect) {
+	now := c.tokenDigests(c.facts)
 	for _, key := range slices.Sorted(maps.Keys(now)) {
-		if then, known := r.backup[key]; known && then != now[key] {
+		if then, known := c.then.Tokens[key]; known && then != now[key] {
 			role := path.Base(key)
 			effects = append(effects, tokenReturns.On("the swarm to a revoked "+role+" token",
 				"the join token in the backup becomes valid again",
@@ -335,14 +332,9 @@ var managersKeepData = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	When: "Other managers are reachable during a restore. The restored manager would join them, and take their data."}
 
 // otherManagers finds the managers that still run. The restored one would join them, and take their data.
-type otherManagers struct{ m member }
-
-// Effects implements plan.EffectFinder.
-func (o otherManagers) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, o.m.local("/nodes"), o.m.local("/info"))
-	all, _ := Read[nodes](f, o.m.local("/nodes")) // none without a quorum
-	own, _ := o.m.engine(lane, f)
-	others := all.where(func(n node) bool { return n.reachable() && n.ID != own.Swarm.NodeID })
+func (c comparison) otherManagers() []plan.Effect {
+	own, _ := c.engine(c.lane, c.facts)
+	others := c.nodes.where(func(n node) bool { return n.reachable() && n.ID != own.Swarm.NodeID })
 	if len(others) == 0 {
 		return nil
 	}
@@ -356,12 +348,8 @@ var restoreUnlocks = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 	When: "A restore switches autolock off, because only a backup without autolock can be restored."}
 
 // lostAutolock finds that a restore switches autolock off. Only a backup without autolock can be restored.
-type lostAutolock struct{ swarm *Swarm }
-
-// Effects implements plan.EffectFinder.
-func (l lostAutolock) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, l.swarm.local("/swarm"))
-	if now, _ := Read[cluster](f, l.swarm.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
+func (c comparison) lostAutolock() []plan.Effect {
+	if now, _ := Read[cluster](c.facts, c.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
 		return nil
 	}
 	return []plan.Effect{restoreUnlocks.On("the keys of the managers",

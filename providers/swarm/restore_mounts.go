@@ -1,7 +1,6 @@
 package swarm
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -71,42 +70,30 @@ func (r mountRecord) update(then census.Workload, now workload) Update {
 
 // revertedMounts finds the data that services lose, miss or share when they get their mounts and their
 // placement from a backup, and the ports that this opens.
-type revertedMounts struct {
-	m      member
-	states map[string]census.Node
-	backup []census.Workload
-}
-
-// Effects implements plan.EffectFinder.
-func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	api := r.m.Engines(r.m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), r.m.local("/nodes"))...)
-	all, err := Read[nodes](f, r.m.local("/nodes"))
-	w, other := readWorkload(f, api)
-	if cmp.Or(err, other) != nil { // the plan notes that the swarm doesn't answer
+func (c comparison) revertedMounts() (effects []plan.Effect) {
+	if !c.listed {
 		return nil
 	}
-	before := all.where(func(n node) bool {
-		_, recorded := r.states[n.ID]
+	before := c.nodes.where(func(n node) bool {
+		_, recorded := c.then.NodeStates[n.ID]
 		return recorded
 	})
-	after := before.revertedTo(r.states)
-	for _, then := range r.backup {
+	for _, then := range c.backup {
 		var record mountRecord
 		if json.Unmarshal(then.Storage, &record) != nil {
 			continue // earlier releases record no mounts
 		}
-		u := record.update(then, w)
+		u := record.update(then, c.now)
 		for _, e := range append(u.unmounted(), u.movedDataDirs()...) {
 			e.Remedy = "After the restore, give the service its present mounts and variables again before clients " +
 				"write to it."
 			effects = append(effects, e)
 		}
-		for i, n := range after {
-			effects = append(effects, r.shared(q, u, before[i], n)...)
+		for i, n := range c.restored {
+			effects = append(effects, c.shared(u, before[i], n)...)
 			effects = append(effects, u.reopenedPorts(then.Published, before[i], n)...)
 			if u.Tasks > 0 && slices.Contains(record.Nodes, n.ID) {
-				effects = append(effects, r.missed(q, u, n, after)...)
+				effects = append(effects, c.missed(u, n)...)
 			}
 		}
 	}
@@ -114,17 +101,17 @@ func (r revertedMounts) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 }
 
 // missed returns the unused data on a node that a restored task may start without. newerTasks finds the data in use.
-func (r revertedMounts) missed(q *plan.Inquiry, u Update, holder node, after nodes) (effects []plan.Effect) {
+func (c comparison) missed(u Update, holder node) (effects []plan.Effect) {
 	start := Update{From: *u.To, To: u.To, Tasks: u.Tasks}
-	volumes := existingVolumes{swarm: r.m.Swarm, update: start}
-	_, declared := r.m.hostOf(holder)
+	volumes := Deployment{swarm: c.Swarm, update: start}
+	_, declared := c.hostOf(holder)
 	for _, m := range u.To.data() {
 		inUse := slices.Contains(u.Nodes, holder.ID) && slices.ContainsFunc(u.From.mounts(), m.same)
-		why, _ := start.parts(m, holder, after)
+		why, _ := start.parts(m, holder, c.restored)
 		if why == "" || inUse || u.From.movable(m) {
 			continue
 		}
-		if m.isVolume() && declared && holder.ready() && !volumes.holds(q, holder, m) {
+		if m.isVolume() && declared && holder.ready() && !volumes.holds(c.q, holder, m) {
 			continue
 		}
 		e := u.To.leftBehind(m, holder, why, "")
@@ -136,15 +123,15 @@ func (r revertedMounts) missed(q *plan.Inquiry, u Update, holder node, after nod
 
 // shared returns the data on a node that a restored task may write beside a container. Other services don't count,
 // because they go back to the backup too.
-func (r revertedMounts) shared(q *plan.Inquiry, u Update, before, after node) (effects []plan.Effect) {
-	host, declared := r.m.hostOf(before)
+func (c comparison) shared(u Update, before, after node) (effects []plan.Effect) {
+	host, declared := c.hostOf(before)
 	if !declared || after.Spec.Availability != active {
 		return nil
 	}
-	second := secondWriters{swarm: r.m.Swarm, update: u}
+	second := Deployment{swarm: c.Swarm, update: u}
 	for _, m := range u.arrivals(before, after) {
-		if writers := second.writers(q, before, m); writers != nil {
-			e := second.effect(m, before, writers)
+		if writers := second.writers(c.q, before, m); writers != nil {
+			e := second.sharing(m, before, writers)
 			e.Remedy = fmt.Sprintf("Stop the other writer on %s first.", host)
 			effects = append(effects, e)
 		}

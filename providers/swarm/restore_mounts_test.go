@@ -10,8 +10,7 @@ import (
 
 func TestRestoreChecksMounts(t *testing.T) {
 	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
-	f, api := plan.Facts{}, m.Engines("m1")
-	q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}, Missing: map[string][]plan.Query{}}
+	f, api := plan.Facts{}, m.localAPI()
 	const tasks = `[{"ID": "t", "ServiceID": "s", "NodeID": "2", "DesiredState": "running"}]`
 	respond(f, m.local("/tasks"), tasks)
 	respond(f, askTasks(api), tasks)
@@ -56,17 +55,17 @@ func TestRestoreChecksMounts(t *testing.T) {
 		if err != nil || strings.Contains(string(backup[0].Storage), "secret") {
 			t.Fatalf("%s: %v, %v", name, backup, err)
 		}
-		finder := revertedMounts{m, m.replica(f).NodeStates, backup}
+		then := backupOf(m, m.replica(f).NodeStates, backup)
 		respond(f, Get(api, "/services"), c.now)
 		var got string
-		for _, e := range finder.Effects(q, "m1") {
+		for _, e := range compared(m, then, f).revertedMounts() {
 			got += string(e.Kind) + "(" + e.Needs + ")"
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 		backup[0].Storage = nil
-		if effects := finder.Effects(q, "m1"); effects != nil {
+		if effects := compared(m, then, f).revertedMounts(); effects != nil {
 			t.Errorf("%s, without recorded mounts: %v", name, effects)
 		}
 	}

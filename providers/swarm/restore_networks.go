@@ -5,7 +5,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
 var networkRejoined = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
@@ -16,29 +15,18 @@ var networkLeft = plan.Rule{Kind: plan.Closes,
 	When: "A restore takes a service off a network that it joined after the backup."}
 
 // revertedNetworks finds the networks that services join or leave in a restore.
-type revertedNetworks struct {
-	swarm  *Swarm
-	backup []census.Workload
-	// objects are the ids in the backup, and nil if they are unknown.
-	objects []string
-}
-
-// Effects implements plan.EffectFinder.
-func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	ask := r.swarm.local("/services")
-	f, _ := q.Facts(lane, ask, r.swarm.local("/networks"))
-	services, _ := Read[[]service](f, ask) // none without a quorum
-	all, _ := cached[networkList](r.swarm, "", f, r.swarm.local("/networks"))
-	for _, then := range r.backup {
-		x, exists := providers.First(services, func(x service) bool { return x.Spec.Name == then.Name })
+func (c comparison) revertedNetworks() (effects []plan.Effect) {
+	all, _ := cached[networkList](c.Swarm, "", c.facts, c.local("/networks"))
+	for _, then := range c.backup {
+		x, exists := providers.First(c.now.services, func(x service) bool { return x.Spec.Name == then.Name })
 		if !exists || then.Networks == nil {
 			continue
 		}
-		now := r.swarm.networksOf(f, x.Spec)
+		now := c.networksOf(c.facts, x.Spec)
 		for _, name := range then.Networks {
 			if !slices.Contains(now, name) {
 				effects = append(effects, rejoins(then.Name, name))
-			} else if r.remade(all, name) {
+			} else if c.remade(all, name) {
 				e := rejoins(then.Name, name)
 				e.Detail = "the backup has an earlier network of that name, which may not be internal or encrypted"
 				e.Remedy = "After the restore, create that network again with its present settings."
@@ -57,9 +45,9 @@ func (r revertedNetworks) Effects(q *plan.Inquiry, lane string) (effects []plan.
 
 // remade reports whether the network with a name is newer than the backup. Docker can't change a network, so people
 // remove it and create it again.
-func (r revertedNetworks) remade(all networkList, name string) bool {
-	return r.objects != nil && !slices.ContainsFunc(all, func(n listedNetwork) bool {
-		return n.Name == name && slices.Contains(r.objects, n.ID)
+func (c comparison) remade(all networkList, name string) bool {
+	return c.then.Objects != nil && !slices.ContainsFunc(all, func(n listedNetwork) bool {
+		return n.Name == name && slices.Contains(c.then.Objects, n.ID)
 	})
 }
 

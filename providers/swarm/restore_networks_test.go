@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
@@ -24,8 +25,9 @@ func TestRestoreChecksNetworks(t *testing.T) {
 		"closes the service admin to the network back() "
 	for id, want := range map[string]string{"1": "", "2": swapped} {
 		respond(f, m.local("/services"), fmt.Sprintf(on, id))
-		got, q := "", &plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}
-		for _, e := range (revertedNetworks{m.Swarm, backup, []string{"1", "2"}}).Effects(q, "m1") {
+		got, then := "", backupOf(m, nil, backup)
+		then.Objects = []string{"1", "2"}
+		for _, e := range compared(m, then, f).revertedNetworks() {
 			got += e.Name() + "(" + e.Needs + ") "
 		}
 		if now, _ := m.census(f); got != want || maps.Equal(now[0].Settings, backup[0].Settings) != (want == "") {
@@ -43,7 +45,9 @@ func TestRestoreKnowsNetworksByTheirIDs(t *testing.T) {
 		objects []string
 		consent bool
 	}{{[]string{"1"}, true}, {[]string{"2"}, false}, {nil, false}} {
-		effects := revertedNetworks{s, backup, c.objects}.Effects(inquiryWith(f), "w1")
+		then := backupOf(member{Swarm: s}, nil, backup)
+		then.Objects = c.objects
+		effects := compared(member{Swarm: s}, then, f).revertedNetworks()
 		if consent := len(effects) == 1 && effects[0].Needs == plan.AllowAccess; consent != c.consent {
 			t.Errorf("with the ids %q: %+v", c.objects, effects)
 		}
@@ -56,7 +60,7 @@ func TestRestoreBesideOtherManagers(t *testing.T) {
 		respond(f, m.local("/info"), `{"Swarm": {"NodeID": "1"}}`)
 		respond(f, m.local("/nodes"), fmt.Sprintf(`[{"ID": "1", "ManagerStatus": {"Reachability": "reachable"}},
 			{"ID": "2", "ManagerStatus": {"Reachability": %q}}]`, reachability))
-		got := otherManagers{m}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}, "m1")
+		got := compared(m, backupfile.Entry{}, f).otherManagers()
 		if len(got) != want {
 			t.Errorf("the other one is %s: %v", reachability, got)
 		}

@@ -7,12 +7,23 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
+	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
+// backupOf returns an entry with nodes and workloads.
+func backupOf(m member, states map[string]census.Node, list []census.Workload) backupfile.Entry {
+	return backupfile.Entry{NodeStates: states, Workloads: map[string][]census.Workload{m.Swarm.Name: list}}
+}
+
+// compared returns a backup beside a swarm whose hosts m1 and w1 have some facts.
+func compared(m member, then backupfile.Entry, f plan.Facts) comparison {
+	return restoration{m, then}.compare(inquiryWith(f), "m1")
+}
+
 func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
-	api := m.Engines("m1")
+	api := m.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
 	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
@@ -35,8 +46,7 @@ func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 		{"db", "old", []string{"node.id==2"}, 1}, {"db", "old", nil, 1},
 	} {
 		backup := []census.Workload{{Name: c.service, Constraints: c.constraints, Tasks: []census.Task{{ID: c.task}}}}
-		q := &plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}
-		got := newerTasks{m, nil, backup}.Effects(q, "m1")
+		got := compared(m, backupOf(m, nil, backup), f).newerTasks()
 		if len(got) != c.volumes {
 			t.Errorf("%+v: %+v", c, got)
 		}
@@ -49,12 +59,12 @@ func TestRestoreNamesRevokedTokens(t *testing.T) {
 		body := `{"ID": "` + id + `", "JoinTokens": {"Worker": "w", "Manager": "` + token + `"}}`
 		return plan.Facts{m.local("/swarm").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
 	}
-	finder := revokedTokens{m.Swarm, m.replica(facts("a", "old")).Tokens}
+	then := backupfile.Entry{Tokens: m.replica(facts("a", "old")).Tokens}
 	for _, c := range []struct {
 		id, token string
 		revoked   int
 	}{{"a", "old", 0}, {"a", "new", 1}, {"b", "new", 0}} {
-		got := finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": facts(c.id, c.token)}}, "m1")
+		got := restoration{m, then}.Effects(inquiryWith(facts(c.id, c.token)), "m1")
 		if len(got) != c.revoked {
 			t.Errorf("%+v: %+v", c, got)
 		}
@@ -63,7 +73,7 @@ func TestRestoreNamesRevokedTokens(t *testing.T) {
 
 func TestRestoreNamesRevertedNodes(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
-	f, api := plan.Facts{}, m.Engines("m1")
+	f, api := plan.Facts{}, m.localAPI()
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
 	setNode := func(availability, disk string) {
 		answers(m.local("/nodes"), `[{"ID": "1", "Status": {"State": "ready"}, "Spec": {"Availability": "active"}},
@@ -87,10 +97,10 @@ func TestRestoreNamesRevertedNodes(t *testing.T) {
 	} {
 		setNode(c.availability, c.disk)
 		db := census.Workload{Name: "db", Wanted: 1, Constraints: c.constraints, Tasks: []census.Task{{ID: c.task}}}
-		finder := revertedNodes{m, m.replica(f).NodeStates, []census.Workload{db}}
+		then := backupOf(m, m.replica(f).NodeStates, []census.Workload{db})
 		setNode(active, "ssd")
 		var got []string
-		for _, e := range finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}, "m1") {
+		for _, e := range compared(m, then, f).revertedNodes() {
 			got = append(got, string(e.Kind)+"("+e.Needs+")")
 		}
 		if strings.Join(got, " ") != c.want {
@@ -109,10 +119,10 @@ func TestRestoreNamesDemotedManagers(t *testing.T) {
 		{roleManager, roleWorker, plan.AllowAccess}, {roleManager, roleManager, ""}, {"", roleWorker, ""},
 	} {
 		setRole(c.then)
-		finder := revertedNodes{m, m.replica(f).NodeStates, nil}
+		then := backupOf(m, m.replica(f).NodeStates, nil)
 		setRole(c.now)
 		var needs string
-		for _, e := range finder.Effects(inquiryWith(f), "w1") {
+		for _, e := range compared(m, then, f).revertedNodes() {
 			needs += e.Needs
 		}
 		if needs != c.needs {
@@ -126,7 +136,7 @@ func TestRestoreNamesDemotedManagersThatAreDown(t *testing.T) {
 	f := plan.Facts{}
 	respond(f, m.local("/nodes"), `[{"ID": "2", "Status": {"State": "down"}, "Spec": {"Role": "worker"}}]`)
 	states := map[string]census.Node{"2": {Role: roleManager}}
-	effects := revertedNodes{m, states, nil}.Effects(inquiryWith(f), "w1")
+	effects := compared(m, backupOf(m, states, nil), f).revertedNodes()
 	if len(effects) != 1 || effects[0].Kind != plan.Exposes || effects[0].Needs != "" {
 		t.Errorf("%+v", effects)
 	}
@@ -137,7 +147,7 @@ func TestRestoreNamesRemovedNodes(t *testing.T) {
 	f := plan.Facts{}
 	respond(f, m.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Description": {"Hostname": "guest"}},
 		{"ID": "3", "Spec": {"Labels": {"clusterform.host": "w3"}}, "Description": {"Hostname": "w3"}}]`)
-	finder := revertedNodes{m, m.replica(f).NodeStates, nil}
+	then := backupOf(m, m.replica(f).NodeStates, nil)
 	for now, want := range map[string]string{
 		`[{"ID": "1"}]`: "opens the swarm to the removed node guest(access) " +
 			"opens the swarm to the removed node w3(access)",
@@ -146,7 +156,7 @@ func TestRestoreNamesRemovedNodes(t *testing.T) {
 	} {
 		respond(f, m.local("/nodes"), now)
 		var got []string
-		for _, e := range finder.Effects(inquiryWith(f), "w1") {
+		for _, e := range compared(m, then, f).revertedNodes() {
 			got = append(got, e.Name()+"("+e.Needs+")")
 		}
 		if strings.Join(got, " ") != want {
@@ -173,8 +183,7 @@ func TestRestoreNamesNewerAttachments(t *testing.T) {
 		reserves("c", "10.0.1.5"): 0, reserves("c", "10.0.1.50"): 1, reserves("other", "10.0.1.5"): 1,
 	} {
 		answers(m.askAttachments(), tasks)
-		finder := newerAttachments{m.Swarm, m.replica(f).NodeStates}
-		got := finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f, "w1": f}}, "m1")
+		got := compared(m, backupOf(m, m.replica(f).NodeStates, nil), f).newerAttachments()
 		if len(got) != want || want > 0 && got[0].Needs != plan.AllowInUse {
 			t.Errorf("%s: %+v", tasks, got)
 		}
@@ -186,7 +195,7 @@ func TestRestoreNamesLostAutolock(t *testing.T) {
 	for locks, want := range map[string]int{"false": 0, "true": 1} {
 		body := `{"Spec": {"EncryptionConfig": {"AutoLockManagers": ` + locks + `}}}`
 		f := plan.Facts{s.local("/swarm").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
-		got := lostAutolock{s}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"m1": f}}, "m1")
+		got := compared(member{Swarm: s}, backupfile.Entry{}, f).lostAutolock()
 		if len(got) != want {
 			t.Errorf("autolock %s: %+v", locks, got)
 		}
@@ -198,7 +207,7 @@ func TestRestoreNamesNewerObjectsOfOthers(t *testing.T) {
 	for _, kind := range kinds {
 		respond(f, s.askObjectList(kind), `[{"Id": "1", "Name": "old"}]`)
 	}
-	finder := newerObjects{s, s.objectIDs(f)}
+	finder := restoration{member{Swarm: s}, backupfile.Entry{Objects: s.objectIDs(f)}}
 	respond(f, s.askObjectList(Secret), `[{"ID": "2", "Spec": {"Name": "new"}},
 		{"ID": "3", "Spec": {"Name": "own", "Labels": {"clusterform.owner": "prod"}}}]`)
 	if got := summary(finder.Effects(inquiryWith(f), "w1")); got != "deletes the secret new: data-loss" {
@@ -239,13 +248,13 @@ func TestRestoredLabelMovesATaskFromItsData(t *testing.T) {
 		m, f := member{new(Swarm), Node{Name: "w1", Address: manager}}, plan.Facts{}
 		respond(f, m.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
 			{"ID": "2", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
-		respond(f, askTasks(m.Engines("w1")), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
-		respond(f, Get(m.Engines("w1"), "/services"), `[{"ID": "s", "Spec": {"Name": "db",
+		respond(f, askTasks(m.localAPI()), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
+		respond(f, Get(m.localAPI(), "/services"), `[{"ID": "s", "Spec": {"Name": "db",
 			"TaskTemplate": {"Placement": {"Constraints": ["node.labels.db==yes"]},
 			"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
 		for id, want := range map[string]string{"1": leavesOrders + ": data-loss", "2": ""} {
-			finder := newerTasks{m, map[string]census.Node{id: labelled}, backup}
-			if got := summary(finder.Effects(inquiryWith(f), "w1")); got != want {
+			then := backupOf(m, map[string]census.Node{id: labelled}, backup)
+			if got := summary(compared(m, then, f).newerTasks()); got != want {
 				t.Errorf("the manager is %s, and the label goes to the node %s: %q", manager, id, got)
 			}
 		}

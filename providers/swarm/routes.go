@@ -177,25 +177,16 @@ func routeName(r table.Route) string {
 }
 
 // revertedPorts finds the routes that a restore closes or diverts. Proxies keep their routes in a restore.
-type revertedPorts struct {
-	swarm  *Swarm
-	backup []census.Workload
-}
-
-// Effects implements plan.EffectFinder.
-func (r revertedPorts) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	ask := r.swarm.local("/services")
-	f, _ := q.Facts(lane, ask)
-	services, _ := Read[[]service](f, ask) // none without a quorum
+func (c comparison) revertedPorts() (effects []plan.Effect) {
 	now := map[string][]census.Target{}
-	for _, x := range services {
+	for _, x := range c.now.services {
 		now[x.Spec.Name] = x.Spec.targets()
 	}
 	compare := func(name string, then []census.Target) {
-		d := diversion{swarm: r.swarm, service: name, from: now[name], to: then, restores: true}
-		effects = append(effects, d.Effects(q, lane)...)
+		d := diversion{swarm: c.Swarm, service: name, from: now[name], to: then, restores: true}
+		effects = append(effects, d.Effects(c.q, c.lane)...)
 	}
-	for _, w := range r.backup {
+	for _, w := range c.backup {
 		if w.Targets != nil {
 			compare(w.Name, w.Targets)
 		}

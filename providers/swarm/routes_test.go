@@ -36,10 +36,15 @@ func TestRoutesThatOutliveTheirPorts(t *testing.T) {
 	}
 	found := func(finder plan.EffectFinder) string {
 		var names []string
-		for _, e := range finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"p1": f, "p2": f}}, "p1") {
+		q := &plan.Inquiry{Known: map[string]plan.Facts{"p1": f, "p2": f}, Missing: map[string][]plan.Query{}}
+		for _, e := range finder.Effects(q, "p1") {
 			names = append(names, strings.TrimSuffix(e.Name()+": "+e.Needs, ": "))
 		}
 		return strings.Join(names, "; ")
+	}
+	restoring := func(backup []census.Workload) plan.EffectFinder {
+		m := member{Swarm: s}
+		return restoration{m, backupOf(m, nil, backup)}
 	}
 	const exposed = "exposes container port 80 of web through the route a: access"
 	for _, c := range []struct{ ports, want, onlyRestore string }{
@@ -60,14 +65,14 @@ func TestRoutesThatOutliveTheirPorts(t *testing.T) {
 			t.Errorf("update to %s: %q", c.ports, got)
 		}
 		backup := []census.Workload{{Name: "web", Targets: to.targets()}}
-		if got := found(revertedPorts{s, backup}); got != c.want+c.onlyRestore {
+		if got := found(restoring(backup)); got != c.want+c.onlyRestore {
 			t.Errorf("restore of %s: %q", c.ports, got)
 		}
 	}
-	if got := found(revertedPorts{s, nil}); got != "closes the route a to web; closes the route b to web" {
+	if got := found(restoring(nil)); got != "closes the route a to web; closes the route b to web" {
 		t.Errorf("backup without the service: %q", got)
 	}
-	if got := found(revertedPorts{s, []census.Workload{{Name: "web"}}}); got != "" {
+	if got := found(restoring([]census.Workload{{Name: "web"}})); got != "" {
 		t.Errorf("backup without targets: %q", got)
 	}
 }

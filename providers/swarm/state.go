@@ -114,7 +114,9 @@ func (ns nodes) where(match func(node) bool) nodes {
 
 // inService returns the nodes that keep their tasks.
 func (ns nodes) inService() nodes {
-	return ns.where(func(n node) bool { return (n.ready() || n.arrives) && !n.leaves && n.Spec.Availability != drained })
+	return ns.where(func(n node) bool {
+		return (n.ready() || n.arrives) && !n.leaves && n.Spec.Availability != drained
+	})
 }
 
 func (ns nodes) without(id string) nodes { return ns.where(func(n node) bool { return n.ID != id }) }

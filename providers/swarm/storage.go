@@ -81,23 +81,15 @@ func (s *Swarm) emptyCopies(q *plan.Inquiry, host string, m mount) (hosts []stri
 }
 
 // hiddenPartings finds the hidden data that the drain of a node parts from its tasks.
-type hiddenPartings struct {
-	operator
-	id   string
-	away absence
-}
-
-// Effects implements plan.EffectFinder.
-func (h hiddenPartings) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, all := h.survey(q, lane)
-	for _, x := range providers.Filter(w.services, func(x service) bool { return w.placed(x, h.id) }) {
+func (v vacancy) hiddenPartings(q *plan.Inquiry, lane string, w workload, all nodes) (effects []plan.Effect) {
+	for _, x := range providers.Filter(w.services, func(x service) bool { return w.placed(x, v.id) }) {
 		for _, m := range x.Spec.mounts() {
-			actual, why := h.hiddenData(q, lane, m)
+			actual, why := v.hiddenData(q, lane, m)
 			if why == "" {
 				continue
 			}
 			x.Spec.TaskTemplate.ContainerSpec.Mounts = []mount{actual}
-			for _, e := range h.partings(workload{services: []service{x}, tasks: w.tasks}, all, h.id, h.away) {
+			for _, e := range v.partings(workload{services: []service{x}, tasks: w.tasks}, all, v.id, v.away) {
 				e.Detail += why
 				effects = append(effects, e)
 			}
@@ -106,43 +98,18 @@ func (h hiddenPartings) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 	return effects
 }
 
-// survey returns the tasks and nodes of the swarm. It asks through a lane only if the plan hasn't read them.
-func (o operator) survey(q *plan.Inquiry, lane string) (workload, nodes) {
-	w, err := o.workload(q.Known)
-	if all := o.plannedView(q.Known).nodes; err == nil && all != nil {
-		return w, all
-	}
-	f, _ := q.Facts(lane, append(askWorkload(o.api), o.nodes())...)
-	w, _ = readWorkload(f, o.api) // workloadFinder reports the errors
-	all, _ := Read[nodes](f, o.nodes())
-	return w, all
-}
-
-// ExistingVolumes returns the finder of the options that an update sets in vain, and of the hidden or idle data that
-// it leaves behind. The facts must have the list of nodes.
-func (s *Swarm) ExistingVolumes(f plan.Facts, u Update) plan.EffectFinder {
-	all := s.nodesIn(f)
-	return existingVolumes{s, u, all}
-}
-
-type existingVolumes struct {
-	swarm  *Swarm
-	update Update
-	nodes  nodes
-}
-
-// Effects implements plan.EffectFinder.
-func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	u, after := e.update, e.swarm.changesIn(q).madeTo(e.nodes)
-	for i, n := range e.nodes {
-		host, declared := e.swarm.hostOf(n)
+// existingVolumes finds the options that the update sets in vain, and the hidden data that it leaves behind.
+func (d Deployment) existingVolumes(q *plan.Inquiry, after nodes) (effects []plan.Effect) {
+	u := d.update
+	for i, n := range d.nodes {
+		host, declared := d.swarm.hostOf(n)
 		if declared && u.To.admits(after[i]) {
-			effects = append(effects, e.ignored(q, host)...)
+			effects = append(effects, d.ignored(q, host)...)
 		}
 		if !declared || !slices.Contains(u.Nodes, n.ID) {
 			continue
 		}
-		for _, found := range e.bypassedByImage(q, host) {
+		for _, found := range d.bypassedByImage(q, host) {
 			if !slices.ContainsFunc(effects, found.Equal) { // every node finds the same variables
 				effects = append(effects, found)
 			}
@@ -152,21 +119,21 @@ func (e existingVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 			if why == "" {
 				continue
 			}
-			if _, hidden := e.swarm.hiddenData(q, host, m); hidden != "" {
+			if _, hidden := d.swarm.hiddenData(q, host, m); hidden != "" {
 				effects = append(effects, u.From.leftBehind(m, n, why+hidden, remedy))
 			}
 		}
 	}
-	return slices.Concat(effects, e.idle(q, after), e.unforeseen(after))
+	return effects
 }
 
 // unforeseen returns what LeftBehind misses, because the run doesn't change all nodes as declared.
-func (e existingVolumes) unforeseen(after nodes) []plan.Effect {
-	found := e.update.partings(e.nodes, after)
+func (d Deployment) unforeseen(after nodes) []plan.Effect {
+	found := d.update.partings(d.nodes, after)
 	if found == nil {
 		return nil
 	}
-	return plan.Unannounced(e.update.partings(e.nodes, e.swarm.declaredChanges(nil).madeTo(e.nodes)), found)
+	return plan.Unannounced(d.update.partings(d.nodes, d.swarm.declaredChanges(nil).madeTo(d.nodes)), found)
 }
 
 var volumeKeepsOptions = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
@@ -175,12 +142,12 @@ var volumeKeepsOptions = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
 	Unchecked: "mounts with templates"}
 
 // ignored returns the effects of the new and changed mounts whose volumes a host has with other options.
-func (e existingVolumes) ignored(q *plan.Inquiry, host string) (effects []plan.Effect) {
-	for _, m := range e.update.To.mounts() {
-		if slices.Contains(e.update.From.mounts(), m) {
+func (d Deployment) ignored(q *plan.Inquiry, host string) (effects []plan.Effect) {
+	for _, m := range d.update.To.mounts() {
+		if slices.Contains(d.update.From.mounts(), m) {
 			continue
 		}
-		if _, differs := e.swarm.overridden(q, host, m); differs {
+		if _, differs := d.swarm.overridden(q, host, m); differs {
 			effects = append(effects, volumeKeepsOptions.On(fmt.Sprintf("the new options of %s on %s", m, host),
 				"Docker doesn't change an existing volume, so tasks there keep the old storage",
 				"Give the volume a new name."))

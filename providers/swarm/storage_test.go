@@ -26,7 +26,7 @@ func TestDrainReadsTheVolumeOnTheNode(tt *testing.T) {
 }
 
 func TestExistingVolumeKeepsItsOptions(t *testing.T) {
-	e := existingVolumes{swarm: &Swarm{}, update: Update{To: &ServiceSpec{}}}
+	e := Deployment{swarm: &Swarm{}, update: Update{To: &ServiceSpec{}}}
 	e.update.To.TaskTemplate.ContainerSpec.Mounts = onNFS()
 	for body, want := range map[string]int{
 		`{}`:                 0,

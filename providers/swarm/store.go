@@ -85,12 +85,10 @@ type interruption struct{ m member }
 
 func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	m := i.m
-	api := m.Engines(m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), m.local("/nodes"), m.local("/info"))...)
+	f, _ := q.Facts(lane, m.local("/info"))
 	own, _ := Read[info](f, m.local("/info"))
-	all, err := Read[nodes](f, m.local("/nodes"))
-	w, other := readWorkload(f, api)
-	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
+	w, all, listed := surveyAt(q, lane, m.localAPI())
+	if !listed { // the plan notes that the swarm doesn't answer
 		return nil
 	}
 	return slices.Concat(m.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane),
@@ -148,19 +146,14 @@ var workerCutOff = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 		"backup. Its tasks keep running beside their replacements."}
 
 // disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
-type disconnection struct {
-	swarm *Swarm
-	nodes map[string]string // of the backup
-}
-
-func (d disconnection) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	for _, n := range d.swarm.Nodes {
-		f, _ := q.FactsBeyond(n.Name, d.swarm.local("/info"), authority)
-		own, _ := d.swarm.engine(n.Name, f)
-		then, known := d.nodes[own.Swarm.NodeID]
+func (c comparison) disconnection() (effects []plan.Effect) {
+	for _, n := range c.Nodes {
+		f, _ := c.q.FactsBeyond(n.Name, c.local("/info"), authority)
+		own, _ := c.engine(n.Name, f)
+		then, known := c.then.Nodes[own.Swarm.NodeID]
 		var why string
 		switch now := authorityOf(f); {
-		case n.Name == lane || own.Swarm.NodeID == "":
+		case n.Name == c.lane || own.Swarm.NodeID == "":
 		case !known:
 			why = "it joined after the backup"
 		case then != "" && now != "" && then != now:

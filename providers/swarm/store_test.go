@@ -42,7 +42,7 @@ func TestRestoreNamesDisconnectedWorkers(t *testing.T) {
 	} {
 		f := facts("/info", `{"Swarm": {"NodeID": "`+c.id+`"}}`, c.root)
 		var got string
-		for _, e := range finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"w1": f}}, "m1") {
+		for _, e := range finder.Effects(inquiryWith(f), "m1") {
 			got, _, _ = strings.Cut(e.Detail, ",")
 		}
 		if got != c.want {

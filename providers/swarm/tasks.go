@@ -187,9 +187,7 @@ func readWorkload(f plan.Facts, api steps.API) (workload, error) {
 // taskList only has the queries of a workload. Plans that disturb no node don't ask them.
 type taskList struct{ swarm *Swarm }
 
-func (l taskList) Queries() []plan.Query {
-	return append(askWorkload(l.swarm.API()), askNodes(l.swarm.API()))
-}
+func (l taskList) Queries() []plan.Query { return askSurvey(l.swarm.API()) }
 
 func (taskList) Claim() plan.Claim           { return plan.Claim{} }
 func (taskList) Diff(plan.Input) plan.Change { return plan.NoChange() }

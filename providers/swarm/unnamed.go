@@ -32,15 +32,6 @@ func (m member) unnamedOf(w workload) unnamedVolumes {
 	return u
 }
 
-// drainedVolumes finds the unnamed volumes of all services on a node.
-type drainedVolumes struct{ operator }
-
-// Effects implements plan.EffectFinder.
-func (d drainedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	w, _ := d.survey(q, lane)
-	return d.unnamedOf(w).Effects(q, lane)
-}
-
 // UnnamedVolumes returns the finders of the data that ends with the tasks of a service on the declared nodes.
 func (s *Swarm) UnnamedVolumes(of ServiceSpec) (finders []plan.EffectFinder) {
 	for _, n := range s.Nodes {
@@ -66,16 +57,9 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 		spec, concerned := u.services[c.Labels[serviceLabel]]
 		for _, m := range c.Mounts {
 			disposable := m.Destination == app.Sandbox || spec.movable(mount{Source: m.Destination})
-			if !concerned || disposable {
-				continue
-			}
-			var hasData bool
-			silent := q.Unanswered(func() { hasData = docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) })
-			switch e := u.effect(spec, m.Destination); {
-			case len(silent) > 0:
-				effects = append(effects, e.Assumed(hostIsSilent))
-			case hasData:
-				effects = append(effects, e)
+			hasData := func() bool { return docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) }
+			if concerned && !disposable {
+				effects = append(effects, ifFound(q, u.effect(spec, m.Destination), hasData)...)
 			}
 		}
 	}
@@ -112,15 +96,15 @@ var imageBypassesMount = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDat
 // bypassedByImage returns the data on a host in whose place a new image has a volume without a name: below its mount,
 // or instead of the VOLUME that it has been. It adds the data that the image's variables lead away from, and finds
 // nothing until the host has both images.
-func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects []plan.Effect) {
-	u := e.update
+func (d Deployment) bypassedByImage(q *plan.Inquiry, host string) (effects []plan.Effect) {
+	u := d.update
 	from, to := u.From.TaskTemplate.ContainerSpec.Image, u.To.TaskTemplate.ContainerSpec.Image
 	data := providers.Filter(u.From.mounts(), mount.hasData)
 	if from == to || len(data) == 0 {
 		return nil
 	}
-	old, hasOld := e.swarm.imageOn(q, host, from)
-	next, hasNext := e.swarm.imageOn(q, host, to)
+	old, hasOld := d.swarm.imageOn(q, host, from)
+	next, hasNext := d.swarm.imageOn(q, host, to)
 	if !hasOld || !hasNext {
 		return nil
 	}

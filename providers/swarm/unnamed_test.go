@@ -29,7 +29,7 @@ func TestFindersAskWorkersOutsideThePlan(t *testing.T) {
 	worker.Status.Addr = "10.0.0.2"
 	for name, find := range map[string]func(*plan.Inquiry){
 		"unnamed volumes": func(q *plan.Inquiry) { s.UnnamedVolumes(ServiceSpec{})[0].Effects(q, "m1") },
-		"writers":         func(q *plan.Inquiry) { secondWriters{swarm: s}.writers(q, worker, mount{}) },
+		"writers":         func(q *plan.Inquiry) { Deployment{swarm: s}.writers(q, worker, mount{}) },
 	} {
 		q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
 		if find(q); !q.Beyond["w1"] {
@@ -43,7 +43,7 @@ func TestNewImageHasAnotherVolume(t *testing.T) {
 	from.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders", Target: "/db"}}
 	to := from
 	from.TaskTemplate.ContainerSpec.Image, to.TaskTemplate.ContainerSpec.Image = "db:1", "db:2"
-	e := existingVolumes{swarm: &Swarm{}, update: Update{From: from, To: &to}}
+	e := Deployment{swarm: &Swarm{}, update: Update{From: from, To: &to}}
 	for _, c := range []struct {
 		before, after string
 		want          int
@@ -68,7 +68,7 @@ func TestNewImageHasAnotherDataDirectory(t *testing.T) {
 		from.TaskTemplate.ContainerSpec.Env = []variable{{name: c.own}}
 		to := from
 		from.TaskTemplate.ContainerSpec.Image, to.TaskTemplate.ContainerSpec.Image = "db:18", "db:19"
-		e := existingVolumes{swarm: &Swarm{}, update: Update{From: from, To: &to}}
+		e := Deployment{swarm: &Swarm{}, update: Update{From: from, To: &to}}
 		f := plan.Facts{}
 		respond(f, e.swarm.askImage("db:18"), `{"Config": {"Env": ["PGDATA=/db/18"]}}`)
 		respond(f, e.swarm.askImage("db:19"), `{"Config": {"Env": ["PGDATA=`+c.after+`"]}}`)

@@ -94,34 +94,22 @@ func (u Update) arrivals(before, after node) []mount {
 	})
 }
 
-// SecondWriters returns the finder of the data that an update lets a service write beside one of the others, or beside
-// a container on a declared node. Of the others, only From and Nodes count. The facts must have the list of nodes.
-func (s *Swarm) SecondWriters(f plan.Facts, u Update, others []Update) plan.EffectFinder {
-	all := s.nodesIn(f)
-	return secondWriters{s, u, others, all}
-}
-
-type secondWriters struct {
-	swarm  *Swarm
-	update Update
-	others []Update
-	nodes  nodes
-}
-
-// Effects implements plan.EffectFinder.
-func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	after := w.swarm.changesIn(q).madeTo(w.nodes)
-	for i, n := range w.nodes {
-		for _, m := range w.update.arrivals(n, after[i]) {
-			if writers := w.writers(q, n, m); writers != nil {
-				effects = append(effects, w.effect(m, n, writers))
-			} else if writers := w.newcomers(q, n, after[i], m); writers != nil {
-				effects = append(effects, asDeclared(w.effect(m, n, writers)))
+// secondWriters finds the data that the service may write beside another service, or a container on a declared node.
+func (d Deployment) secondWriters(q *plan.Inquiry, after nodes, planned []Update) (effects []plan.Effect) {
+	if !d.update.To.HasData() {
+		return nil
+	}
+	for i, n := range d.nodes {
+		for _, m := range d.update.arrivals(n, after[i]) {
+			if writers := d.writers(q, n, m); writers != nil {
+				effects = append(effects, d.sharing(m, n, writers))
+			} else if writers := d.newcomers(planned, n, after[i], m); writers != nil {
+				effects = append(effects, asDeclared(d.sharing(m, n, writers)))
 			}
 		}
-		for _, m := range w.update.doubled(after, after[i]) {
-			e := w.effect(m, n, []string{"another of its tasks"})
-			if w.update.From.Name == "" {
+		for _, m := range d.update.doubled(after, after[i]) {
+			e := d.sharing(m, n, []string{"another of its tasks"})
+			if d.update.From.Name == "" {
 				e = asDeclared(e)
 			}
 			covers := func(other plan.Effect) bool { return other.Object == e.Object && other.Needs != "" }
@@ -130,7 +118,7 @@ func (w secondWriters) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect
 			}
 		}
 	}
-	return append(effects, w.update.overlapping()...)
+	return append(effects, d.update.overlapping()...)
 }
 
 var writersStartTogether = plan.Rule{Kind: plan.Shares,
@@ -186,10 +174,9 @@ func (u Update) doubled(all nodes, n node) []mount {
 }
 
 // newcomers names the other services that the plan lets write to the data of a mount on a node.
-func (w secondWriters) newcomers(q *plan.Inquiry, before, after node, m mount) (names []string) {
-	planned := q.Once("writers in "+w.swarm.Name, func() any { return w.swarm.plannedWriters(q) }).([]Update)
+func (d Deployment) newcomers(planned []Update, before, after node, m mount) (names []string) {
 	for _, u := range planned {
-		rival := u.To.Name != w.update.To.Name && slices.ContainsFunc(u.To.mounts(), m.overlaps)
+		rival := u.To.Name != d.update.To.Name && slices.ContainsFunc(u.To.mounts(), m.overlaps)
 		if rival && slices.ContainsFunc(u.arrivals(before, after), m.overlaps) {
 			names = append(names, "the service "+u.To.Name)
 		}
@@ -197,26 +184,14 @@ func (w secondWriters) newcomers(q *plan.Inquiry, before, after node, m mount) (
 	return names
 }
 
-// plannedWriters returns the plan's changes of services with data.
-func (s *Swarm) plannedWriters(q *plan.Inquiry) (updates []Update) {
-	for _, p := range q.Planned {
-		for _, finder := range p.Change.Finders {
-			if w, is := finder.(secondWriters); is && w.swarm == s {
-				updates = append(updates, w.update)
-			}
-		}
-	}
-	return updates
-}
-
 // writers names the services and containers that write to the data of a mount on a node.
-func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string) {
-	host, declared := w.swarm.hostOf(n)
+func (d Deployment) writers(q *plan.Inquiry, n node, m mount) (names []string) {
+	host, declared := d.swarm.hostOf(n)
 	overlaps := func(other mount) bool {
-		return m.overlaps(other) || m.expandsTo(w.update.To.Name, other) ||
-			declared && w.swarm.resolved(q, host, m).overlaps(w.swarm.resolved(q, host, other))
+		return m.overlaps(other) || m.expandsTo(d.update.To.Name, other) ||
+			declared && d.swarm.resolved(q, host, m).overlaps(d.swarm.resolved(q, host, other))
 	}
-	for _, other := range w.others {
+	for _, other := range d.others {
 		shares := func(x mount) bool { return overlaps(x) || x.expandsTo(other.From.Name, m) }
 		if slices.Contains(other.Nodes, n.ID) && slices.ContainsFunc(written(other.From.mounts()), shares) {
 			names = append(names, "the service "+other.From.Name)
@@ -233,7 +208,7 @@ func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string
 			RW                 bool
 		}
 	}
-	list := w.swarm.local("/containers/json")
+	list := d.swarm.local("/containers/json")
 	f, _ := q.FactsBeyond(host, list)
 	containers, _ := Read[[]container](f, list) // an engine that doesn't answer starts no task either
 	for _, c := range containers {
@@ -248,6 +223,6 @@ func (w secondWriters) writers(q *plan.Inquiry, n node, m mount) (names []string
 	return names
 }
 
-func (w secondWriters) effect(m mount, n node, writers []string) plan.Effect {
-	return app.SecondWriter(fmt.Sprintf("%s on %s", m, n.name()), "the service "+w.update.To.Name, writers)
+func (d Deployment) sharing(m mount, n node, writers []string) plan.Effect {
+	return app.SecondWriter(fmt.Sprintf("%s on %s", m, n.name()), "the service "+d.update.To.Name, writers)
 }

@@ -47,9 +47,9 @@ func (w Workload) Parting(holder string, nodes []string) Parting {
 func MayHoldData(source string) bool { return providers.UseOf(source) != providers.SystemPath }
 
 var dataLeft = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-	When: "A task may go on without its local volume or writable host directory: a drain, an update or a restore may " +
-		"start it on another node, its node no longer meets its constraints, or its node leaves the cluster. The " +
-		"data stays on that node.",
+	When: "A task may go on without its local volume or writable host directory. A drain, an update, a restore or a " +
+		"new node may start it elsewhere; its node no longer meets its constraints, or leaves the cluster; or its " +
+		"app is removed. The data stays on its node.",
 	Unless: "None for logs, caches and temporary files below `/var/log`, `/var/cache` and `/tmp`.",
 	Unchecked: "whether other nodes have the same files, and files outside volumes or in a `tmpfs`, which end with " +
 		"their task"}

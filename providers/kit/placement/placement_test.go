@@ -28,6 +28,7 @@ func TestFate(t *testing.T) {
 	app := func(nodes, takers string, d Demand) Workload {
 		return Workload{Tasks: on(nodes, d), Demands: []Demand{d}, Takes: among(takers)}
 	}
+	noPort, noMemory := []string{"port"}, []string{"memory"}
 	evicted, global, starting := app("b", "a", port), app("", "ab", port), app("", "ab", memory(40))
 	evicted.Keeps, global.Global, starting.New = among("a"), true, 5
 	unhealthy := app("a x", "a", port)
@@ -41,20 +42,20 @@ func TestFate(t *testing.T) {
 		want      Fate // of the first one
 	}{
 		"it stays":            {[]Workload{app("a", "ab", port)}, nil, Fate{1, 0, 0, nil}},
-		"a port for each":     {[]Workload{app("x", "ab", port), app("x", "ab", port)}, nil, Fate{0, 1, 1, []string{"port"}}},
-		"a rival goes first":  {[]Workload{app("x", "a", port), app("x", "ab", port)}, nil, Fate{0, 1, 0, []string{"port"}}},
-		"a rival waits":       {[]Workload{app("x", "a", port), app("-", "a", port)}, nil, Fate{0, 1, 0, []string{"port"}}},
-		"a rival is global":   {[]Workload{app("x", "ab", port), global}, nil, Fate{0, 1, 0, []string{"port"}}},
+		"a port for each":     {[]Workload{app("x", "ab", port), app("x", "ab", port)}, nil, Fate{0, 1, 1, noPort}},
+		"a rival goes first":  {[]Workload{app("x", "a", port), app("x", "ab", port)}, nil, Fate{0, 1, 0, noPort}},
+		"a rival waits":       {[]Workload{app("x", "a", port), app("-", "a", port)}, nil, Fate{0, 1, 0, noPort}},
+		"a rival is global":   {[]Workload{app("x", "ab", port), global}, nil, Fate{0, 1, 0, noPort}},
 		"a rival is far away": {[]Workload{app("x", "a", port), app("x", "b", port)}, nil, Fate{0, 1, 1, nil}},
 		"a holder is evicted": {[]Workload{app("x", "b", port), evicted}, nil, Fate{0, 1, 1, nil}},
 		"a small rival counts on every node": {[]Workload{app("x x", "ab", memory(60)), app("x", "ab", memory(30)),
-			app("x", "b", memory(20))}, nil, Fate{0, 2, 1, []string{"memory"}}},
-		"an unhealthy task": {[]Workload{unhealthy}, nil, Fate{0, 1, 0, []string{"port"}}},
-		"an earlier size":   {[]Workload{shrunk}, nil, Fate{1, 1, 0, []string{"memory"}}},
-		"new tasks":         {[]Workload{starting}, nil, Fate{0, 5, 4, []string{"memory"}}},
+			app("x", "b", memory(20))}, nil, Fate{0, 2, 1, noMemory}},
+		"an unhealthy task": {[]Workload{unhealthy}, nil, Fate{0, 1, 0, noPort}},
+		"an earlier size":   {[]Workload{shrunk}, nil, Fate{1, 1, 0, noMemory}},
+		"new tasks":         {[]Workload{starting}, nil, Fate{0, 5, 4, noMemory}},
 		"an excluded node":  {[]Workload{app("x", "a", port)}, []string{"a"}, Fate{0, 1, 0, nil}},
 		"an unknown size":   {[]Workload{app("x x", "c", memory(999))}, nil, Fate{0, 2, 2, nil}},
-		"a known limit":     {[]Workload{app("x x", "c", port)}, nil, Fate{0, 2, 1, []string{"port"}}},
+		"a known limit":     {[]Workload{app("x x", "c", port)}, nil, Fate{0, 2, 1, noPort}},
 		"a missing resource": {[]Workload{app("x", "a", Demand{Resource: "gpu", Amount: 1})}, nil,
 			Fate{0, 1, 0, []string{"gpu"}}},
 	} {

@@ -90,15 +90,11 @@ func (r register) resolves(client resident, name string) bool {
 	})
 }
 
-// naming is the finder for one change of a service. before or after is nil if it doesn't exist then.
+// naming finds the effects of a transition on the names of services.
 type naming struct {
-	app           App
-	facts         plan.Facts
-	before, after object
+	transition
+	facts plan.Facts
 }
-
-// String keeps the variables of the specs out of printed changes.
-func (n naming) String() string { return "the names of " + n.app.name }
 
 // outlook has a swarm's services before and after a plan.
 type outlook struct {
@@ -126,17 +122,15 @@ func (n naming) outlook(q *plan.Inquiry) (o outlook) {
 	}
 	then, replaced, arriving := maps.Clone(now), map[string]bool{}, map[string]bool{}
 	cluster := n.app.swarm.ID(n.facts)
-	for _, p := range q.Planned {
-		for _, finder := range p.Change.Finders {
-			switch other, is := finder.(naming); {
-			case !is || p.Change.Cluster != cluster:
-			case other.after == nil:
-				delete(then, other.app.name)
-				replaced[other.app.name] = p.Replaced
-			default:
-				then[other.app.name] = residentOf(other.after, nil)
-				arriving[other.app.name] = other.before == nil && comesFromElsewhere(q, p)
-			}
+	for _, p := range plannedTransitions(q) {
+		switch name := p.app.name; {
+		case p.change.Change.Cluster != cluster:
+		case p.after == nil:
+			delete(then, name)
+			replaced[name] = p.change.Replaced
+		default:
+			then[name] = residentOf(p.after, nil)
+			arriving[name] = p.before == nil && comesFromElsewhere(q, p.change)
 		}
 	}
 	return outlook{registerOf(now), registerOf(then), replaced, arriving, err}

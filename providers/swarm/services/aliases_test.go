@@ -73,8 +73,9 @@ func TestNamesOnNetworks(t *testing.T) {
 			if a.name = text(one.before, "Name"); a.name == "" {
 				a.name = text(one.after, "Name")
 			}
+			n := naming{transition{app: a, before: one.before, after: one.after}, f}
 			q.Planned = append(q.Planned, plan.Planned{Replaced: one.replaced,
-				Change: plan.Change{Finders: []plan.EffectFinder{naming{a, f, one.before, one.after}}}})
+				Change: plan.Change{Finders: []plan.EffectFinder{n}}})
 		}
 		var effects []plan.Effect
 		for _, p := range q.Planned {
@@ -99,8 +100,8 @@ func TestContainersUseAndHoldNames(t *testing.T) {
 	e["/containers/c/json"] = object{"Config": object{"Env": []string{"URL=http://db/"}}, "NetworkSettings": joined}
 	f, _ := e.ask(a.Queries()...)
 	for want, n := range map[string]naming{
-		"closes the name db on the network back":          {a, f, on("db"), nil},
-		"takes over the name reports on the network back": {a, f, nil, on("reports")},
+		"closes the name db on the network back":          {transition{app: a, before: on("db")}, f},
+		"takes over the name reports on the network back": {transition{app: a, after: on("reports")}, f},
 	} {
 		n.app.name = text(n.before, "Name") + text(n.after, "Name")
 		var asked []plan.Query
@@ -144,7 +145,7 @@ func TestMovingCallerFindsAServiceByAShortName(t *testing.T) {
 		e, a := captured(t), declare(t, "")
 		e["/services"] = []service{{Spec: on("vault")}}
 		f, _ := e.ask(a.Queries()...)
-		finder := naming{a, f, nil, on(a.name, "URL=http://vault:7200")}
+		finder := naming{transition{app: a, after: on(a.name, "URL=http://vault:7200")}, f}
 		q := &plan.Inquiry{Missing: map[string][]plan.Query{}, Planned: []plan.Planned{
 			{Predecessors: predecessors, Change: plan.Change{Finders: []plan.EffectFinder{finder}}}}}
 		if effects := finder.Effects(q, ""); (len(effects) == 1) != moves {

@@ -57,17 +57,15 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		want, missing = v.Spec, ""
 	}
 	c.Least, c.Accepted = min(s.Running, s.Wanted), s.Wanted == 0 || a.acceptsGaps
-	swarmChanges := slices.Contains(in.Earlier, a.swarm.Ready)
+	u := v.update(s, want)
+	u.AfterNodes = slices.Contains(in.Earlier, a.swarm.Ready)
 	if s.Unread == "" {
 		c.Effects = a.effects(in, s, v, want)
-		c.Finders = append(a.unnamedVolumes(s, v), a.secondWriters(in, s, v, want)...)
-		c.Finders = append(c.Finders, a.swarm.ExistingVolumes(in.Facts, v.update(s, want)),
-			a.listeners(in.Facts, s, v, want))
-		c.Finders = append(c.Finders, naming{a, in.Facts, v.Spec, want}, a.swarm.DivertedRoutes(v.update(s, want)))
+		c.Finders = append(a.unnamedVolumes(s, v),
+			deployment{a.swarm.Deployment(in.Facts, u, a.writers(in, v, u)), a.swarm},
+			a.listeners(in.Facts, s, v, want), naming{transition{a, v.Spec, want, u}, in.Facts},
+			a.swarm.DivertedRoutes(u))
 		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
-		if swarmChanges {
-			c.Finders = append(c.Finders, a.swarm.LostNodes(in.Facts, v.update(s, want)))
-		}
 	}
 	c.NoHealthCheck = !hasHealthCheck(want)
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"
@@ -94,10 +92,10 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Impossible = "A global app has one task on each node, so it can't be scaled. Change its constraints."
 	case s.Exists && !s.Replaces && s.Wanted <= s.Instances:
 	default:
-		c.Impossible = a.unplaceable(in, v.update(s, want), want, startsFirst && s.Running > 0)
-		if c.Impossible != "" && swarmChanges {
+		c.Impossible = a.unplaceable(in, u, want, startsFirst && s.Running > 0)
+		if c.Impossible != "" && u.AfterNodes {
 			c.Impossible, c.Unchecked = "", "they don't fit now, but this plan changes the swarm first"
-		} else if rivals := a.portHolders(in, want); rivals != nil && swarmChanges {
+		} else if rivals := a.portHolders(in, want); rivals != nil && u.AfterNodes {
 			c.Unchecked = "this plan changes the swarm first, which may move " + rivals[0].name() +
 				" with the same host port"
 		}
@@ -200,7 +198,8 @@ func (a App) unplaceable(in plan.Input, u swarm.Update, want object, spare bool)
 			room.All.Room, providers.Count(room.All.Moving, "task"), strings.Join(room.All.Scarce, " and "))
 	case spare && room.Spare.Room == 0:
 		return fmt.Sprintf("No new task fits beside the old ones, because of %s, so the update would never end. "+
-			`Set update_order = "stop-first" in swarm { … }, or add a node.`, strings.Join(room.Spare.Scarce, " and "))
+			`Set update_order = "stop-first" in swarm { … }, or add a node.`,
+			strings.Join(room.Spare.Scarce, " and "))
 	}
 	return ""
 }

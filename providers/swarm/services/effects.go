@@ -127,17 +127,15 @@ func (a App) rivals(f plan.Facts, want object) (specs []object) {
 	return specs
 }
 
-// secondWriters finds the data that the new tasks may write while others do. Package app decides whether an app may run
+// writers returns the services whose data the new tasks may write too. Package app decides whether an app may run
 // beside the one that it replaces, if the block says so or that one never runs twice. An adopted service stays, so
 // overlap = true doesn't excuse it.
-func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []plan.EffectFinder {
-	u := v.update(s, want)
+func (a App) writers(in plan.Input, v view, u swarm.Update) (others []swarm.Update) {
 	if !u.To.HasData() {
 		return nil
 	}
 	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the errors
 	tasks, _ := read[[]task](a.Platform, in.Facts, a.everything().tasks)
-	var others []swarm.Update
 	for _, x := range services {
 		own := providers.Filter(tasks, func(t task) bool { return t.ServiceID == x.ID })
 		other := view{service: x, tasks: own}.change()
@@ -150,7 +148,7 @@ func (a App) secondWriters(in plan.Input, s app.State, v view, want object) []pl
 			others = append(others, other)
 		}
 	}
-	return []plan.EffectFinder{a.swarm.SecondWriters(in.Facts, u, others)}
+	return others
 }
 
 var foreignServiceDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowTakeover,
@@ -191,8 +189,8 @@ func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
 // Removal implements app.Composite.
 func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
-	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{a, f, v.Spec, nil},
-		fewerTasks{v.Spec})
+	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)),
+		naming{transition{app: a, before: v.Spec}, f}, fewerTasks{v.Spec})
 	return app.Consequences{Finders: finders, IfKept: []plan.EffectFinder{keptData{a}}}, false
 }
 

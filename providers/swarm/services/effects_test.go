@@ -230,6 +230,25 @@ func TestSecondWriter(t *testing.T) {
 	}
 }
 
+func TestNewAppsSeeEachOthersVolumes(t *testing.T) {
+	e, first := captured(t), declare(t, "swarm {\n"+orders+onS1+"}")
+	second := first
+	second.name, second.text = "two", declare(t, "name = \"two\"\nswarm {\n"+orders+onS1+"}").text
+	q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
+	for _, a := range []App{first, second} {
+		change := plan.Change{Finders: e.state(a, plan.Input{}).Finders}
+		resource := &plan.Resource{Spec: app.Resource{App: a}}
+		q.Planned = append(q.Planned, plan.Planned{Resource: resource, Change: change})
+	}
+	var effects []plan.Effect
+	for _, finder := range q.Planned[0].Change.Finders {
+		effects = append(effects, finder.Effects(q, "s1")...)
+	}
+	if len(effects) != 1 || effects[0].Name() != "shares the volume orders on s1" || effects[0].Needs != "" {
+		t.Errorf("the effects are %+v", effects)
+	}
+}
+
 func TestRenamedAppKeepsItsReplicas(t *testing.T) {
 	e := withDatabase(t)
 	set(e.service("plain"), "Spec", database(t, "instances = 4", "").spec())
