@@ -50,6 +50,8 @@ func TestFate(t *testing.T) {
 		"a holder is evicted": {[]Workload{app("x", "b", port), evicted}, nil, Fate{0, 1, 1, nil}},
 		"a small rival counts on every node": {[]Workload{app("x x", "ab", memory(60)), app("x", "ab", memory(30)),
 			app("x", "b", memory(20))}, nil, Fate{0, 2, 1, noMemory}},
+		"the least flexible rival goes first": {[]Workload{app("x", "ab", port), app("x", "ab", port),
+			app("x", "a", port)}, nil, Fate{0, 1, 0, noPort}},
 		"an unhealthy task": {[]Workload{unhealthy}, nil, Fate{0, 1, 0, noPort}},
 		"an earlier size":   {[]Workload{shrunk}, nil, Fate{1, 1, 0, noMemory}},
 		"new tasks":         {[]Workload{starting}, nil, Fate{0, 5, 4, noMemory}},
