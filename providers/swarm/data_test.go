@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/providers/providertest/datatest"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -80,6 +81,15 @@ func TestTaskWaitsForItsNode(tt *testing.T) {
 		t.Errorf("%v after %v", ds, t.log)
 	}
 	t.refuses(leavesOrders, swarmOf("m1", "w2", idle, logLevel))
+}
+
+func TestTaskAndItsSuccessorMayMoveAsOne(t *testing.T) {
+	x, running := single("db", "1")
+	x.Spec.TaskTemplate.Placement.MaxReplicas = 1
+	w := newWorkload([]service{x}, []task{running, {ServiceID: x.ID, NodeID: "1", DesiredState: "ready"}})
+	if got := w.parting(x, "1", nodes{{ID: "1"}, {ID: "2"}}, lasting); got != placement.MayMove {
+		t.Errorf("the parting is %d", got)
+	}
 }
 
 func TestEvictionsNameData(tt *testing.T) {

@@ -98,8 +98,8 @@ func (v nodeChange) excludedData(q *plan.Inquiry, w workload, all nodes, evicted
 var tasksEvicted = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
 	When: "A node gets other labels, engine labels or another role, and no longer meets the constraints of its " +
 		"tasks.",
-	Unless: "None if another task of the service is sure to run, or if its `app` block is removed. A running job, " +
-		"the restart condition `none` and an unfinished update always need it."}
+	Unless: "None if the service's `app` block is removed, or if another task is sure to run. For a running job, the " +
+		"restart condition `none` and an unfinished update, other tasks don't count."}
 
 // stoppedTasks names the evicted services, and their host ports.
 func (v nodeChange) stoppedTasks(q *plan.Inquiry, lane string, w workload, all nodes, evicted []service) []plan.Effect {

@@ -17,7 +17,7 @@ import (
 // key identifies a node in package placement, also one that has yet to join.
 func (n node) key() string { return cmp.Or(n.ID, "new "+n.name()) }
 
-// nodeIndex has nodes by their keys. If it is open whether a node has changed yet, it has both forms.
+// nodeIndex has nodes by their keys. A node that may or may not have changed yet is there in both forms.
 type nodeIndex map[string]nodes
 
 func (ns nodes) index() nodeIndex {
@@ -84,14 +84,14 @@ const (
 // take waits for its own.
 func (w workload) parting(x service, id string, possible nodes, away absence) placement.Parting {
 	index := possible.index()
-	index[id] = nil
+	index[id] = nil // the node is known, and takes no task
 	if away == permanent {
 		delete(index, id)
 	}
 	next := x.Spec.among(index, func(n node) bool { return away != brief || n.active() })
 	next.Keeps = nil // other constraints of the node are another change
 	next.Tasks = providers.Filter(w.tasksOf(x), func(t placement.Task) bool { return t.Node != id })
-	next.New = len(w.tasks[x.ID]) - len(next.Tasks)
+	next.New = 1 // a task and its waiting successor may come back as one
 	return next.Parting(id, index.keys())
 }
 

@@ -133,7 +133,7 @@ func (d Deployment) unforeseen(after nodes) []plan.Effect {
 	if found == nil {
 		return nil
 	}
-	return plan.Unannounced(d.update.partings(d.nodes, d.swarm.declaredChanges(nil).madeTo(d.nodes)), found)
+	return plan.Unshown(d.update.partings(d.nodes, d.swarm.declaredChanges(nil).madeTo(d.nodes)), found)
 }
 
 var volumeKeepsOptions = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
