@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/placement"
+	"github.com/clusterform/clusterform/providers/providertest/datatest"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -20,6 +22,35 @@ func (t *trial) database(hosts string, constraints ...string) {
 }
 
 const leavesOrders = "leaves behind the volume orders of the service db"
+
+func TestCasesOfAllPlatforms(t *testing.T) {
+	datatest.Run(t, datatest.Swarm, func(tt *testing.T, c datatest.Case) []plan.Effect {
+		const label = `labels = { w1 = { db = "yes" } }`
+		t := newTrial(tt)
+		t.apply(swarmOf("m1", "w1", label))
+		db := t.serve("db", "w1")
+		db.mounts = []mount{{Type: "bind", Source: c.Source}}
+		if c.Source == datatest.Volume {
+			db.mounts[0].Type = "volume"
+		}
+		if c.Pinned {
+			db.constraints = []string{"node.labels.db==yes"}
+		}
+		switch c.Cause {
+		case datatest.Drain:
+			return t.effects(swarmOf("m1", "w1", label, "drained = [host.w1]"))
+		case datatest.Exclusion:
+			return t.effects(swarmOf("m1", "w1", `labels = { m1 = { db = "yes" } }`))
+		case datatest.Departure:
+			return t.effects(swarmOf("m1", ""))
+		}
+		s, f := &Swarm{Managers: []string{"m1"}}, plan.Facts{}
+		f[askNodes(s.API()).Key()] = t.ask("m1", askNodes(s.API()))
+		var spec ServiceSpec
+		spec.TaskTemplate.ContainerSpec.Mounts, spec.TaskTemplate.Placement.Constraints = db.mounts, db.constraints
+		return s.LeftBehind(f, Update{From: spec, To: &spec, Nodes: db.tasks, Tasks: 1, Replaces: true})
+	})
+}
 
 func TestDrainsNameData(tt *testing.T) {
 	for name, text := range map[string]string{
@@ -50,6 +81,15 @@ func TestTaskWaitsForItsNode(tt *testing.T) {
 		t.Errorf("%v after %v", ds, t.log)
 	}
 	t.refuses(leavesOrders, swarmOf("m1", "w2", idle, logLevel))
+}
+
+func TestTaskAndItsSuccessorMayMoveAsOne(t *testing.T) {
+	x, running := single("db", "1")
+	x.Spec.TaskTemplate.Placement.MaxReplicas = 1
+	w := newWorkload([]service{x}, []task{running, {ServiceID: x.ID, NodeID: "1", DesiredState: "ready"}})
+	if got := w.parting(x, "1", nodes{{ID: "1"}, {ID: "2"}}, lasting); got != placement.MayMove {
+		t.Errorf("the parting is %d", got)
+	}
 }
 
 func TestEvictionsNameData(tt *testing.T) {
@@ -115,7 +155,7 @@ func TestDestroyNamesForeignObjects(tt *testing.T) {
 
 func TestRestoreNamesDataOfTasks(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
-	api := m.Engines("m1")
+	api := m.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
 	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
@@ -145,7 +185,7 @@ func TestRestoreNamesDataOfTasks(t *testing.T) {
 }
 
 func TestUnknownVolumesNeedConsent(t *testing.T) {
-	w := workloadFinder{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}}
+	w := vacancy{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}}
 	info := steps.HTTPFact{Status: 200, Body: []byte(`{"ContainersRunning": 1}`)}
 	facts := plan.Facts{w.local("/info").Key(): info}
 	for _, q := range append(askWorkload(w.api), w.nodes()) {
@@ -194,7 +234,7 @@ func TestSecondWriterBehindALink(t *testing.T) {
 	worker.Status.Addr = "10.0.0.2"
 	other := Update{From: ServiceSpec{Name: "db"}, Nodes: []string{worker.ID}}
 	other.From.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "bind", Source: "/srv/disk/db"}}
-	w := secondWriters{swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, others: []Update{other},
+	w := Deployment{swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, others: []Update{other},
 		update: Update{To: &ServiceSpec{Name: "report"}}}
 	for target, want := range map[string]int{"/srv/disk/db\n": 1, "/srv/db\n": 0} {
 		q := inquiryWith(plan.Facts{askRealPath("/srv/db").Key(): steps.OutputFact{Stdout: []byte(target)}})
@@ -205,18 +245,16 @@ func TestSecondWriterBehindALink(t *testing.T) {
 }
 
 func TestTwoWritersStartInOneRun(t *testing.T) {
-	s := &Swarm{}
-	starting := func(name, volume string) plan.EffectFinder {
+	starting := func(name, volume string) Update {
 		spec := ServiceSpec{Name: name}
 		spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: volume}}
-		return secondWriters{swarm: s, update: Update{To: &spec, Tasks: 1}, nodes: nodes{{ID: "1"}}}
+		return Update{To: &spec, Tasks: 1}
 	}
-	for volume, want := range map[string]int{"orders": 1, "other": 0} {
-		finders := []plan.EffectFinder{starting("one", "orders"), starting("two", volume)}
-		both := plan.Planned{Resource: new(plan.Resource), Change: plan.Change{Finders: finders}}
-		q := &plan.Inquiry{Planned: []plan.Planned{both}}
-		if effects := finders[0].Effects(q, ""); len(effects) != want {
-			t.Errorf("beside the volume %s: %+v", volume, effects)
+	for volume, want := range map[string]string{"orders": "shares the volume orders on 1", "other": ""} {
+		both := []Update{starting("one", "orders"), starting("two", volume)}
+		d := Deployment{swarm: new(Swarm), update: both[0], nodes: nodes{{ID: "1"}}}
+		if got := summary(d.Find(inquiryWith(nil), both)); got != want {
+			t.Errorf("beside the volume %s: %q", volume, got)
 		}
 	}
 }
@@ -225,8 +263,8 @@ func TestTwoTasksStartOnOneVolume(t *testing.T) {
 	spec := ServiceSpec{Name: "db"}
 	spec.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: "orders"}}
 	for needs, from := range map[string]ServiceSpec{plan.AllowDataLoss: spec, "": {}} {
-		w := secondWriters{swarm: &Swarm{}, update: Update{From: from, To: &spec, Tasks: 2}, nodes: nodes{{ID: "1"}}}
-		if effects := w.Effects(&plan.Inquiry{}, ""); len(effects) != 1 || effects[0].Needs != needs {
+		w := Deployment{swarm: &Swarm{}, update: Update{From: from, To: &spec, Tasks: 2}, nodes: nodes{{ID: "1"}}}
+		if effects := w.Find(inquiryWith(nil), nil); len(effects) != 1 || effects[0].Needs != needs {
 			t.Errorf("from %q: %+v", from.Name, effects)
 		}
 	}
@@ -256,10 +294,27 @@ func TestSecondWriterThroughATemplate(t *testing.T) {
 	} {
 		other := Update{From: ServiceSpec{Name: "db"}, Nodes: []string{"1"}}
 		other.From.TaskTemplate.ContainerSpec.Mounts = []mount{{Type: "volume", Source: c.running}}
-		w := secondWriters{swarm: &Swarm{}, update: Update{To: &ServiceSpec{Name: "report"}}, others: []Update{other}}
+		w := Deployment{swarm: &Swarm{}, update: Update{To: &ServiceSpec{Name: "report"}}, others: []Update{other}}
 		got := w.writers(&plan.Inquiry{}, node{ID: "1"}, mount{Type: "volume", Source: c.arriving})
 		if len(got) != c.want {
 			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+func TestOnlySilenceIsWorthAnotherPlan(t *testing.T) {
+	ask := new(Swarm).local("/nodes")
+	for name, c := range map[string]struct {
+		facts   plan.Facts
+		assumed bool
+	}{
+		"not asked": {nil, true},
+		"timeout":   {plan.Facts{ask.Key(): steps.HTTPFact{Error: "timeout", Late: true}}, true},
+		"stopped":   {plan.Facts{ask.Key(): steps.HTTPFact{Error: "connection refused"}}, false},
+		"no quorum": {plan.Facts{ask.Key(): steps.HTTPFact{Status: 503}}, false},
+	} {
+		if got := unknownContents(c.facts, ask)[0].Unread; (got != "") != c.assumed {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }

@@ -26,6 +26,10 @@ func (o operator) becomeWorker(c *plan.Change, me node) {
 	}
 }
 
+var demotionRestarts = plan.Rule{Kind: plan.Restarts,
+	When: "A manager with tasks becomes a worker. It may count as down for a moment, and Swarm then replaces its " +
+		"tasks."}
+
 // demotion finds the tasks that a node may lose when it becomes a worker, and their data.
 type demotion struct {
 	operator
@@ -34,11 +38,11 @@ type demotion struct {
 
 // Effects implements plan.EffectFinder.
 func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	w, all := d.survey(q, lane)
+	w, all, _ := d.survey(q, lane)
 	staying := workload{tasks: w.tasks}
 	var names []string
 	for _, x := range w.services {
-		if w.placed(x, d.me.ID) && x.Spec.admits(d.me.withRole(roleWorker)) { // evictions finds the others
+		if w.placed(x, d.me.ID) && x.Spec.admits(d.me.withRole(roleWorker)) { // nodeChange finds the others
 			staying.services = append(staying.services, x)
 			names = append(names, x.Spec.Name)
 		}
@@ -47,7 +51,8 @@ func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	slices.Sort(names)
-	e := plan.Effect{Kind: plan.Restarts, Object: "tasks of " + diag.Listed(names, 8), FollowsTask: true,
-		Detail: "only if " + d.me.name() + " counts as down while its role changes; to avoid that, drain it first"}
+	e := demotionRestarts.On("tasks of "+diag.Listed(names, 8),
+		"only if "+d.me.name()+" counts as down while its role changes; to avoid that, drain it first", "")
+	e.FollowsTask = true
 	return append([]plan.Effect{e}, d.partings(staying, all, d.me.ID, brief)...)
 }

@@ -83,7 +83,7 @@ func (d departure) compare(in plan.Input) plan.Change {
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
 			c.Risk.Level = plan.Restart
 			o.becomeWorker(&c, me)
-			c.Finders = append(c.Finders, evictions{o, me, me.withRole(roleWorker)})
+			o.edit(&c, me, me.withRole(roleWorker))
 		}
 	default:
 		o.depart(&c, in, own, v, d.claim.Data["manager"] == "true")
@@ -106,7 +106,6 @@ func (o operator) depart(c *plan.Change, in plan.Input, own info, v view, demote
 			c.Ops = append(c.Ops, o.demote(false))
 		}
 		c.Ops = append(c.Ops, o.drain(c, in, own, permanent), o.leave(false))
-		c.Finders = append(c.Finders, idleData{o, own.Swarm.NodeID})
 	default:
 		c.Ops = append(c.Ops, o.leave(true))
 	}

@@ -15,38 +15,39 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+var taskCannotStart = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A drain sends the last tasks of a service to nodes that have no room, or on which they can't start: the " +
+		"source of a bind mount is missing or of another type, a local image or a `--config-from` network is " +
+		"missing, or a container or a program has a fixed host port.",
+	Unchecked: "registries, undeclared nodes, and hosts on which the run creates something"}
+
 // prerequisites finds the services that a drain sends to nodes where they can't start. Swarm places a task without
 // checking that the node can get its image, or has the sources of its bind mounts and the settings of its networks.
 // It also stops the old task without checking that its host ports are free elsewhere.
-type prerequisites struct {
-	operator
-	id    string
-	named []string // the services for which the drain's change has found no node anyway
-}
-
-// Effects implements plan.EffectFinder.
-func (p prerequisites) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, all := p.survey(q, lane)
-	after := p.withJobs(q, lane, w).placeOn(p.prospect(q, all).without(p.id))
+func (v vacancy) prerequisites(q *plan.Inquiry, lane string, w workload, all nodes) (effects []plan.Effect) {
+	after := v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService().without(v.id))
 	for _, x := range w.services {
-		if !w.placed(x, p.id) {
+		if !w.placed(x, v.id) {
 			continue
 		}
 		if x.Spec.Mode.Global == nil {
-			effects = append(effects, p.otherImages(q, x.Spec, lane, after.takers(x))...)
+			effects = append(effects, v.otherImages(q, x.Spec, lane, after.takers(x))...)
 		}
-		if here, _ := w.serving(x, p.id); here == 0 || x.isJob() || slices.Contains(p.named, x.Spec.Name) {
+		if here, _ := w.serving(x, v.id); here == 0 || x.isJob() || slices.Contains(v.endangered, x.Spec.Name) {
 			continue
 		}
-		if reason := p.homeless(q, after, x, lane); reason != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the service " + x.Spec.Name,
-				Detail: reason + "; either the drain fails, or the service stops", Needs: plan.AllowInUse,
-				Remedy: "First correct that on another node, or give the service a constraint that only this " +
-					"node meets."})
+		if reason := v.homeless(q, after, x, lane); reason != "" {
+			effects = append(effects, taskCannotStart.On("the service "+x.Spec.Name,
+				reason+"; either the drain fails, or the service stops",
+				"First correct that on another node, or give the service a constraint that only this node meets."))
 		}
 	}
 	return effects
 }
+
+var localImageDiffers = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A drain moves a task whose image was neither pulled nor pushed, and its tag means another image on " +
+		"another node."}
 
 // otherImages names the nodes on which the tag of a local image means another one. Each node may have built its own
 // from the same files, so this needs no consent.
@@ -67,32 +68,34 @@ func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, othe
 	if hosts == nil {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the local image " + image + " of the service " + spec.Name,
-		Detail: "that tag is another image on " + diag.Listed(providers.SortedSet(hosts), 5), FollowsTask: true}}
+	e := localImageDiffers.On("the local image "+image+" of the service "+spec.Name,
+		"that tag is another image on "+diag.Listed(providers.SortedSet(hosts), 5), "")
+	e.FollowsTask = true
+	return []plan.Effect{e}
 }
 
 // homeless says why no task of a service may be left when those on a host stop; "" if one is sure to run.
-func (s *Swarm) homeless(q *plan.Inquiry, p placement, x service, from string) string {
-	if p.fateOf(x).staying > 0 {
+func (s *Swarm) homeless(q *plan.Inquiry, p schedule, x service, from string) string {
+	if p.Fate(x.ID).Staying > 0 {
 		return ""
 	}
 	var excluded, reasons []string
 	for _, n := range p.takers(x) {
 		if host, declared := s.hostOf(n); declared {
 			if reason := s.obstacle(q, x.Spec, from, host); reason != "" {
-				excluded, reasons = append(excluded, n.name()), append(reasons, reason)
+				excluded, reasons = append(excluded, n.key()), append(reasons, reason)
 			}
 		}
 	}
 	slices.Sort(reasons)
-	f := p.fateOf(x, excluded...)
-	noRoom := "it may find no room on the other nodes (" + strings.Join(f.scarce, ", ") + ")"
+	f := p.Fate(x.ID, excluded...)
+	noRoom := "it may find no room on the other nodes (" + strings.Join(f.Scarce, ", ") + ")"
 	switch {
-	case !slices.ContainsFunc(p.sites, func(at site) bool { return x.Spec.admits(at.node) }):
+	case !x.fits(p.nodes.where(node.unpaused)):
 		return "no active node meets its constraints any more"
 	case p.takers(x) == nil:
 		return "the other nodes lack its platform or its plugins"
-	case !f.stops():
+	case !f.Stops():
 		return ""
 	case reasons == nil:
 		return noRoom

@@ -11,27 +11,61 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 )
 
-// reverts implements daemon.Store.Reverts. The backups of earlier releases record no nodes, objects or workloads.
-func (m member) reverts(then backupfile.Entry) (finders []plan.EffectFinder) {
-	if then.Nodes != nil {
-		finders = append(finders, disconnection{m.Swarm, then.Nodes})
+// reverts implements daemon.Store.Reverts.
+func (m member) reverts(then backupfile.Entry) []plan.EffectFinder {
+	return []plan.EffectFinder{restoration{m, then}}
+}
+
+// restoration finds what a swarm loses when it goes back to a backup.
+type restoration struct {
+	member
+	then backupfile.Entry
+}
+
+// Effects implements plan.EffectFinder. The backups of earlier releases record no nodes, objects or workloads.
+func (r restoration) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	c := r.compare(q, lane)
+	if r.then.Nodes != nil {
+		effects = c.disconnection()
 	}
-	if then.Objects != nil {
-		finders = append(finders, newerObjects{m.Swarm, then.Objects})
+	if r.then.Objects != nil {
+		effects = append(effects, c.newerObjects()...)
 	}
-	list, recorded := then.Workloads[m.Swarm.Name]
-	if recorded {
-		finders = append(finders, newerTasks{m, then.NodeStates, list}, revertedPorts{m.Swarm, list},
-			revertedNetworks{m.Swarm, list, then.Objects})
+	if _, recorded := r.then.Workloads[r.Swarm.Name]; recorded {
+		effects = slices.Concat(effects, c.newerTasks(), c.revertedPorts(), c.revertedNetworks())
 	}
-	return append(finders, revertedNodes{m, then.NodeStates, list}, revertedMounts{m, then.NodeStates, list},
-		newerAttachments{m.Swarm, then.NodeStates}, otherManagers{m}, lostAutolock{m.Swarm},
-		revokedTokens{m.Swarm, then.Tokens})
+	return slices.Concat(effects, c.revertedNodes(), c.revertedMounts(), c.newerAttachments(), c.otherManagers(),
+		c.lostAutolock(), c.revokedTokens())
+}
+
+// comparison is a swarm as its manager shows it now, and as a backup has it. Without a quorum, the present is empty;
+// the plan notes that the swarm doesn't answer.
+type comparison struct {
+	restoration
+	q     *plan.Inquiry
+	lane  string
+	facts plan.Facts
+
+	now    workload
+	nodes  nodes
+	listed bool // now and nodes are complete
+
+	backup   []census.Workload
+	restored nodes // those of the present nodes that the backup has, with their settings from there
+}
+
+func (r restoration) compare(q *plan.Inquiry, lane string) comparison {
+	c := comparison{restoration: r, q: q, lane: lane, backup: r.then.Workloads[r.Swarm.Name]}
+	c.facts, _ = q.Facts(lane, append(r.askObjectLists(), r.local("/networks"), r.local("/info"), r.local("/swarm"))...)
+	c.now, c.nodes, c.listed = surveyAt(q, lane, r.localAPI())
+	c.restored = c.nodes.revertedTo(r.then.NodeStates)
+	return c
 }
 
 // askObjectLists asks one manager, because the others may be gone.
@@ -53,24 +87,19 @@ func (s *Swarm) objectIDs(f plan.Facts) (ids []string) {
 	return providers.SortedSet(ids)
 }
 
-// newerObjects finds the networks, secrets and configs of others that a backup lacks. No apply brings these back.
-type newerObjects struct {
-	swarm  *Swarm
-	backup []string // ids
-}
+var newerObjectEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A restore ends a network, secret or config that somebody else made after the backup."}
 
-// Effects implements plan.EffectFinder.
-func (n newerObjects) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, n.swarm.askObjectLists()...)
+// newerObjects finds the networks, secrets and configs of others that a backup lacks. No apply brings these back.
+func (c comparison) newerObjects() (effects []plan.Effect) {
 	for _, kind := range kinds {
-		list, _ := readObjects(f, n.swarm.askObjectList(kind)) // the plan notes that the swarm doesn't answer
+		list, _ := readObjects(c.facts, c.askObjectList(kind))
 		slices.SortFunc(list, func(a, b stored) int { return strings.Compare(a.Name, b.Name) })
 		for _, x := range list {
-			own := x.Labels[OwnerLabel] == n.swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
-			if !own && !slices.Contains(n.backup, x.ID) {
-				effects = append(effects, plan.Effect{Kind: plan.Deletes, Detail: "it is newer than the backup",
-					Object: "the " + string(kind) + " " + x.Name, Needs: plan.AllowDataLoss,
-					Remedy: "Make sure that their owners can create these again."})
+			own := x.Labels[OwnerLabel] == c.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
+			if !own && !slices.Contains(c.then.Objects, x.ID) {
+				effects = append(effects, newerObjectEnds.On("the "+string(kind)+" "+x.Name,
+					"it is newer than the backup", "Make sure that their owners can create these again."))
 			}
 		}
 	}
@@ -81,24 +110,13 @@ const pinAfterRestore = "After the restore, give the service a constraint that o
 
 // newerTasks finds the data of the tasks that a restore replaces: those that started after the backup, and those on the
 // manager. Their successors go by the constraints and the nodes of the backup.
-type newerTasks struct {
-	m      member
-	states map[string]census.Node
-	backup []census.Workload
-}
-
-// Effects implements plan.EffectFinder.
-func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	m := n.m
-	api := m.Engines(m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), m.local("/nodes"))...)
-	all, err := Read[nodes](f, m.local("/nodes"))
-	w, other := readWorkload(f, api)
-	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
+func (c comparison) newerTasks() (effects []plan.Effect) {
+	if !c.listed {
 		return nil
 	}
+	w, all := c.now, c.nodes
 	constraints, spared := map[string][]string{}, map[string]bool{}
-	for _, x := range n.backup {
+	for _, x := range c.backup {
 		constraints[x.Name] = x.Constraints
 		for _, t := range x.Tasks {
 			spared[t.ID] = true
@@ -106,16 +124,16 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	}
 	for _, x := range w.services {
 		if _, restored := constraints[x.Spec.Name]; !restored {
-			effects = append(effects, m.orphanedData(q, w, x, all)...)
+			effects = append(effects, c.orphanedData(c.q, w, x, all)...)
 		}
 	}
-	present, possible := slices.Concat(all, m.planned(all)), slices.Concat(all, all.revertedTo(n.states))
+	present, possible := c.declaredChanges(nil).around(all), slices.Concat(all, c.restored)
 	for _, on := range all.where(node.ready) {
-		stops := on.address() == m.Address
+		stops := on.address() == c.Address
 		ends := func(t task) bool { return t.NodeID == on.ID && (stops || !spared[t.ID]) }
 		replaced := workload{tasks: w.tasks}
 		for _, x := range w.services {
-			if stops && w.mayMove(x, on.ID, present, brief) { // interruption names it
+			if stops && w.parting(x, on.ID, present, brief) != placement.Stays { // interruption names it
 				continue
 			}
 			then, restored := constraints[x.Spec.Name]
@@ -126,15 +144,15 @@ func (n newerTasks) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 				replaced.services = append(replaced.services, x)
 			}
 		}
-		for _, e := range m.partings(replaced, possible, on.ID, brief) {
+		for _, e := range c.partings(replaced, possible, on.ID, brief) {
 			e.Remedy = pinAfterRestore
 			effects = append(effects, e)
 		}
-		effects = append(effects, m.vacatedPorts(replaced, possible, on.ID, brief)...)
-		if host, declared := m.hostOf(on); declared && !stops {
-			unnamed := m.unnamedOf(w)
+		effects = append(effects, c.vacatedPorts(replaced, possible, on.ID, brief)...)
+		if host, declared := c.hostOf(on); declared && !stops {
+			unnamed := c.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
-			effects = append(effects, unnamed.Effects(q, host)...)
+			effects = append(effects, unnamed.Effects(c.q, host)...)
 		}
 	}
 	return effects
@@ -153,7 +171,7 @@ func (ns nodes) revertedTo(states map[string]census.Node) (restored nodes) {
 
 // orphanedData returns the local data of a service that a restore removes.
 func (s *Swarm) orphanedData(q *plan.Inquiry, w workload, x service, all nodes) (effects []plan.Effect) {
-	idle := !slices.ContainsFunc(all, func(n node) bool { return w.placed(x, n.ID) })
+	idle := w.idle(x, all)
 	for _, n := range all {
 		host, declared := s.hostOf(n)
 		for _, m := range x.Spec.data() {
@@ -166,24 +184,16 @@ func (s *Swarm) orphanedData(q *plan.Inquiry, w workload, x service, all nodes) 
 	return effects
 }
 
+var restoreStrands = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "After a restore has reverted the labels or the availability of a service's node, no active node meets its " +
+		"constraints."}
+
 // revertedNodes finds the nodes that get another availability or other labels from a backup, and the services that
 // can't run afterwards. The data of tasks that move is left to newerTasks.
-type revertedNodes struct {
-	m      member
-	states map[string]census.Node
-	backup []census.Workload
-}
-
-// Effects implements plan.EffectFinder.
-func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	api := r.m.Engines(r.m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), r.m.local("/nodes"))...)
-	all, _ := Read[nodes](f, r.m.local("/nodes")) // the plan notes that the swarm doesn't answer
-	w, _ := readWorkload(f, api)
-	restored := all.revertedTo(r.states)
+func (c comparison) revertedNodes() (effects []plan.Effect) {
 	var changed nodes
-	for _, n := range all {
-		then, recorded := r.states[n.ID]
+	for _, n := range c.nodes {
+		then, recorded := c.then.NodeStates[n.ID]
 		if !recorded {
 			continue
 		}
@@ -194,64 +204,72 @@ func (r revertedNodes) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 			effects, changed = append(effects, lost...), append(changed, n)
 		}
 	}
-	if len(restored) > 0 { // otherwise the host has made a new swarm, which has removed nobody
-		effects = append(effects, r.readmitted(all)...)
+	if len(c.restored) > 0 { // otherwise the host has made a new swarm, which has removed nobody
+		effects = append(effects, c.readmitted()...)
 	}
-	for _, x := range w.services {
-		on, affected := changed.find(func(n node) bool { return w.placed(x, n.ID) })
-		if affected && r.strands(x, w, restored) {
-			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "the service " + x.Spec.Name,
-				Detail: "it runs on " + on.name() + ", and no active node meets its constraints after the restore",
-				Needs:  plan.AllowInUse,
-				Remedy: "After the restore, run clusterform apply to give the nodes their declared settings."})
+	for _, x := range c.now.services {
+		on, affected := changed.find(func(n node) bool { return c.now.placed(x, n.ID) })
+		if affected && c.strands(x) {
+			effects = append(effects, restoreStrands.On("the service "+x.Spec.Name,
+				"it runs on "+on.name()+", and no active node meets its constraints after the restore",
+				"After the restore, run clusterform apply to give the nodes their declared settings."))
 		}
 	}
 	return effects
 }
 
+var managerReturns = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When:   "A restore makes a node that was demoted after the backup a manager again.",
+	Unless: "None if the node is down."}
+
 // promotedAgain is the effect on a demoted node. One that is down needs no consent, because lost managers are demoted
 // too.
 func (n node) promotedAgain() plan.Effect {
-	e := plan.Effect{Kind: plan.Exposes, Object: "the secrets and the API of the swarm to " + n.name(),
-		Detail: "it is a manager in the backup, and becomes one again",
-		Remedy: "After the restore, run clusterform apply to demote it."}
+	e := managerReturns.On("the secrets and the API of the swarm to "+n.name(),
+		"it is a manager in the backup, and becomes one again",
+		"After the restore, run clusterform apply to demote it.")
 	if n.ready() {
-		e.Needs = plan.AllowAccess
-	} else {
-		e.Detail += " if it returns"
+		return e
 	}
-	return e
+	e.Detail += " if it returns"
+	return e.Waived()
 }
+
+var nodeReadmitted = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A restore admits a node again that was removed after the backup."}
 
 // readmitted names the nodes of the backup that the swarm has removed since. One that hasn't left still has a valid
 // certificate, and the swarm can't tell that from one that has.
-func (r revertedNodes) readmitted(all nodes) (effects []plan.Effect) {
-	for _, id := range slices.Sorted(maps.Keys(r.states)) {
-		if _, listed := all.find(func(n node) bool { return n.ID == id }); listed {
+func (c comparison) readmitted() (effects []plan.Effect) {
+	states := c.then.NodeStates
+	for _, id := range slices.Sorted(maps.Keys(states)) {
+		if _, listed := c.nodes.find(func(n node) bool { return n.ID == id }); listed {
 			continue
 		}
-		effects = append(effects, plan.Effect{Kind: plan.Opens, Needs: plan.AllowAccess,
-			Object: "the swarm to the removed node " + cmp.Or(r.states[id].Name, id),
-			Detail: "unless its engine has left the swarm, it gets tasks and their secrets again",
-			Remedy: "Make sure that it has left or stays off, or block it in the firewall of the manager."})
+		effects = append(effects, nodeReadmitted.On("the swarm to the removed node "+cmp.Or(states[id].Name, id),
+			"unless its engine has left the swarm, it gets tasks and their secrets again",
+			"Make sure that it has left or stays off, or block it in the firewall of the manager."))
 	}
 	return effects
 }
 
 // strands reports whether the backup wants tasks of a service, and none of the restored nodes can run one.
-func (r revertedNodes) strands(x service, w workload, restored nodes) bool {
-	then, _ := providers.First(r.backup, func(b census.Workload) bool { return b.Name == x.Spec.Name })
+func (c comparison) strands(x service) bool {
+	then, _ := providers.First(c.backup, func(b census.Workload) bool { return b.Name == x.Spec.Name })
 	x.Spec.TaskTemplate.Placement.Constraints = then.Constraints
-	usable := restored.where(func(n node) bool {
+	usable := c.restored.where(func(n node) bool {
 		survives := func(t task) bool {
 			return t.NodeID == n.ID && !n.votes() &&
 				slices.ContainsFunc(then.Tasks, func(old census.Task) bool { return old.ID == t.ID })
 		}
-		keepsTask := n.Spec.Availability == paused && slices.ContainsFunc(w.tasks[x.ID], survives)
+		keepsTask := n.Spec.Availability == paused && slices.ContainsFunc(c.now.tasks[x.ID], survives)
 		return n.ready() && (n.Spec.Availability == active || keepsTask)
 	})
 	return (then.Wanted > 0 || then.Kind == census.PerNode) && !x.fits(usable)
 }
+
+var nodeReverts = plan.Rule{Kind: plan.Drops,
+	When: "A restore gives a node the labels and the availability that it has in the backup."}
 
 // revertedTo names the settings of the node that differ in a backup.
 func (n node) revertedTo(then census.Node) (effects []plan.Effect) {
@@ -261,8 +279,8 @@ func (n node) revertedTo(then census.Node) (effects []plan.Effect) {
 			which = "the absence of the "
 		}
 		if now != then {
-			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: which + setting + " of the node " + n.name(),
-				Detail: "it goes back from " + now + " to " + then})
+			effects = append(effects, nodeReverts.On(which+setting+" of the node "+n.name(),
+				"it goes back from "+now+" to "+then, ""))
 		}
 	}
 	compare("availability", n.Spec.Availability, then.Availability)
@@ -293,55 +311,48 @@ func (s *Swarm) tokenDigests(f plan.Facts) map[string]string {
 	return digests
 }
 
-// revokedTokens finds the join tokens that were rotated after a backup. A restore makes them valid again.
-type revokedTokens struct {
-	swarm  *Swarm
-	backup map[string]string
-}
+var tokenReturns = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A restore makes a join token valid again that was rotated after the backup."}
 
-// Effects implements plan.EffectFinder.
-func (r revokedTokens) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, r.swarm.local("/swarm"))
-	now := r.swarm.tokenDigests(f)
+// revokedTokens finds the join tokens that were rotated after a backup. A restore makes them valid again.
+func (c comparison) revokedTokens() (effects []plan.Effect) {
+	now := c.tokenDigests(c.facts)
 	for _, key := range slices.Sorted(maps.Keys(now)) {
-		if then, known := r.backup[key]; known && then != now[key] {
+		if then, known := c.then.Tokens[key]; known && then != now[key] {
 			role := path.Base(key)
-			effects = append(effects, plan.Effect{Kind: plan.Opens, Object: "the swarm to a revoked " + role + " token",
-				Detail: "the join token in the backup becomes valid again", Needs: plan.AllowAccess,
-				Remedy: "Run docker swarm join-token --rotate " + role + " after the restore."})
+			effects = append(effects, tokenReturns.On("the swarm to a revoked "+role+" token",
+				"the join token in the backup becomes valid again",
+				"Run docker swarm join-token --rotate "+role+" after the restore."))
 		}
 	}
 	return effects
 }
 
-// otherManagers finds the managers that still run. The restored one would join them, and take their data.
-type otherManagers struct{ m member }
+var managersKeepData = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "Other managers are reachable during a restore. The restored manager would join them, and take their data."}
 
-// Effects implements plan.EffectFinder.
-func (o otherManagers) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, o.m.local("/nodes"), o.m.local("/info"))
-	all, _ := Read[nodes](f, o.m.local("/nodes")) // none without a quorum
-	own, _ := o.m.engine(lane, f)
-	others := all.where(func(n node) bool { return n.reachable() && n.ID != own.Swarm.NodeID })
+// otherManagers finds the managers that still run. The restored one would join them, and take their data.
+func (c comparison) otherManagers() []plan.Effect {
+	own, _ := c.engine(c.lane, c.facts)
+	others := c.nodes.where(func(n node) bool { return n.reachable() && n.ID != own.Swarm.NodeID })
 	if len(others) == 0 {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Breaks, Object: "the restore", Needs: plan.AllowInUse,
-		Detail: "the swarm has the further managers " + diag.Listed(providers.Map(others, node.name), 5) +
+	return []plan.Effect{managersKeepData.On("the restore",
+		"the swarm has the further managers "+diag.Listed(providers.Map(others, node.name), 5)+
 			", which keep its present data, so the backup may not take effect",
-		Remedy: "First demote these managers, or switch them off permanently."}}
+		"First demote these managers, or switch them off permanently.")}
 }
 
-// lostAutolock finds that a restore switches autolock off. Only a backup without autolock can be restored.
-type lostAutolock struct{ swarm *Swarm }
+var restoreUnlocks = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A restore switches autolock off, because only a backup without autolock can be restored."}
 
-// Effects implements plan.EffectFinder.
-func (l lostAutolock) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, l.swarm.local("/swarm"))
-	if now, _ := Read[cluster](f, l.swarm.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
+// lostAutolock finds that a restore switches autolock off. Only a backup without autolock can be restored.
+func (c comparison) lostAutolock() []plan.Effect {
+	if now, _ := Read[cluster](c.facts, c.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: "the keys of the managers", Needs: plan.AllowAccess,
-		Detail: "only a backup without autolock can be restored, which switches autolock off",
-		Remedy: "Run docker swarm update --autolock after the restore, and store the new key."}}
+	return []plan.Effect{restoreUnlocks.On("the keys of the managers",
+		"only a backup without autolock can be restored, which switches autolock off",
+		"Run docker swarm update --autolock after the restore, and store the new key.")}
 }

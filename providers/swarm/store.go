@@ -85,12 +85,10 @@ type interruption struct{ m member }
 
 func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	m := i.m
-	api := m.Engines(m.Node.Name)
-	f, _ := q.Facts(lane, append(askWorkload(api), m.local("/nodes"), m.local("/info"))...)
+	f, _ := q.Facts(lane, m.local("/info"))
 	own, _ := Read[info](f, m.local("/info"))
-	all, err := Read[nodes](f, m.local("/nodes"))
-	w, other := readWorkload(f, api)
-	if err != nil || other != nil { // the plan notes that the swarm doesn't answer
+	w, all, listed := surveyAt(q, lane, m.localAPI())
+	if !listed { // the plan notes that the swarm doesn't answer
 		return nil
 	}
 	return slices.Concat(m.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane),
@@ -98,13 +96,17 @@ func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		w.cutShort(own.Swarm.NodeID))
 }
 
+var taskMayComplete = plan.Rule{Kind: plan.Stops,
+	When: "A restore stops a manager's task with the restart condition `on-failure`. Swarm doesn't replace it if it " +
+		"exits with 0."}
+
 // mayComplete names the services whose tasks on a node stay down if its engine stops without a drain.
 func (w workload) mayComplete(id string) (effects []plan.Effect) {
 	for _, x := range w.services {
 		if w.placed(x, id) && x.Spec.TaskTemplate.RestartPolicy.Condition == "on-failure" {
-			effects = append(effects, plan.Effect{Kind: plan.Stops, Object: "tasks of the service " + x.Spec.Name,
-				Detail: "with the restart condition on-failure, Swarm doesn't replace one that exits with 0 on " +
-					"SIGTERM; then run docker service update --force " + x.Spec.Name})
+			effects = append(effects, taskMayComplete.On("tasks of the service "+x.Spec.Name,
+				"with the restart condition on-failure, Swarm doesn't replace one that exits with 0 on SIGTERM; "+
+					"then run docker service update --force "+x.Spec.Name, ""))
 		}
 	}
 	return effects
@@ -113,14 +115,16 @@ func (w workload) mayComplete(id string) (effects []plan.Effect) {
 // engineGrace is the time that an engine gives the tasks of a swarm when it stops.
 const engineGrace = 10 * time.Second
 
+var graceCutShort = plan.Rule{Kind: plan.Drops,
+	When: "A restore stops a manager's task whose stop grace is longer than the 10 s that the engine waits."}
+
 // cutShort names the services whose tasks on a node may need longer to stop than their engine waits.
 func (w workload) cutShort(id string) (effects []plan.Effect) {
 	for _, x := range w.services {
 		if grace := x.Spec.TaskTemplate.ContainerSpec.StopGracePeriod; w.placed(x, id) && grace > engineGrace {
-			effects = append(effects, plan.Effect{Kind: plan.Drops,
-				Object: "the stop grace of the service " + x.Spec.Name,
-				Detail: fmt.Sprintf("the engine may kill its tasks after %s instead of %s, with their unsaved data; "+
-					"scale it to 0 first", engineGrace, grace)})
+			effects = append(effects, graceCutShort.On("the stop grace of the service "+x.Spec.Name,
+				fmt.Sprintf("the engine may kill its tasks after %s instead of %s, with their unsaved data; "+
+					"scale it to 0 first", engineGrace, grace), ""))
 		}
 	}
 	return effects
@@ -137,29 +141,28 @@ func authorityOf(f plan.Facts) string {
 	return ""
 }
 
-// disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
-type disconnection struct {
-	swarm *Swarm
-	nodes map[string]string // of the backup
-}
+var workerCutOff = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A worker can't reconnect after a restore, because it joined or the root certificate changed after the " +
+		"backup. Its tasks keep running beside their replacements."}
 
-func (d disconnection) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	for _, n := range d.swarm.Nodes {
-		f, _ := q.FactsBeyond(n.Name, d.swarm.local("/info"), authority)
-		own, _ := d.swarm.engine(n.Name, f)
-		then, known := d.nodes[own.Swarm.NodeID]
+// disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
+func (c comparison) disconnection() (effects []plan.Effect) {
+	for _, n := range c.Nodes {
+		f, _ := c.q.FactsBeyond(n.Name, c.local("/info"), authority)
+		own, _ := c.engine(n.Name, f)
+		then, known := c.then.Nodes[own.Swarm.NodeID]
 		var why string
 		switch now := authorityOf(f); {
-		case n.Name == lane || own.Swarm.NodeID == "":
+		case n.Name == c.lane || own.Swarm.NodeID == "":
 		case !known:
 			why = "it joined after the backup"
 		case then != "" && now != "" && then != now:
 			why = "the swarm's root certificate has changed since the backup"
 		}
 		if why != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the node " + n.Name,
-				Detail: why + ", so it can't reconnect, and its tasks keep running beside their replacements",
-				Needs:  plan.AllowInUse, Remedy: "First run on the node: docker swarm leave. That ends its tasks."})
+			effects = append(effects, workerCutOff.On("the node "+n.Name,
+				why+", so it can't reconnect, and its tasks keep running beside their replacements",
+				"First run on the node: docker swarm leave. That ends its tasks."))
 		}
 	}
 	return effects

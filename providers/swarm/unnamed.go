@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
 
 // unnamedVolumes finds the files that the tasks on a node keep in volumes without a name. Only the node's engine
@@ -29,15 +30,6 @@ func (m member) unnamedOf(w workload) unnamedVolumes {
 		u.services[x.Spec.Name] = x.Spec
 	}
 	return u
-}
-
-// drainedVolumes finds the unnamed volumes of all services on a node.
-type drainedVolumes struct{ operator }
-
-// Effects implements plan.EffectFinder.
-func (d drainedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	w, _ := d.survey(q, lane)
-	return d.unnamedOf(w).Effects(q, lane)
 }
 
 // UnnamedVolumes returns the finders of the data that ends with the tasks of a service on the declared nodes.
@@ -65,8 +57,9 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 		spec, concerned := u.services[c.Labels[serviceLabel]]
 		for _, m := range c.Mounts {
 			disposable := m.Destination == app.Sandbox || spec.movable(mount{Source: m.Destination})
-			if concerned && !disposable && docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) {
-				effects = append(effects, u.effect(spec, m.Destination))
+			hasData := func() bool { return docker.HasUnnamedData(q, u.host, engine.DockerRootDir, m.Name) }
+			if concerned && !disposable {
+				effects = append(effects, ifFound(q, u.effect(spec, m.Destination), hasData)...)
 			}
 		}
 	}
@@ -74,32 +67,44 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 	return slices.CompactFunc(effects, plan.Effect.Equal)
 }
 
+var unnamedVolumeEnds = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A task ends that has files in a volume without a name, such as one from `VOLUME` in its image. Swarm " +
+		"deletes that volume.",
+	Unless: "None for an app that clusterform has deployed. If that app has `variables = false`, only paths such as " +
+		"`/var/cache`, `/var/log` and `/tmp` need none."}
+
 // effect needs no consent for an app with a sandbox: clusterform has made it, and it loses these files with every
 // deployment. An adopted one may have had them for years.
 func (u unnamedVolumes) effect(s ServiceSpec, dir string) plan.Effect {
-	e := plan.Effect{Kind: plan.LeavesBehind, Object: fmt.Sprintf("the data in %s of the service %s", dir, s.Name),
-		Detail: "its volume on " + u.host + " has no name, so Swarm deletes it with the old task", FollowsTask: true}
+	e := unnamedVolumeEnds.On(fmt.Sprintf("the data in %s of the service %s", dir, s.Name),
+		"its volume on "+u.host+" has no name, so Swarm deletes it with the old task",
+		fmt.Sprintf("Copy the data to a named volume. If tasks can do without it, first give %s the label %s=%s.",
+			s.Name, MovableLabel, dir))
+	e.FollowsTask = true
 	hasSandbox := slices.ContainsFunc(s.mounts(), func(m mount) bool { return m.Target == app.Sandbox })
-	if s.Labels[OwnerLabel] == "" || !hasSandbox && providers.UseOf(dir) == providers.DataPath {
-		e.Needs = plan.AllowDataLoss
-		e.Remedy = fmt.Sprintf("Copy the data to a named volume. If tasks can do without it, first give %s the "+
-			"label %s=%s.", s.Name, MovableLabel, dir)
+	if s.Labels[OwnerLabel] != "" && (hasSandbox || providers.UseOf(dir) != providers.DataPath) {
+		return e.Waived()
 	}
 	return e
 }
 
+var imageBypassesMount = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When:      "A new image has a `VOLUME` below a mount or in its place, which starts empty.",
+	Unless:    "None for logs, caches and temporary files.",
+	Unchecked: "an image that the node hasn't pulled yet"}
+
 // bypassedByImage returns the data on a host in whose place a new image has a volume without a name: below its mount,
 // or instead of the VOLUME that it has been. It adds the data that the image's variables lead away from, and finds
 // nothing until the host has both images.
-func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects []plan.Effect) {
-	u := e.update
+func (d Deployment) bypassedByImage(q *plan.Inquiry, host string) (effects []plan.Effect) {
+	u := d.update
 	from, to := u.From.TaskTemplate.ContainerSpec.Image, u.To.TaskTemplate.ContainerSpec.Image
 	data := providers.Filter(u.From.mounts(), mount.hasData)
 	if from == to || len(data) == 0 {
 		return nil
 	}
-	old, hasOld := e.swarm.imageOn(q, host, from)
-	next, hasNext := e.swarm.imageOn(q, host, to)
+	old, hasOld := d.swarm.imageOn(q, host, from)
+	next, hasNext := d.swarm.imageOn(q, host, to)
 	if !hasOld || !hasNext {
 		return nil
 	}
@@ -113,10 +118,10 @@ func (e existingVolumes) bypassedByImage(q *plan.Inquiry, host string) (effects 
 			target := path.Clean(m.Target)
 			abandoned := slices.Contains(before, target) && !slices.Contains(after, target)
 			if (abandoned || strings.HasPrefix(dir, target+"/")) && !slices.Contains(u.Disposable, target) {
-				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-					Object: fmt.Sprintf("%s of the service %s", m, u.From.Name),
-					Detail: fmt.Sprintf("the new image has VOLUME %s, which starts empty on %s", dir, host),
-					Remedy: "Mount the data at that path."})
+				bypassed := imageBypassesMount.On(u.From.nameOf(m),
+					fmt.Sprintf("the new image has VOLUME %s, which starts empty on %s", dir, host),
+					"Mount the data at that path.")
+				effects = append(effects, placement.Excuse(m.Source, bypassed))
 			}
 		}
 	}

@@ -66,6 +66,20 @@ func TestUpdatesNameData(t *testing.T) {
 	}
 }
 
+func TestLogsNeedNoConsent(t *testing.T) {
+	for _, dir := range []string{"/var/log/web", "/tmp/web"} {
+		volume := fmt.Sprintf("volume \"/out\" { host = %q }\n", dir)
+		e := withDatabase(t)
+		set(e.service("plain"), "Spec", database(t, volume, "").spec())
+		for _, update := range []string{volume + `env = { A = "b" }`, ""} {
+			effects := e.state(database(t, update, ""), plan.Input{}).Effects
+			if len(effects) != 1 || !strings.Contains(effects[0].Object, dir) || effects[0].Needs != "" {
+				t.Errorf("%s: %+v", update, effects)
+			}
+		}
+	}
+}
+
 func TestMountPointsKeepTheirData(t *testing.T) {
 	const (
 		shared = "volume \"/data\" {\nname = \"orders\"\ndata = \"shared\"\n}\n"
@@ -213,6 +227,25 @@ func TestSecondWriter(t *testing.T) {
 		if got := needed(effects); got != c.want {
 			t.Errorf("%s, %s: %q", c.outer, c.inner, got)
 		}
+	}
+}
+
+func TestNewAppsSeeEachOthersVolumes(t *testing.T) {
+	e, first := captured(t), declare(t, "swarm {\n"+orders+onS1+"}")
+	second := first
+	second.name, second.text = "two", declare(t, "name = \"two\"\nswarm {\n"+orders+onS1+"}").text
+	q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
+	for _, a := range []App{first, second} {
+		change := plan.Change{Finders: e.state(a, plan.Input{}).Finders}
+		resource := &plan.Resource{Spec: app.Resource{App: a}}
+		q.Planned = append(q.Planned, plan.Planned{Resource: resource, Change: change})
+	}
+	var effects []plan.Effect
+	for _, finder := range q.Planned[0].Change.Finders {
+		effects = append(effects, finder.Effects(q, "s1")...)
+	}
+	if len(effects) != 1 || effects[0].Name() != "shares the volume orders on s1" || effects[0].Needs != "" {
+		t.Errorf("the effects are %+v", effects)
 	}
 }
 
