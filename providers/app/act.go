@@ -72,6 +72,11 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+var routeLacksPort = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When:      "`app rollback` returns to a version that lacks the port of a declared route.",
+	Unless:    "None if no `proxy` block serves the route.",
+	Unchecked: "apps on Kubernetes"}
+
 // closedRoutes names the declared routes whose port the earlier version lacks.
 func (r earlier) closedRoutes() (effects []plan.Effect) {
 	l, shows := r.App.(Labeller)
@@ -82,11 +87,10 @@ func (r earlier) closedRoutes() (effects []plan.Effect) {
 	for _, p := range r.ports {
 		at := table.Backend{Port: p.name, Index: p.index}.Among(portNames(r.ports)).PortIn(version)
 		if p.declared != nil && (at < 0 || at >= len(version.Ports)) {
-			e := plan.Effect{Kind: plan.Closes, Object: "the route " + p.declared.inTable().Name(),
-				Detail: "that version lacks its port " + p.name,
-				Remedy: "To keep the route, undo the other changes in the block, and apply."}
-			if r.reached != nil { // a proxy block serves it
-				e.Needs = plan.AllowAccess
+			e := routeLacksPort.On("the route "+p.declared.inTable().Name(), "that version lacks its port "+p.name,
+				"To keep the route, undo the other changes in the block, and apply.")
+			if r.reached == nil { // no proxy block serves it
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}

@@ -226,6 +226,13 @@ func (sh *shipment) survey() error {
 	return nil
 }
 
+var (
+	volumeCopied = plan.Rule{Kind: plan.Copies,
+		When: "An app moves from Marathon with a volume that has `data = \"copy\"`."}
+	originalStays = plan.Rule{Kind: plan.LeavesBehind,
+		When: "A move copies a volume. The old files stay on their host until you delete them."}
+)
+
 // add plans the copy of a volume, unless an earlier run has finished it.
 func (sh *shipment) add(v Volume, to transfer.Place) error {
 	target, err := to.Inspect(sh.ask(to.Host))
@@ -269,9 +276,8 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 	}
 	sh.pending = append(sh.pending, transfer.Copy{Name: v.Path, From: from, To: to})
 	sh.effects = append(sh.effects,
-		plan.Effect{Kind: plan.Copies, Object: "the volume " + v.Path,
-			Detail: fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free)},
-		plan.Effect{Kind: plan.LeavesBehind, Object: from.String(), Detail: "the old data stays until you delete it"})
+		volumeCopied.On("the volume "+v.Path, fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free), ""),
+		originalStays.On(from.String(), "the old data stays until you delete it", ""))
 	return cmp.Or(sh.checkEmpty(v, from), sh.checkLinks(v, from), sh.checkParents(v, from, to),
 		sh.checkTask(v, from), sh.checkNeighbours(from))
 }

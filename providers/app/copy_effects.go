@@ -28,15 +28,22 @@ func (sh *shipment) checkEmpty(v Volume, from transfer.Place) error {
 	return err
 }
 
+var nothingToCopy = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A move stops an app to copy its volumes, and all of them are empty. Its data is then in memory or " +
+		"at another path."}
+
 // checkAnyFiles adds the effect of stopping an app for a copy of nothing.
 func (sh *shipment) checkAnyFiles() {
 	if len(sh.pending) > 0 && !sh.hasFiles && sh.from.state.Instances > 0 {
-		sh.effects = append(sh.effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
-			Object: "any data of " + sh.from.String(),
-			Detail: "no copied volume has files, so it can only be in the task's memory or at another path",
-			Remedy: "Make the app save its data in a copied volume first."})
+		sh.effects = append(sh.effects, nothingToCopy.On("any data of "+sh.from.String(),
+			"no copied volume has files, so it can only be in the task's memory or at another path",
+			"Make the app save its data in a copied volume first."))
 	}
 }
+
+var linkedData = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A copied volume has a symbolic link to data outside the app's volumes. Paths such as `/etc` and " +
+		"`/var/log` don't count."}
 
 // checkLinks adds the effect of links to data that no volume block accounts for.
 func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
@@ -49,10 +56,9 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 			})
 	})
 	if len(targets) > 0 {
-		sh.effects = append(sh.effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-			Object: "the targets of links in the volume " + v.Path,
-			Detail: diag.Listed(targets, 5) + " on " + from.Host,
-			Remedy: "Only the links are copied. If the app needs these files, move them into the volume first."})
+		sh.effects = append(sh.effects, linkedData.On("the targets of links in the volume "+v.Path,
+			diag.Listed(targets, 5)+" on "+from.Host,
+			"Only the links are copied. If the app needs these files, move them into the volume first."))
 	}
 	return err
 }
@@ -66,32 +72,50 @@ func (sh *shipment) checkTask(v Volume, from transfer.Place) error {
 	if len(tasks) == 0 { // an interrupted move has stopped it
 		return sh.checkHostname(v, from, Instance{})
 	}
-	return cmp.Or(sh.checkHostname(v, from, tasks[0]), sh.checkUnnamed(tasks[0], from.Host))
+	return cmp.Or(sh.checkHostname(v, from, tasks[0]), sh.checkUnnamed(unnamedDeleted, tasks[0], from.Host))
 }
+
+var namedAfterHost = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A copied volume has an entry named after the old host or container, such as RabbitMQ's " +
+		"`mnesia/rabbit@a1`, and the new app sets no host name. It may start empty.",
+	Unchecked: "names inside files, and entries more than four levels deep"}
 
 // checkHostname adds the effect of files that the app may find by its host name, as RabbitMQ does.
 func (sh *shipment) checkHostname(v Volume, from transfer.Place, task Instance) error {
 	name, entries, err := from.Namesakes(sh.ask(from.Host), task.ID)
 	if len(entries) > 0 && sh.start().Hostname == "" {
-		sh.effects = append(sh.effects, plan.Effect{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-			Object: "the host name " + name,
-			Detail: fmt.Sprintf("the volume %s has %s, which the app may ignore under another host name", v.Path,
+		sh.effects = append(sh.effects, namedAfterHost.On("the host name "+name,
+			fmt.Sprintf("the volume %s has %s, which the app may ignore under another host name", v.Path,
 				strings.Join(entries, ", ")),
-			Remedy: fmt.Sprintf("If the app finds its data by that name, set its hostname to %q on the new platform.",
-				name)})
+			fmt.Sprintf("If the app finds its data by that name, set its hostname to %q on the new platform.", name)))
 	}
 	return err
 }
 
+var (
+	unnamedDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When: "A move ends an app on Marathon that has files in a volume without a name, as from `VOLUME` in " +
+			"its image. Such a volume isn't copied, even below a copied path.",
+		Unless: "None for a path of logs, caches or settings, such as below `/var/log`, `/var/cache`, `/tmp` or " +
+			"`/etc`.",
+		Unchecked: "agents that aren't declared or don't answer, or that `-limit` or `-target` leaves out; other " +
+			"sockets than Docker's default; more than one task on each agent"}
+	unnamedBypassed = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "A new app starts while its predecessor on Marathon stays, with files in a volume without a " +
+			"name: in a move by shares, or while that Marathon doesn't answer.",
+		Unless: "None for a path of logs, caches or settings, such as below `/var/log`, `/var/cache`, `/tmp` or " +
+			"`/etc`."}
+)
+
 // checkUnnamed adds the effect of the volumes that a task's image declares. Mesos deletes them with its container.
-func (sh *shipment) checkUnnamed(task Instance, host string) error {
+func (sh *shipment) checkUnnamed(loss plan.Rule, task Instance, host string) error {
 	paths, err := transfer.Place{Host: host, Dir: "/"}.UnnamedVolumes(sh.ask(host), task.ID)
 	for _, inside := range paths {
-		e := plan.Effect{Kind: plan.Deletes, Object: "the unnamed volume at " + inside,
-			Detail: "it has files, which aren't copied, and goes with the old container",
-			Remedy: "If the app needs that data, dump it first, and restore it after the move."}
-		if providers.UseOf(inside) == providers.DataPath {
-			e.Needs = plan.AllowDataLoss
+		e := loss.On("the unnamed volume at "+inside,
+			"it has files, which aren't copied, and goes with the old container",
+			"If the app needs that data, dump it first, and restore it after the move.")
+		if providers.UseOf(inside) != providers.DataPath {
+			e = e.Waived()
 		}
 		if !slices.ContainsFunc(sh.effects, func(other plan.Effect) bool { return other.Object == e.Object }) {
 			sh.effects = append(sh.effects, e)
@@ -99,6 +123,10 @@ func (sh *shipment) checkUnnamed(task Instance, host string) error {
 	}
 	return err
 }
+
+var openParent = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A parent directory keeps other users out of a copied directory on the old host, and none does on " +
+		"the new host."}
 
 // checkParents adds the effect of copying files that only a parent directory protects to an open place.
 func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
@@ -114,11 +142,15 @@ func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
 	if err != nil || after != "" {
 		return err
 	}
-	sh.effects = append(sh.effects, plan.Effect{Kind: plan.Exposes, Object: to.String(), Needs: plan.AllowAccess,
-		Detail: fmt.Sprintf("all users can enter it, which the mode of %s prevents on %s", before, from.Host),
-		Remedy: fmt.Sprintf("First give a parent directory on %s the same mode.", to.Host)})
+	sh.effects = append(sh.effects, openParent.On(to.String(),
+		fmt.Sprintf("all users can enter it, which the mode of %s prevents on %s", before, from.Host),
+		fmt.Sprintf("First give a parent directory on %s the same mode.", to.Host)))
 	return nil
 }
+
+var sharedWithApp = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "A move copies a directory that another app of the same Marathon mounts on that host.",
+	Unchecked: "pods"}
 
 // checkNeighbours adds an effect for each other app that mounts the old directory, a part of it or a parent.
 func (sh *shipment) checkNeighbours(from transfer.Place) error {
@@ -126,10 +158,9 @@ func (sh *shipment) checkNeighbours(from transfer.Place) error {
 	shares := func(m Mount) bool { return shows(m.Host, from) }
 	for _, name := range slices.Sorted(maps.Keys(neighbours)) {
 		if slices.ContainsFunc(neighbours[name], shares) {
-			sh.effects = append(sh.effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
-				Object: fmt.Sprintf("the sharing of %s with %s", from, name),
-				Detail: "that app keeps the old files, and neither sees what the other writes",
-				Remedy: `Stop that app first, and move it to the same node afterwards, with data = "shared".`})
+			sh.effects = append(sh.effects, sharedWithApp.On(fmt.Sprintf("the sharing of %s with %s", from, name),
+				"that app keeps the old files, and neither sees what the other writes",
+				`Stop that app first, and move it to the same node afterwards, with data = "shared".`))
 		}
 	}
 	return err
@@ -139,6 +170,10 @@ func (sh *shipment) checkNeighbours(from transfer.Place) error {
 func shows(dir string, place transfer.Place) bool {
 	return len(dir) > len("/") && place.Overlaps(transfer.Place{Host: place.Host, Dir: path.Clean(dir)})
 }
+
+var sharedWithJob = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A move copies a directory that a declared job on Mesos uses: the job mounts it, or has no image and " +
+		"names its path."}
 
 // strandedJobs finds the declared jobs that stay on Mesos with the source of a copy, such as one that makes backups.
 type strandedJobs []transfer.Copy
@@ -152,10 +187,8 @@ func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Ef
 		}
 		for _, c := range copies {
 			if job.written.usesFiles(c.From) {
-				effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
-					Object: fmt.Sprintf("the sharing of %s with %s", c.From, r.Addr),
-					Detail: "its runs on that host keep using the old files",
-					Remedy: "Move that job to the same node next."})
+				effects = append(effects, sharedWithJob.On(fmt.Sprintf("the sharing of %s with %s", c.From, r.Addr),
+					"its runs on that host keep using the old files", "Move that job to the same node next."))
 			}
 		}
 	}

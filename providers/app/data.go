@@ -46,11 +46,19 @@ const localDataRemedy = `If all hosts see the same files, set data = "shared" in
 
 const persistentRemedy = `Set data = "copy" and node, or data = "disposable", in a volume block with its path.`
 
+var (
+	dataOnHosts = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "An app or a job moves, and can write to a directory or a volume of its hosts. For an app, " +
+			"`data` in the `volume` block says what becomes of the files instead."}
+	dataOfRemovedApp = plan.Rule{Kind: plan.LeavesBehind,
+		When: "An app without a successor is removed, and could write to a directory or a volume of its hosts. " +
+			"The files stay there."}
+)
+
 // leftOnHosts is the effect of starting an app again, on whichever host its platform chooses. source is
 // a directory of the host, or the name of a volume there.
 func leftOnHosts(source string) plan.Effect {
-	return plan.Effect{Kind: plan.LeavesBehind, Object: "the data in " + source,
-		Detail: "a new task finds it empty on another host", Needs: plan.AllowDataLoss, Remedy: localDataRemedy}
+	return dataOnHosts.On("the data in "+source, "a new task finds it empty on another host", localDataRemedy)
 }
 
 // declaredData returns the effects of starting the second side of a move.
@@ -98,7 +106,7 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 	for _, source := range s.LocalData {
 		e := leftOnHosts(source)
 		if !replaced {
-			e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it stays on the hosts of the tasks"}
+			e = dataOfRemovedApp.On(e.Object, "it stays on the hosts of the tasks", "")
 		}
 		copied := slices.ContainsFunc(s.Mounts, func(m Mount) bool {
 			return m.Host == source && next.fate(m) == copyData
@@ -129,11 +137,15 @@ func (r removalEffects) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	effects := slices.Clone(r)
 	for i, e := range effects {
 		if q.Destroy && e.Kind == plan.LeavesBehind {
-			effects[i].Needs = ""
+			effects[i] = e.Waived()
 		}
 	}
 	return effects
 }
+
+var volumeDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When:   "An app is removed, and its platform deletes its persistent volumes with it.",
+	Unless: "None for `destroy`."}
 
 // deletedVolumes are the persistent volumes that a platform deletes with an app.
 type deletedVolumes struct {
@@ -145,22 +157,24 @@ type deletedVolumes struct {
 // destroy counts as asking for the deletion of its data.
 func (d deletedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, name := range d.names {
-		e := plan.Effect{Kind: plan.Deletes, Object: fmt.Sprintf("the persistent volume %s of %s", name, d.app),
-			Detail: "the data of every instance",
-			Remedy: fmt.Sprintf("To keep the data, declare an app with name = %q; it may have instances = 0.", d.app)}
-		if !q.Destroy {
-			e.Needs = plan.AllowDataLoss
+		e := volumeDeleted.On(fmt.Sprintf("the persistent volume %s of %s", name, d.app), "the data of every instance",
+			fmt.Sprintf("To keep the data, declare an app with name = %q; it may have instances = 0.", d.app))
+		if q.Destroy {
+			e = e.Waived()
 		}
 		effects = append(effects, e)
 	}
 	return effects
 }
 
+var secondWriter = plan.Rule{Kind: plan.Shares, Needs: plan.AllowDataLoss,
+	When: "An app may start on data that another one writes to, and its `volume` block lacks `data = " +
+		"\"shared\"`."}
+
 // SecondWriter is the effect of an app starting on data that others write to.
 func SecondWriter(data, name string, writers []string) plan.Effect {
-	return plan.Effect{Kind: plan.Shares, Object: data, Needs: plan.AllowDataLoss,
-		Detail: fmt.Sprintf("%s may write to it at the same time as %s", name,
-			diag.Listed(providers.SortedSet(writers), 5)),
-		Remedy: `If only the label of the block is new, set name to the earlier name. Otherwise stop the other ` +
-			`writer first. If several may write there, set data = "shared" in the volume block.`}
+	others := diag.Listed(providers.SortedSet(writers), 5)
+	return secondWriter.On(data, fmt.Sprintf("%s may write to it at the same time as %s", name, others),
+		`If only the label of the block is new, set name to the earlier name. Otherwise stop the other `+
+			`writer first. If several may write there, set data = "shared" in the volume block.`)
 }

@@ -1,6 +1,8 @@
 package app
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -38,6 +40,52 @@ func TestStatefulApps(t *testing.T) {
 	} {
 		if got := (moving{volumes: []Volume{c.volume}}).stateful(); got != c.want {
 			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+// summary returns the names of effects, each with its consent.
+func summary(effects []plan.Effect) string {
+	return strings.Join(providers.Map(effects, func(e plan.Effect) string {
+		return strings.TrimSpace(e.Name() + " " + e.Needs)
+	}), "; ")
+}
+
+func TestRemovalNamesItsData(t *testing.T) {
+	s := State{Asked: true, Exists: true, LocalData: []string{"/srv/db"}, DeletedVolumes: []string{"pg"}}
+	c := Resource{App: knownApp{state: s}, managed: managed{gone: true}}.Diff(plan.Input{})
+	const both = "leaves behind the data in /srv/db; deletes the persistent volume pg of db"
+	for destroy, want := range map[bool]string{false: both + " data-loss", true: both} {
+		effects := slices.Clone(c.Effects)
+		for _, finder := range c.Finders {
+			effects = append(effects, finder.Effects(&plan.Inquiry{Destroy: destroy}, "")...)
+		}
+		if got := summary(effects); got != want {
+			t.Errorf("destroy is %t: %s", destroy, got)
+		}
+	}
+}
+
+func TestSecondWriterNamesTheOthersOnce(t *testing.T) {
+	e := SecondWriter("/srv/db", "new", []string{"old", "old"})
+	if e.Needs != plan.AllowDataLoss || e.String() != "shares /srv/db: new may write to it at the same time as old" {
+		t.Errorf("got %+v", e)
+	}
+}
+
+func TestTakeoverNeedsConsent(t *testing.T) {
+	for name, c := range map[string]struct {
+		state State
+		owned *plan.Claim
+		want  string
+	}{
+		"made by hand": {State{Exists: true}, nil, "takes over the app db takeover"},
+		"adopted":      {State{Exists: true}, &plan.Claim{}, ""},
+		"labelled":     {State{Exists: true, Owner: "shop"}, nil, ""},
+		"new":          {State{}, nil, ""},
+	} {
+		if got := summary(c.state.Takeover(plan.Input{Owned: c.owned}, Apps, "db")); got != c.want {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }

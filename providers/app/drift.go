@@ -49,13 +49,22 @@ func (r JobResource) lostDrift(f plan.Facts, next JobResource) []plan.Effect {
 	return r.dropped(r.Job, fields, ok)
 }
 
+var (
+	driftDropped = plan.Rule{Kind: plan.Drops,
+		When: "An app or a job moves, and a setting of the running one differs from its block, such as an " +
+			"image that a pipeline deployed or a schedule that was paused by hand.",
+		Unchecked: "apps and jobs that leave Kubernetes or Chronos"}
+	driftUnknown = plan.Rule{Kind: plan.Drops,
+		When: "An app or a job moves, and the plan can't compare its block with the running one, as when it " +
+			"leaves Swarm."}
+)
+
 func (m managed) dropped(w Workload, fields []string, compared bool) []plan.Effect {
 	if !compared {
-		return []plan.Effect{{Kind: plan.Drops, Object: "any undeclared settings of " + w.Name(),
-			Detail: "the plan can't compare its block with what runs on " + platformOf(m.id)}}
+		return []plan.Effect{driftUnknown.On("any undeclared settings of "+w.Name(),
+			"the plan can't compare its block with what runs on "+platformOf(m.id), "")}
 	}
 	return providers.Map(fields, func(field string) plan.Effect {
-		return plan.Effect{Kind: plan.Drops, Object: "the present " + field + " of " + w.Name(),
-			Detail: "its block has another value, or none"}
+		return driftDropped.On("the present "+field+" of "+w.Name(), "its block has another value, or none", "")
 	})
 }

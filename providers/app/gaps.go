@@ -18,18 +18,25 @@ func (r Resource) uncheckedStart(s State) []string {
 		"these fail until the tasks serve. Add a health block"}
 }
 
+var successorIdle = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When:   "A running app is removed, and its successor or the side that stays has `instances = 0`.",
+	Unless: "None if the app must not run twice, because the plan announces a downtime anyway."}
+
 // idleSuccessor returns the effect of removing a running app for one without instances.
 func (r Resource) idleSuccessor(s State, next Resource) []plan.Effect {
 	if !next.idle || s.Running == 0 {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Stops, Object: "the last tasks of " + r.App.Name(),
-		Detail: "it has instances = 0 on " + platformOf(next.id), Remedy: "Raise instances, or stop the app first."}
-	if !next.exclusive { // otherwise the plan announces a downtime anyway
-		e.Needs = plan.AllowInUse
+	e := successorIdle.On("the last tasks of "+r.App.Name(), "it has instances = 0 on "+platformOf(next.id),
+		"Raise instances, or stop the app first.")
+	if next.exclusive {
+		e = e.Waived()
 	}
 	return []plan.Effect{e}
 }
+
+var sideStopsEarly = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "One side of a move by shares gets `instances = 0` in the run that starts the other side."}
 
 // earlyStop finds that one side of a move loses its last tasks in the run that starts the other side. Proxies learn
 // of a new side only after all apps, so no order of the two avoids the gap.
@@ -48,7 +55,7 @@ func (e earlyStop) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	if !slices.ContainsFunc(q.Planned, startsOtherSide) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Stops, Object: "the last tasks on " + platformOf(e.id), Needs: plan.AllowInUse,
-		Detail: "the app has downtime until its other side serves",
-		Remedy: "Start the other side first, and set instances = 0 in a second run."}}
+	return []plan.Effect{sideStopsEarly.On("the last tasks on "+platformOf(e.id),
+		"the app has downtime until its other side serves",
+		"Start the other side first, and set instances = 0 in a second run.")}
 }

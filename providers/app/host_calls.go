@@ -165,6 +165,12 @@ func (sh *shipment) portsOn(host string, old origin) []int {
 	return ports
 }
 
+var oldHostCalled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An app leaves Mesos, and a declared app or job calls one of its ports by the address of its agent, " +
+		"`$HOST` or Docker's bridge.",
+	Unless:    "None for a call to `localhost`.",
+	Unchecked: "agents that aren't declared hosts"}
+
 // callsTo names the fields of declared workloads that have a host with one of its ports.
 func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects []plan.Effect) {
 	declared := h.next.written.in.World.Hosts[host]
@@ -174,15 +180,15 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 				return slices.Contains(ports, port) && slices.Contains(names, name)
 			})
 		}
-		e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("%s of %s", f.name, f.of), Needs: plan.AllowInUse,
-			Detail: "it has the address of this app on " + host + ", which ends with the move",
-			Remedy: "First call a declared port of the app, by its name in DNS or by a route with listen."}
+		e := oldHostCalled.On(fmt.Sprintf("%s of %s", f.name, f.of),
+			"it has the address of this app on "+host+", which ends with the move",
+			"First call a declared port of the app, by its name in DNS or by a route with listen.")
 		switch stays := f.onMesos && f.of != h.next.written.in.Addr; {
 		case has(declared.Names()...), stays && (has(hostVariables...) || has(bridgeNames...)):
 			effects = append(effects, e)
 		case stays && has(loopbackNames...):
-			e.Needs, e.Detail = "", "possibly, if it reaches this app through the loopback address of "+host
-			effects = append(effects, e)
+			e.Detail = "possibly, if it reaches this app through the loopback address of " + host
+			effects = append(effects, e.Waived())
 		}
 	}
 	return effects
@@ -222,6 +228,11 @@ func withAssignments(texts []text) []text {
 	return withPorts(texts)
 }
 
+var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An app or a job moves, and calls a route whose `networks` or labels admit its agent, but not all of " +
+		"its new nodes.",
+	Unchecked: "other addresses of the hosts than those in their clusters"}
+
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
 func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
 	routes := q.Once("limited routes", func() any { return limitedRoutes(Callees(q.Declared)) }).([]limitedRoute)
@@ -232,9 +243,9 @@ func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
 			continue
 		}
 		for _, t := range providers.Filter(c.ownTexts(), r.isCalledIn) {
-			e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to %s in %s", r.app, t.name),
-				Detail: "that route doesn't admit " + diag.Listed(refused, 3), Needs: plan.AllowInUse,
-				Remedy: "First add the new nodes to the networks of the route, and apply."}
+			e := callRefused.On(fmt.Sprintf("its calls to %s in %s", r.app, t.name),
+				"that route doesn't admit "+diag.Listed(refused, 3),
+				"First add the new nodes to the networks of the route, and apply.")
 			if !slices.ContainsFunc(effects, e.Equal) {
 				effects = append(effects, e)
 			}

@@ -118,6 +118,18 @@ func contentsOn(q *plan.Inquiry, host string, v Volume) string {
 	return answer.String()
 }
 
+var (
+	emptyOnNewNode = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "An app or a job leaves Mesos, and a read-only or `shared` directory with files on its old hosts " +
+			"is empty on a new node.",
+		Unchecked: "hosts that aren't declared, and paths that the same run changes"}
+	differentOnNewNode = plan.Rule{Kind: plan.LeavesBehind,
+		When: "An app or a job leaves Mesos, and a read-only path has other files on a new node than on its " +
+			"old hosts.",
+		Unchecked: "files of 1 MB or more, directories with more than 1,000 entries, and paths that the same run " +
+			"changes"}
+)
+
 // compareFiles names the nodes whose files none of the old hosts has. Only an empty directory needs consent, because
 // files such as certificates differ on purpose. Platforms deal with a missing path themselves.
 func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect {
@@ -136,15 +148,14 @@ func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect 
 			different = append(different, host)
 		}
 	}
-	e := plan.Effect{Kind: plan.LeavesBehind, Remedy: "First put the same files on these nodes.",
-		Object: fmt.Sprintf("the files in %s on %s", v.place().Dir, diag.Listed(old, 5))}
+	const remedy = "First put the same files on these nodes."
+	files := fmt.Sprintf("the files in %s on %s", v.place().Dir, diag.Listed(old, 5))
 	switch {
 	case empty != nil:
-		e.Detail, e.Needs = "that directory is empty on "+diag.Listed(empty, 5), plan.AllowDataLoss
+		return []plan.Effect{emptyOnNewNode.On(files, "that directory is empty on "+diag.Listed(empty, 5), remedy)}
 	case different != nil:
-		e.Detail = "new tasks find other files on " + diag.Listed(different, 5)
-	default:
-		return nil
+		detail := "new tasks find other files on " + diag.Listed(different, 5)
+		return []plan.Effect{differentOnNewNode.On(files, detail, remedy)}
 	}
-	return []plan.Effect{e}
+	return nil
 }

@@ -48,6 +48,12 @@ func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
 	return append(effects, c.lostNames(q)...)
 }
 
+var ownHostCalled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An app or a job moves, and calls another program on its agent by `$HOST`, `localhost` or Docker's " +
+		"bridge. A new node lacks that port, or the address now leads to the task itself: `localhost` outside the " +
+		"host's network, and `$HOST` on Kubernetes without a fixed host port or the host's network.",
+	Unchecked: "whether two apps that move in one run get the same nodes"}
+
 // localCall returns the effect on an address that leads to another program on the caller's agent.
 func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect, breaks bool) {
 	byVariable := slices.Contains(hostVariables, name)
@@ -61,8 +67,8 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 	if len(providers.Filter(c.before, listens)) == 0 && !staying && !moved {
 		return plan.Effect{}, false
 	}
-	e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to port %d of its own host", port),
-		Needs: plan.AllowInUse, Remedy: "First call that program by a name in DNS, or by a route with listen."}
+	e := ownHostCalled.On(fmt.Sprintf("its calls to port %d of its own host", port), "",
+		"First call that program by a name in DNS, or by a route with listen.")
 	switch {
 	case c.start.HostNetwork:
 	case byLoopback:
@@ -122,6 +128,10 @@ func localNames(q *plan.Inquiry, host string) map[string]bool {
 	return names
 }
 
+var hostsFileLost = plan.Rule{Kind: plan.Breaks,
+	When: "An app or a job moves, and its command or a variable has a name from `/etc/hosts` of its agents. " +
+		"That file doesn't move."}
+
 // lostNames needs no consent, because a name server may also know the names.
 func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {
 	lost := map[string]bool{}
@@ -137,9 +147,8 @@ func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {
 	for _, t := range c.ownTexts() {
 		passed := t.name == "command" || strings.HasPrefix(t.name, "env.")
 		if passed && t.hasAddress(func(name string, _ int) bool { return lost[name] }) {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "a host name in " + t.name,
-				Detail: "possibly: its agents have it in /etc/hosts, which doesn't move; " +
-					"make sure that a name server knows it"})
+			effects = append(effects, hostsFileLost.On("a host name in "+t.name, "possibly: its agents have it in "+
+				"/etc/hosts, which doesn't move; make sure that a name server knows it", ""))
 		}
 	}
 	return effects

@@ -37,13 +37,23 @@ func mountedPaths(declared []*plan.Resource) plan.JointEffects {
 	}
 }
 
+var (
+	mountedPathRemoved = plan.Rule{Kind: plan.Breaks,
+		When:      "The plan removes a path that the `volume` block of an app mounts.",
+		Unchecked: "other mounts"}
+	mountedFileReplaced = plan.Rule{Kind: plan.Keeps,
+		When: "The plan replaces a file that the `volume` block of an app mounts. Running tasks keep the old " +
+			"file until `app restart`.",
+		Unchecked: "other mounts"}
+)
+
 // mountedPath returns the effect on one path. New content comes as a new file, and a bind mount keeps the old one.
 func mountedPath(action plan.Action, source string, apps []string) plan.Effect {
 	names := diag.Listed(providers.SortedSet(apps), 5)
 	if action == plan.Delete {
-		return plan.Effect{Kind: plan.Breaks, Object: "the mount of " + source + " in " + names,
-			Detail: "new tasks on this host don't get its present content, and may fail to start"}
+		return mountedPathRemoved.On("the mount of "+source+" in "+names,
+			"new tasks on this host don't get its present content, and may fail to start", "")
 	}
-	return plan.Effect{Kind: plan.Keeps, Object: "the old " + source + " in the running tasks of " + names,
-		Detail: "they mount that file; run clusterform app restart afterwards"}
+	return mountedFileReplaced.On("the old "+source+" in the running tasks of "+names,
+		"they mount that file; run clusterform app restart afterwards", "")
 }

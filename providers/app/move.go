@@ -254,11 +254,14 @@ func (r Resource) unprotected(s State, next Resource) []plan.Effect {
 	return []plan.Effect{SelfServed("the routes of "+r.App.Name(), platformOf(next.id), s.Restrictions)}
 }
 
+var servedByIngress = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An Ingress begins to serve a route that a proxy or the app's labels protect, as with a login or " +
+		"allowed networks."}
+
 // SelfServed is the effect of a platform that serves a route itself, without the protections of a proxy.
 func SelfServed(route, platform string, lost []string) plan.Effect {
-	return plan.Effect{Kind: plan.Exposes, Object: route, Needs: plan.AllowAccess,
-		Detail: "an Ingress on " + platform + " doesn't take over " + strings.Join(lost, ", "),
-		Remedy: "Serve the route with a proxy block, or check that ingress_annotations protect it as well as before."}
+	return servedByIngress.On(route, "an Ingress on "+platform+" doesn't take over "+strings.Join(lost, ", "),
+		"Serve the route with a proxy block, or check that ingress_annotations protect it as well as before.")
 }
 
 // departure completes the removal of an app that next replaces.

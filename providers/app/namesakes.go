@@ -20,6 +20,12 @@ type Catalog interface {
 	Named(name string) Workload
 }
 
+var namesakeRuns = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowInUse,
+	When: "A new app or job has the name of one that runs on Mesos without a block, so both will run. That " +
+		"happens if a block changes its platform before its first apply, or together with its label.",
+	Unless:    "None for an app without a `marathon` block.",
+	Unchecked: "pods, and platforms that don't answer"}
+
 // namesakes finds the workloads on such platforms that have the name of a new one.
 type namesakes struct{ managed }
 
@@ -38,12 +44,11 @@ func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 			if removes(q, claimID(address, old.Name())) || !n.runs(q, k, catalogs[address], old) {
 				continue
 			}
-			e := plan.Effect{Kind: plan.LeavesBehind,
-				Object: fmt.Sprintf("the %s %s on %s", n.kind, old.Name(), address),
-				Detail: "this block has never been applied there, so this isn't a move, and both will run",
-				Remedy: "To move it, first apply the block with platform = " + address + "."}
-			if n.likelyFrom(k) {
-				e.Needs = plan.AllowInUse
+			e := namesakeRuns.On(fmt.Sprintf("the %s %s on %s", n.kind, old.Name(), address),
+				"this block has never been applied there, so this isn't a move, and both will run",
+				"To move it, first apply the block with platform = "+address+".")
+			if !n.likelyFrom(k) {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}

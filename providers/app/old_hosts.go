@@ -59,7 +59,7 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
 	tasks := sh.tasksOf(origin{Resource: u.old, lane: lane})
 	for _, host := range slices.Sorted(maps.Keys(tasks)) {
-		_ = sh.checkUnnamed(tasks[host], host)
+		_ = sh.checkUnnamed(unnamedDeleted, tasks[host], host)
 	}
 	return sh.effects
 }
@@ -77,7 +77,7 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	check := func(old Resource) {
 		if _, isSource := old.App.(Source); isSource {
 			for _, host := range q.Hosts {
-				_ = sh.checkUnnamed(Instance{ID: old.App.Name()}, host)
+				_ = sh.checkUnnamed(unnamedBypassed, Instance{ID: old.App.Name()}, host)
 			}
 		}
 	}
@@ -88,9 +88,6 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	}
 	if first, found := b.next.firstSide(q); found {
 		check(first.Spec.(Resource))
-	}
-	for i := range sh.effects {
-		sh.effects[i].Kind = plan.LeavesBehind
 	}
 	return sh.effects
 }

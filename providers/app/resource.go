@@ -39,15 +39,19 @@ func (m managed) foreign(s State) bool { return s.Owner != "" && s.Owner != m.ow
 
 func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
 
+var workloadTakenOver = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "A block changes an app of Marathon or a job of Metronome that clusterform didn't make, and that no " +
+		"apply has found equal to the block."}
+
 // Takeover returns the effect of changing a workload that has no owner, and that no apply has found equal to its
 // block. kind is Apps or Jobs.
 func (s State) Takeover(in plan.Input, kind, name string) []plan.Effect {
 	if !s.Exists || s.Owner != "" || in.Owned != nil {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.TakesOver, Object: fmt.Sprintf("the %s %s", kind, name), Needs: plan.AllowTakeover,
-		Detail: "clusterform didn't make it, and its block replaces the whole definition",
-		Remedy: "Use another name, or first apply the block that clusterform adopt writes for it."}}
+	return []plan.Effect{workloadTakenOver.On(fmt.Sprintf("the %s %s", kind, name),
+		"clusterform didn't make it, and its block replaces the whole definition",
+		"Use another name, or first apply the block that clusterform adopt writes for it.")}
 }
 
 // begin starts the change of a declared workload. final says that there is nothing more to decide:

@@ -6,6 +6,10 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
+var movedAppRevived = plan.Rule{Kind: plan.Starts, Needs: plan.AllowDataLoss,
+	When: "A restore starts an app again that has moved to another platform since the backup, and that must " +
+		"not run twice."}
+
 // Revived returns the effects of a platform starting apps again that have moved away from it, and that must not run
 // twice. It knows them by their names, whose separators differ between platforms.
 func Revived(declared *plan.Desired, platform string, names []string) (effects []plan.Effect) {
@@ -24,9 +28,9 @@ func Revived(declared *plan.Desired, platform string, names []string) (effects [
 	}
 	for _, name := range names {
 		if r, moved := elsewhere[neutral(name)]; moved && !here[neutral(name)] {
-			effects = append(effects, plan.Effect{Kind: plan.Starts, Object: "a second " + name, Needs: plan.AllowDataLoss,
-				Detail: "it must not run twice, and is declared on " + platformOf(r.id) + " now",
-				Remedy: "Use a backup from after the move, or stop the old app right after the restore."})
+			effects = append(effects, movedAppRevived.On("a second "+name,
+				"it must not run twice, and is declared on "+platformOf(r.id)+" now",
+				"Use a backup from after the move, or stop the old app right after the restore."))
 		}
 	}
 	return effects

@@ -11,6 +11,11 @@ import (
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 )
 
+var undeclaredPortCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When: "An app leaves the network of its agents for one of its own, and listens there on a port that it " +
+		"doesn't declare.",
+	Unchecked: "agents that aren't declared hosts, and ports on loopback or in the agent's `ip_local_port_range`"}
+
 // undeclaredPorts finds the ports that an app on Mesos has opened in the network of its agents, although no definition
 // has them. Nobody reaches them once the app has a network of its own.
 type undeclaredPorts struct {
@@ -41,10 +46,9 @@ func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 		if port.Protocol == "udp" {
 			name, arguments = name+"/udp", arguments+` and protocol = "udp"`
 		}
-		effects = append(effects, plan.Effect{Kind: plan.Closes, Needs: plan.AllowAccess,
-			Object: name + " on " + diag.Listed(hosts[port], 5),
-			Detail: "the app listens there without declaring it, and its new tasks have a network of their own",
-			Remedy: "To open it on the new nodes, write a port block with " + arguments + "."})
+		effects = append(effects, undeclaredPortCloses.On(name+" on "+diag.Listed(hosts[port], 5),
+			"the app listens there without declaring it, and its new tasks have a network of their own",
+			"To open it on the new nodes, write a port block with "+arguments+"."))
 	}
 	return effects
 }
