@@ -101,13 +101,23 @@ func (s served) sameListener(b table.Backend, index int) bool {
 	return b.Index == index || numbers[index] != 0 && numbers[index] == numbers[b.Index]
 }
 
+var (
+	detourOpens = plan.Rule{Kind: plan.Opens,
+		When: "Another host, alias, `strip_prefix` or `listen` begins to lead to the pages of a protected " +
+			"address, without its login or allowed networks.",
+		Unchecked: "routes of different `port` blocks, unless these have the same `container` number"}
+	detourReplaces = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "A protected address ends, and another address leads to its pages without its login or allowed " +
+			"networks."}
+)
+
 // newDetours names the protected pages that another address begins to lead to. Like any new route, that needs no
 // consent, unless the protected address ends.
 func (f *forecast) newDetours() (out []plan.Effect) {
 	before := f.before.detours(f.before, itself)
 	for d, lacks := range f.after.detours(f.after, itself) {
 		if !f.exposes(d.address) && !slices.Equal(before[d], lacks) {
-			out = append(out, f.detourEffect(d, lacks))
+			out = append(out, detourOpens.On(f.pagesAt(d), "without "+strings.Join(lacks, ", "), ""))
 		}
 	}
 	bypassed := map[string][]string{} // protections, by address
@@ -119,19 +129,16 @@ func (f *forecast) newDetours() (out []plan.Effect) {
 			return !slices.Contains(bypassed[d.protected], name)
 		})
 		if f.ends(d.protected) && !wasOpen && !f.exposes(d.address) {
-			e := f.detourEffect(d, lacks)
-			e.Kind, e.Needs = plan.Exposes, plan.AllowAccess
-			e.Remedy = "To keep these pages protected, give the new address a route with that protection."
-			out = append(out, e)
+			out = append(out, detourReplaces.On(f.pagesAt(d), "without "+strings.Join(lacks, ", "),
+				"To keep these pages protected, give the new address a route with that protection."))
 		}
 	}
 	slices.SortFunc(out, func(a, b plan.Effect) int { return strings.Compare(a.Object, b.Object) })
 	return out
 }
 
-func (f *forecast) detourEffect(d detour, lacks []string) plan.Effect {
-	return plan.Effect{Kind: plan.Opens, Detail: "without " + strings.Join(lacks, ", "),
-		Object: "the pages of " + f.after.spell(d.protected) + " at " + f.after.spell(d.address)}
+func (f *forecast) pagesAt(d detour) string {
+	return "the pages of " + f.after.spell(d.protected) + " at " + f.after.spell(d.address)
 }
 
 // ends reports whether an address stops leading to its port.

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // report adds the addresses that open, close or lose a protection, by the key of a change.
@@ -47,13 +48,28 @@ func (f *forecast) report(out map[string][]plan.Effect) {
 		add(c.Key(), f.bypassed(c)...)
 		add(c.Key(), f.renumbered(c)...)
 		add(c.Key(), f.chosenPorts(c)...)
-		follows := f.before.exists() && slices.Contains(f.declared.platforms, c.app.Platform)
-		if follows && !slices.Contains(f.known, c.app.Platform) && c.changesLabels() {
-			add(c.Key(), plan.Effect{Kind: plan.Exposes, Object: "the addresses of " + c.app.Name,
-				Detail: "possibly, because its labels change and the proxy on " + f.lane + " wasn't read",
-				Needs:  plan.AllowAccess, Remedy: "Include the hosts of the proxy in the plan."})
-		}
+		add(c.Key(), f.unreadLabels(c)...)
 	}
+}
+
+var labelsUnread = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An app changes or loses a label for marathon-lb, and the plan can read neither its present labels " +
+		"nor the proxy, as with `-target` or `-limit`."}
+
+// unreadLabels stands for the effects of an app's labels if their present values are unknown.
+func (f *forecast) unreadLabels(c appChange) []plan.Effect {
+	follows := f.before.exists() && slices.Contains(f.declared.platforms, c.app.Platform)
+	if !follows || slices.Contains(f.known, c.app.Platform) || !c.changesLabels() {
+		return nil
+	}
+	e := labelsUnread.On("the addresses of "+c.app.Name,
+		"possibly, because its labels change and the proxy on "+f.lane+" wasn't read",
+		"Include the hosts of the proxy in the plan.")
+	_, answered := f.q.Facts(f.lane, steps.File{Path: statePath, Content: mostBytes})
+	if !answered && slices.Contains(f.q.Hosts, f.lane) {
+		e = e.Assumed("the proxy on " + f.lane + " didn't answer")
+	}
+	return []plan.Effect{e}
 }
 
 // bypassed returns the protected addresses that an app's platform begins to serve itself.
@@ -96,27 +112,36 @@ func (f *forecast) cause(backends []table.Backend) string {
 	return f.apps[ids[max(0, guarding)]].Key()
 }
 
+var (
+	ownPortOpens = plan.Rule{Kind: plan.Opens,
+		When: "A proxy begins to listen on a port of its own: for HTTP, HTTPS, health checks, metrics or DNS."}
+	ownPortCloses = plan.Rule{Kind: plan.Closes,
+		When: "A proxy stops listening on a port of its own, or limits it to one `address` or to IPv4."}
+	trustChanges = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "`trusted_balancers` or `proxy_protocol` changes, and a route has allowed networks."}
+)
+
 // listeners compares the proxy's own ports.
 func (f *forecast) listeners() (out []plan.Effect) {
 	before, after := f.before.settings, f.after.settings
 	for _, port := range before.OwnPorts() {
 		object := fmt.Sprint("port ", port)
 		if !slices.Contains(after.OwnPorts(), port) {
-			out = append(out, plan.Effect{Kind: plan.Closes, Object: object})
+			out = append(out, ownPortCloses.On(object, "", ""))
 		} else if before.Address != after.Address {
 			out = append(out, rebound(object, before.Address, after.Address)...)
 		}
 	}
-	trustChanges := !slices.Equal(before.Trusted, after.Trusted) || before.ProxyProtocol != after.ProxyProtocol
+	otherTrust := !slices.Equal(before.Trusted, after.Trusted) || before.ProxyProtocol != after.ProxyProtocol
 	limited := slices.ContainsFunc(f.after.choices, func(c table.Choice) bool { return len(c.Allow) > 0 })
-	if f.before.exists() && trustChanges && limited {
-		out = append(out, plan.Effect{Kind: plan.Exposes, Object: "the routes with allowed networks",
-			Detail: "possibly, because other balancers or other means name their clients", Needs: plan.AllowAccess,
-			Remedy: "Check that only your load balancers are trusted, and that no route allows their own addresses."})
+	if f.before.exists() && otherTrust && limited {
+		out = append(out, trustChanges.On("the routes with allowed networks",
+			"possibly, because other balancers or other means name their clients",
+			"Check that only your load balancers are trusted, and that no route allows their own addresses."))
 	}
 	for _, port := range after.OwnPorts() {
 		if !slices.Contains(before.OwnPorts(), port) {
-			out = append(out, plan.Effect{Kind: plan.Opens, Object: fmt.Sprint("port ", port)})
+			out = append(out, ownPortOpens.On(fmt.Sprint("port ", port), "", ""))
 		}
 	}
 	return out
@@ -128,18 +153,30 @@ func rebound(port, before, after string) (out []plan.Effect) {
 		out = append(out, exposure(port, []string{"the limit to the address " + before}))
 	}
 	if isOneAddress(after) {
-		out = append(out, plan.Effect{Kind: plan.Closes, Object: port,
-			Detail: "on all addresses but " + after + ", like the ports of routes"})
+		out = append(out, ownPortCloses.On(port, "on all addresses but "+after+", like the ports of routes", ""))
 	} else if strings.Contains(before, ":") && !strings.Contains(after, ":") {
-		out = append(out, plan.Effect{Kind: plan.Closes, Object: port, Detail: "for IPv6, like the ports of routes"})
+		out = append(out, ownPortCloses.On(port, "for IPv6, like the ports of routes", ""))
 	}
 	return out
 }
 
+var protectionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An address of a proxy loses a login, allowed networks, a redirect to HTTPS, HSTS, TLS or its bind " +
+		"address, even if only until the routes change after all apps. Wider `networks` count, also those of the " +
+		"`dns` block.",
+	Unchecked: "your own lines for HAProxy"}
+
 func exposure(object string, lost []string) plan.Effect {
-	return plan.Effect{Kind: plan.Exposes, Object: object, Detail: "it loses " + strings.Join(lost, ", "),
-		Needs: plan.AllowAccess, Remedy: "To keep a protection, keep its label or set it in the route block."}
+	return protectionLost.On(object, "it loses "+strings.Join(lost, ", "),
+		"To keep a protection, keep its label or set it in the route block.")
 }
+
+var (
+	protectionGained = plan.Rule{Kind: plan.Closes,
+		When: "An address gets a protection or another login, so that it refuses some requests."}
+	servicePortGetsLogin = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "A service port that has ignored the login of its virtual hosts begins to ask for it."}
+)
 
 func (f *forecast) compare(address string, before, after access) (out []plan.Effect) {
 	object := f.after.spell(address)
@@ -180,29 +217,47 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 		gained = append(gained, "another login")
 	}
 	if gained != nil {
-		e := plan.Effect{Kind: plan.Closes, Object: object,
-			Detail: "only to some requests: it gets " + strings.Join(gained, ", ")}
+		detail := "only to some requests: it gets " + strings.Join(gained, ", ")
+		e := protectionGained.On(object, detail, "")
 		if isPort(address) && before.Login != nil && before.logins == nil && after.logins != nil {
-			e.Needs = plan.AllowAccess
-			e.Remedy = "To keep a service port open for its callers, set listen_without_login in the route block."
+			e = servicePortGetsLogin.On(object, detail,
+				"To keep a service port open for its callers, set listen_without_login in the route block.")
 		}
 		out = append(append(out, e), f.protectedLate(address, after)...)
 	}
 	return out
 }
 
+var (
+	modeHidesClients = plan.Rule{Kind: plan.Drops, Needs: plan.AllowAccess,
+		When: "A port with allowed networks changes from the mode `http` to `tcp` behind `trusted_balancers`, " +
+			"so that the proxy takes the balancer for the client."}
+	modeDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+		When: "A port changes from the mode `http` to `tcp`, so that the proxy neither strips prefixes nor " +
+			"sets `X-Forwarded-For`.",
+		Unless: "None if it strips no prefix."}
+)
+
 // withoutHTTP is the effect on a port whose requests the proxy no longer reads.
 func (f *forecast) withoutHTTP(port string, before access) plan.Effect {
-	e := plan.Effect{Kind: plan.Drops, Object: "the mode HTTP of " + port,
-		Detail: "the proxy no longer strips prefixes, and neither reads nor sets X-Forwarded-For",
-		Remedy: "To keep the mode, set the label HAPROXY_n_MODE of that port to http."}
+	const (
+		detail = "the proxy no longer strips prefixes, and neither reads nor sets X-Forwarded-For"
+		remedy = "To keep the mode, set the label HAPROXY_n_MODE of that port to http."
+	)
+	mode := "the mode HTTP of " + port
 	if len(before.Allow) > 0 && len(f.after.settings.Trusted) > 0 {
-		e.Needs = plan.AllowAccess
-	} else if before.Strip != "" {
-		e.Needs = plan.AllowDrops
+		return modeHidesClients.On(mode, detail, remedy)
+	}
+	e := modeDropped.On(mode, detail, remedy)
+	if before.Strip == "" {
+		e = e.Waived()
 	}
 	return e
 }
+
+var versionUnprotected = plan.Rule{Kind: plan.Opens,
+	When: "One run updates an app and gives its route a protection. The new version serves without it until " +
+		"all apps are deployed."}
 
 // protectedLate names the apps whose update goes live before their address gets its new protections.
 func (f *forecast) protectedLate(address string, after access) (out []plan.Effect) {
@@ -210,10 +265,10 @@ func (f *forecast) protectedLate(address string, after access) (out []plan.Effec
 	lacks := after.beyond(early)
 	for _, b := range early.Backends {
 		if f.apps[app.ClaimID(b)].changesTasks() && lacks != nil {
-			out = append(out, plan.Effect{Kind: plan.Opens,
-				Object: fmt.Sprintf("the new version of %s at %s", b.App, f.after.spell(address)),
-				Detail: fmt.Sprintf("without %s, until all apps are deployed. To avoid that, apply the route first",
-					strings.Join(lacks, ", "))})
+			version := fmt.Sprintf("the new version of %s at %s", b.App, f.after.spell(address))
+			detail := fmt.Sprintf("without %s, until all apps are deployed. To avoid that, apply the route first",
+				strings.Join(lacks, ", "))
+			out = append(out, versionUnprotected.On(version, detail, ""))
 		}
 	}
 	return out
@@ -252,17 +307,25 @@ func (f *forecast) formerly(address string, after access) access {
 	return f.before.at(slices.Min(replaced))
 }
 
+var (
+	addressOpens = plan.Rule{Kind: plan.Opens,
+		When:      "You add a route, an app with labels for a proxy, or a proxy.",
+		Unchecked: "for a new proxy, undeclared apps of other platforms than Marathon"}
+	withheldOpens = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+		When: "An address opens that a group, `ENABLED`, `strict` or an unsupported label kept closed. That " +
+			"includes another port of its app, as when you reorder `port` blocks."}
+)
+
 func (f *forecast) opening(address string, after access) plan.Effect {
-	e := plan.Effect{Kind: plan.Opens, Object: f.after.spell(address), Detail: after.String()}
+	object, detail := f.after.spell(address), after.String()
 	if f.after.deadEnd(address) {
-		e.Detail += "; the proxy doesn't serve HTTPS"
+		detail += "; the proxy doesn't serve HTTPS"
 	}
 	if why := f.withheld(address, after.Backends[0]); why != "" && f.before.exists() {
-		e.Detail += "; until now, " + why
-		e.Needs = plan.AllowAccess
-		e.Remedy = "Check that the clients of this proxy may reach these apps."
+		return withheldOpens.On(object, detail+"; until now, "+why,
+			"Check that the clients of this proxy may reach these apps.")
 	}
-	return e
+	return addressOpens.On(object, detail, "")
 }
 
 // withheld says why the proxy didn't serve an address, unless that is because nobody had declared it.
@@ -303,26 +366,36 @@ func has(t table.Table, address string) bool {
 	return slices.ContainsFunc(t, func(r table.Route) bool { return slices.Contains(r.Addresses(), address) })
 }
 
+var (
+	addressCloses = plan.Rule{Kind: plan.Closes,
+		When: "You remove a route, an app or a proxy."}
+	addressStaysBehind = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "An app moves, and its `port` block lacks a host name, a service port or a VIP that the proxy " +
+			"serves for it."}
+	wantedCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "An address closes although a `route` block or labels still ask for it, as after a change of " +
+			"`groups`, `strict` or `ignore_labels`."}
+)
+
 func (f *forecast) closing(address string, before, after access) plan.Effect {
 	b := before.Backends[0]
-	e := plan.Effect{Kind: plan.Closes, Object: f.before.spell(address), Detail: "it led to " + b.String()}
+	object, detail := f.before.spell(address), "it led to "+b.String()
+	e := addressCloses.On(object, detail, "")
 	if !f.after.exists() {
 		return e
 	}
 	switch c := f.apps[app.ClaimID(b)]; {
 	case c.Replaced && before.VIP:
-		e.Needs = plan.AllowAccess
-		e.Remedy = "To keep the VIP, list it in vips of the app's port block."
+		e = addressStaysBehind.On(object, detail, "To keep the VIP, list it in vips of the app's port block.")
 	case c.Replaced && !has(f.before.table, address):
-		e.Needs = plan.AllowAccess
-		e.Remedy = "To keep a host name, add it to the app's route block, as host or in aliases."
+		remedy := "To keep a host name, add it to the app's route block, as host or in aliases."
 		if isPort(address) {
-			e.Remedy = fmt.Sprintf("To keep the port, set listen = %s in the route block of %s.", address[1:], b.App)
+			remedy = fmt.Sprintf("To keep the port, set listen = %s in the route block of %s.", address[1:], b.App)
 		}
+		e = addressStaysBehind.On(object, detail, remedy)
 	case f.stillWanted(address, b):
-		e.Detail = cmp.Or(f.after.why(b), e.Detail)
-		e.Needs = plan.AllowAccess
-		e.Remedy = "To keep an address, change the labels of its app, or groups, strict or ignore_labels of the proxy."
+		e = wantedCloses.On(object, cmp.Or(f.after.why(b), detail),
+			"To keep an address, change the labels of its app, or groups, strict or ignore_labels of the proxy.")
 	}
 	if after.answers() {
 		e.Detail += "; its requests go " + after.String()

@@ -18,21 +18,27 @@ func (s served) deadEnd(address string) bool {
 	return s.settings.HTTPSPort == 0 && !s.settings.TrustsHeaders() && s.at(address).HTTPSOnly
 }
 
+var (
+	redirectLeadsNowhere = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "A proxy loses its `https` block, while labels redirect an address to HTTPS."}
+	portLacksCertificate = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+		When: "A `route` block has a port whose labels ask for TLS, and the proxy has no `https` block. The " +
+			"apply would fail."}
+)
+
 // withoutHTTPS returns the addresses that cease to work because the proxy has no https block.
 func (f *forecast) withoutHTTPS(addresses []string) (out []plan.Effect) {
 	const remedy = "Give the proxy an https block, or remove the label "
 	for _, address := range addresses {
 		if f.after.deadEnd(address) && !f.before.deadEnd(address) && f.before.at(address).HTTPSOnly {
-			out = append(out, plan.Effect{Kind: plan.Closes, Object: f.after.spell(address), Needs: plan.AllowAccess,
-				Detail: "it redirects to HTTPS, which the proxy no longer serves",
-				Remedy: remedy + "HAPROXY_n_REDIRECT_TO_HTTPS."})
+			out = append(out, redirectLeadsNowhere.On(f.after.spell(address),
+				"it redirects to HTTPS, which the proxy no longer serves", remedy+"HAPROXY_n_REDIRECT_TO_HTTPS."))
 		}
 	}
 	for _, r := range f.after.table {
 		if f.after.lacksCertificate(r) && !f.before.lacksCertificate(r) && !f.q.Rollback {
-			out = append(out, plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("port %d of the proxy", r.Listen),
-				Needs: plan.AllowInUse, Detail: errNoCertificate.Error() + ", so apply fails",
-				Remedy: remedy + "HAPROXY_n_SSL_CERT."})
+			out = append(out, portLacksCertificate.On(fmt.Sprintf("port %d of the proxy", r.Listen),
+				errNoCertificate.Error()+", so apply fails", remedy+"HAPROXY_n_SSL_CERT."))
 		}
 	}
 	return out

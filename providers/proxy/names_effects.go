@@ -12,19 +12,24 @@ import (
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
+var nameServerCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When:   "A proxy loses its `dns` block, so that its clients can't resolve any name.",
+	Unless: "None if the proxy leaves that host, and in a rollback."}
+
 // nameServer compares who may ask it.
 func (f *forecast) nameServer() []plan.Effect {
 	before, after := f.before.settings.DNS, f.after.settings.DNS
 	object := fmt.Sprint("port ", dnsPort)
 	switch {
 	case before == nil && after != nil:
-		return []plan.Effect{{Kind: plan.Opens, Object: object, Detail: "DNS for " + strings.Join(after.Networks, ", ")}}
+		return []plan.Effect{ownPortOpens.On(object, "DNS for "+strings.Join(after.Networks, ", "), "")}
 	case before == nil:
 		return nil
 	case after == nil:
-		e := plan.Effect{Kind: plan.Closes, Object: object, Detail: "its clients can no longer resolve any name"}
-		if f.after.exists() && !f.q.Rollback {
-			e.Needs, e.Remedy = plan.AllowAccess, "Check who still asks it: clusterform status"
+		e := nameServerCloses.On(object, "its clients can no longer resolve any name",
+			"Check who still asks it: clusterform status")
+		if !f.after.exists() || f.q.Rollback {
+			e = e.Waived()
 		}
 		return []plan.Effect{e}
 	}
@@ -34,10 +39,17 @@ func (f *forecast) nameServer() []plan.Effect {
 		e.Remedy = "Check that all clients in the new networks are yours."
 		return []plan.Effect{e}
 	} else if gained := next.beyond(old); gained != nil {
-		return []plan.Effect{{Kind: plan.Closes, Object: object, Detail: "only to some clients: it gets " + gained[0]}}
+		return []plan.Effect{protectionGained.On(object, "only to some clients: it gets "+gained[0], "")}
 	}
 	return nil
 }
+
+var (
+	nameOpens = plan.Rule{Kind: plan.Opens,
+		When: "A proxy begins to answer the name of an app, a VIP or a `record` block."}
+	nameTaken = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+		When: "A declared app gets a name in DNS that a running app of Marathon has without a declaration."}
+)
 
 // changedNames returns those that open, close, or go to another app.
 func (f *forecast) changedNames() (out []plan.Effect) {
@@ -58,17 +70,21 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 			continue
 		}
 		n := after[name]
-		e := plan.Effect{Kind: plan.Opens, Object: name, Detail: "to " + n.Target()}
+		e := nameOpens.On(name, "to "+n.Target(), "")
 		owner, taken := implied[name]
 		stopped := f.after.app(owner).Wanted == 0 // as after a copy of its data
 		if taken && !stopped && n.Backends != nil && !slices.ContainsFunc(n.Backends, owner.SamePort) {
-			e.Detail += ", instead of " + owner.String()
-			e.Needs, e.Remedy = plan.AllowAccess, "To leave the name to that app, set dns_name in the other one."
+			e = nameTaken.On(name, e.Detail+", instead of "+owner.String(),
+				"To leave the name to that app, set dns_name in the other one.")
 		}
 		out = append(out, e)
 	}
 	return out
 }
+
+var vipRerouted = plan.Rule{Kind: plan.Closes,
+	When: "A VIP gains or loses its host port, or it leads to a proxy that gains or loses a host. Its callers " +
+		"have a gap until all apps are deployed and the TTL has passed."}
 
 // rerouted names the gap of a VIP that changes between the hosts of its tasks and the proxy, or whose proxy changes its
 // hosts. Ports open and close before its name changes.
@@ -84,8 +100,8 @@ func (f *forecast) rerouted(before, after table.Name) []plan.Effect {
 	if before.Addresses != nil && after.Addresses != nil {
 		why = "answers may have a host of the proxy that doesn't serve it"
 	}
-	return []plan.Effect{{Kind: plan.Closes, Object: after.Name,
-		Detail: "until all apps are deployed and the TTL has passed, because " + why}}
+	detail := "until all apps are deployed and the TTL has passed, because " + why
+	return []plan.Effect{vipRerouted.On(after.Name, detail, "")}
 }
 
 // directory is nil without a declared name server.
@@ -113,6 +129,16 @@ func (f *forecast) keepsRunning(b table.Backend) bool {
 	return f.before.app(b).Wanted > 0 && (!changes || c.Change.Action == plan.Update)
 }
 
+var (
+	nameCloses = plan.Rule{Kind: plan.Closes,
+		When: "You remove an app, a VIP or a `record` block whose name a proxy answers."}
+	usedNameCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "A name closes although its app keeps running or its VIP stays declared: the app gets another " +
+			"name or a platform that the proxy doesn't follow, the proxy stops following Marathon or gets another " +
+			"`domain`, or it can no longer serve the VIP.",
+		Unchecked: "`leader.mesos` and `marathon.mesos`, which close with Marathon or the domain"}
+)
+
 // closingNames compares the declared names, and those that running apps have without a declaration.
 func (f *forecast) closingNames(before, after map[string]table.Name) (out []plan.Effect) {
 	answered := map[string]table.Name{}
@@ -130,8 +156,8 @@ func (f *forecast) closingNames(before, after map[string]table.Name) (out []plan
 		}
 		e := f.closingName(answered[name])
 		if _, runs := ofRunningApps[name]; runs && !f.q.Rollback {
-			e.Needs = plan.AllowAccess
-			e.Remedy = "Move or stop the apps on Marathon first, or keep platforms and the domain as they are."
+			e = usedNameCloses.On(name, e.Detail,
+				"Move or stop the apps on Marathon first, or keep platforms and the domain as they are.")
 		}
 		out = append(out, e)
 	}
@@ -140,27 +166,34 @@ func (f *forecast) closingNames(before, after map[string]table.Name) (out []plan
 
 // closingName needs consent if the app lives on under another name or elsewhere, or the VIP is still declared.
 func (f *forecast) closingName(n table.Name) plan.Effect {
-	e := plan.Effect{Kind: plan.Closes, Object: n.Name, Detail: "it led to " + n.Target()}
+	detail := "it led to " + n.Target()
 	d := f.directory()
 	if d == nil || f.q.Rollback {
-		return e
+		return nameCloses.On(n.Name, detail, "")
 	}
-	if vip, declared := d.others[address{name: n.Name}]; declared {
-		e.Needs, e.Remedy = plan.AllowAccess, vip.Says
-	} else if slices.ContainsFunc(n.Backends, func(b table.Backend) bool { return f.apps[app.ClaimID(b)].Replaced }) {
-		e.Needs = plan.AllowAccess
-		e.Remedy = "To keep the name, set dns_name to the app's earlier name, and let the proxy follow its platform."
-	} else if f.changesDomain() && slices.ContainsFunc(n.Backends, f.keepsRunning) {
-		e.Needs = plan.AllowAccess
-		e.Remedy = "Keep the domain, or check who still asks for the name: clusterform status"
+	isReplaced := func(b table.Backend) bool { return f.apps[app.ClaimID(b)].Replaced }
+	switch vip, declared := d.others[address{name: n.Name}]; {
+	case declared:
+		return usedNameCloses.On(n.Name, detail, vip.Says)
+	case slices.ContainsFunc(n.Backends, isReplaced):
+		return usedNameCloses.On(n.Name, detail,
+			"To keep the name, set dns_name to the app's earlier name, and let the proxy follow its platform.")
+	case f.changesDomain() && slices.ContainsFunc(n.Backends, f.keepsRunning):
+		return usedNameCloses.On(n.Name, detail,
+			"Keep the domain, or check who still asks for the name: clusterform status")
 	}
-	return e
+	return nameCloses.On(n.Name, detail, "")
 }
 
 func (f *forecast) changesDomain() bool {
 	before := f.before.settings.DNS
 	return before != nil && before.Domain != f.after.settings.DNS.Domain
 }
+
+var sideDoorOpens = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A new VIP or service port bypasses a login or a label of its port's routes, or takes the address of " +
+		"a route. A VIP on the proxy's port for HTTP always counts, because a load balancer in `networks` passes " +
+		"its clients on."}
 
 // sideDoors returns what the routes for VIPs and service ports begin to get around, or take away.
 func (f *forecast) sideDoors() (out []plan.Effect) {
@@ -182,9 +215,9 @@ func (f *forecast) sideDoors() (out []plan.Effect) {
 			details = append(details, "it has been an address of "+before.Backends[0].String())
 		}
 		if details = providers.Filter(details, func(text string) bool { return text != "" }); len(details) > 0 {
-			out = append(out, plan.Effect{Kind: plan.Exposes, Object: f.after.spell(address), Needs: plan.AllowAccess,
-				Detail: fmt.Sprintf("it leads to %s; %s", after.Backends[0], strings.Join(details, "; ")),
-				Remedy: "Check that its clients may reach the app, or remove the VIP or the service port."})
+			out = append(out, sideDoorOpens.On(f.after.spell(address),
+				fmt.Sprintf("it leads to %s; %s", after.Backends[0], strings.Join(details, "; ")),
+				"Check that its clients may reach the app, or remove the VIP or the service port."))
 		}
 	}
 	return out

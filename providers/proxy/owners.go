@@ -49,27 +49,37 @@ func (f *forecast) created(p app.AppPlatform, name string) time.Time {
 	return date
 }
 
+var (
+	labelsKeepOpen = plan.Rule{Kind: plan.LeavesBehind,
+		When: "You remove an address from a `route` block, and it stays open because the app's labels ask for " +
+			"it."}
+	ownerChanges = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When:   "The labels of several apps ask for one address, and it goes to another of them.",
+		Unless: "None if one of the two apps changes, or if a `route` block had the address."}
+)
+
 // byLabels returns the effects on an address that answers before and after the plan, and that only labels ask for.
 func (f *forecast) byLabels(address string, before, after access) []plan.Effect {
 	old, next := before.Backends[0], after.Backends[0]
-	e := plan.Effect{Kind: plan.Closes, Object: f.after.spell(address)}
+	object := f.after.spell(address)
+	var detail string
 	switch same := f.samePort(before, after); {
 	case same && has(f.before.table, address):
-		e.Kind = plan.LeavesBehind
-		e.Detail = fmt.Sprintf("it stays open, because the labels of %s ask for it", next)
-		return []plan.Effect{e}
+		detail = fmt.Sprintf("it stays open, because the labels of %s ask for it", next)
+		return []plan.Effect{labelsKeepOpen.On(object, detail, "")}
 	case same && slices.Contains(f.undated, address):
-		e.Detail = fmt.Sprintf("possibly to %s: several apps ask for it, and the new follower prefers the oldest", old)
+		detail = fmt.Sprintf("possibly to %s: several apps ask for it, and the new follower prefers the oldest", old)
 	case same:
 		return nil
 	default:
-		e.Detail = fmt.Sprintf("only to %s: its requests go to %s, whose labels also ask for it", old, next)
+		detail = fmt.Sprintf("only to %s: its requests go to %s, whose labels also ask for it", old, next)
 	}
+	e := ownerChanges.On(object, detail,
+		"To keep the owner of an address, first remove it from the labels of the other apps.")
 	_, oldChanges := f.apps[app.ClaimID(old)]
 	_, nextChanges := f.apps[app.ClaimID(next)]
-	if !oldChanges && !nextChanges && !has(f.before.table, address) {
-		e.Needs = plan.AllowAccess
-		e.Remedy = "To keep the owner of an address, first remove it from the labels of the other apps."
+	if oldChanges || nextChanges || has(f.before.table, address) {
+		e = e.Waived()
 	}
 	return []plan.Effect{e}
 }

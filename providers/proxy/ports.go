@@ -30,6 +30,10 @@ func declaredPorts(s table.Settings, t table.Table) []int {
 	return ports
 }
 
+var portOccupied = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "Another program listens on a new port of a proxy. The apply fails unless the same run ends that " +
+		"program first."}
+
 // occupied returns the new ports of the proxy on which another program listens.
 func (f *forecast) occupied() (out []plan.Effect) {
 	present := declaredPorts(f.before.settings, f.before.table)
@@ -47,9 +51,9 @@ func (f *forecast) occupied() (out []plan.Effect) {
 			return !oneAddress || strings.Trim(address, "0") == ""
 		})
 		if held {
-			out = append(out, plan.Effect{Kind: plan.Breaks, Object: object + " of the proxy", Needs: plan.AllowInUse,
-				Detail: "another program on " + f.lane + " listens on it, so apply fails unless that ends first",
-				Remedy: "Give the route or the proxy another port. On the host, ss -ltnp shows the program."})
+			out = append(out, portOccupied.On(object+" of the proxy",
+				"another program on "+f.lane+" listens on it, so apply fails unless that ends first",
+				"Give the route or the proxy another port. On the host, ss -ltnp shows the program."))
 		}
 	}
 	return out

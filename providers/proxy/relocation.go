@@ -2,6 +2,9 @@ package proxy
 
 import "github.com/clusterform/clusterform/plan"
 
+var allHostsReplaced = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+	When: "One run replaces all hosts of a proxy. The old ones stop before the new ones have the routes."}
+
 // reportRelocations adds the gap of a proxy that changes all its hosts. An old host leaves when a new one runs, and
 // that gets its routes only after all apps.
 func reportRelocations(hosts map[string]*forecast, out map[string][]plan.Effect) {
@@ -22,9 +25,9 @@ func reportRelocations(hosts map[string]*forecast, out map[string][]plan.Effect)
 			continue
 		}
 		if block := c.Addr.Block(); arrives[block] && !stays[block] {
-			out[c.Key()] = append(out[c.Key()], plan.Effect{Kind: plan.Closes, Object: "all routes of " + block,
-				Detail: "its old hosts stop before the new ones have them", Needs: plan.AllowInUse,
-				Remedy: "Use two runs: add the new hosts and send the clients there, then remove the old ones."})
+			out[c.Key()] = append(out[c.Key()], allHostsReplaced.On("all routes of "+block,
+				"its old hosts stop before the new ones have them",
+				"Use two runs: add the new hosts and send the clients there, then remove the old ones."))
 		}
 	}
 }

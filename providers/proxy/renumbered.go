@@ -28,6 +28,16 @@ func backendsOf(t table.Table, id string) map[string]table.Backend {
 	return found
 }
 
+var (
+	portGone = plan.Rule{Kind: plan.Closes,
+		When: "An update removes the port of a route that stays. The route answers 503 until all apps are " +
+			"deployed."}
+	wrongPort = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "An update removes the port of a route, and until all apps are deployed the route leads to " +
+			"another port in that position, or a less protected route leads to its new port.",
+		Unchecked: "a port that keeps its name and gets another number, except on Swarm"}
+)
+
 // renumbered returns what an update of an app does to the addresses that it keeps, while their ports change.
 func (f *forecast) renumbered(c appChange) (out []plan.Effect) {
 	if c.Change.Action != plan.Update {
@@ -49,14 +59,13 @@ func (f *forecast) renumbered(c appChange) (out []plan.Effect) {
 		bypasses := func(other string) bool {
 			return before[other].PortIn(updated) == next.Index && f.after.at(address).beyond(f.before.at(other)) != nil
 		}
-		e := plan.Effect{Kind: plan.Closes, Object: f.before.spell(address), Remedy: inTwoRuns,
-			Detail: "until all apps are deployed, because its port " + before[address].Port + " is gone"}
+		object := f.before.spell(address)
+		until := "until all apps are deployed, because its port " + before[address].Port + " is gone"
+		e := portGone.On(object, until, inTwoRuns)
 		if at >= 0 && at < len(names) {
-			e.Kind, e.Needs = plan.Exposes, plan.AllowAccess
-			e.Detail = "it leads to the port " + names[at] + " " + e.Detail
+			e = wrongPort.On(object, "it leads to the port "+names[at]+" "+until, inTwoRuns)
 		} else if other, found := providers.First(addresses, bypasses); found {
-			e.Kind, e.Needs = plan.Exposes, plan.AllowAccess
-			e.Detail = "it closes, and " + f.before.spell(other) + " leads to its new port " + e.Detail
+			e = wrongPort.On(object, "it closes, and "+f.before.spell(other)+" leads to its new port "+until, inTwoRuns)
 		}
 		out = append(out, e)
 	}

@@ -15,6 +15,12 @@ import (
 // unchosen stands for the number of such a port.
 const unchosen = 65535
 
+var chosenPortOpens = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A proxy begins to serve a service port whose number Marathon has yet to choose, as in a move back " +
+		"to Marathon.",
+	Unless: "None unless all earlier addresses of the app's port had a login or networks that the service port " +
+		"lacks."}
+
 // chosenPorts names the service ports that a change opens, and whose numbers the plan can't know.
 func (f *forecast) chosenPorts(c appChange) (out []plan.Effect) {
 	chooses := f.declared.proxy != nil && slices.Contains(f.declared.numbering, c.app.Platform)
@@ -30,15 +36,15 @@ func (f *forecast) chosenPorts(c appChange) (out []plan.Effect) {
 		}
 		b := table.Backend{Platform: a.Platform, App: a.Name, Index: i}
 		port := access{Route: table.Route{Backends: []table.Backend{b}, Allow: l.Allow}}
-		e := plan.Effect{Kind: plan.Opens, Object: "a service port of " + a.Name,
-			Detail: fmt.Sprintf("to its port with the index %d; Marathon chooses the number", i)}
+		e := chosenPortOpens.On("a service port of "+a.Name,
+			fmt.Sprintf("to its port with the index %d; Marathon chooses the number", i),
+			"Give the port a service port in the marathon block, and the same number as listen of its route.")
 		if lacks := providers.SortedSet(slices.Concat(f.bypassedBy(f.after, port)...)); len(lacks) > 0 {
 			e.Detail += "; unlike its routes, it lacks " + strings.Join(lacks, ", ")
 		}
 		before := f.bypassedBy(f.before, port)
-		if before != nil && !slices.ContainsFunc(before, func(lacks []string) bool { return lacks == nil }) {
-			e.Needs = plan.AllowAccess // all its addresses have had more protection
-			e.Remedy = "Give the port a service port in the marathon block, and the same number as listen of its route."
+		if before == nil || slices.ContainsFunc(before, func(lacks []string) bool { return lacks == nil }) {
+			e = e.Waived()
 		}
 		out = append(out, e)
 	}

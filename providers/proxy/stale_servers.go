@@ -12,6 +12,10 @@ import (
 
 // A proxy that can't read a platform keeps its last servers. That only works while no task is replaced.
 
+var serversStale = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+	When: "One run replaces tasks of a platform, and changes the addresses, the token or the name by which a " +
+		"proxy reads that platform."}
+
 // staleServers returns the gap of a run that replaces tasks while the proxy's way to their platform changes.
 func (f *forecast) staleServers() (out []plan.Effect) {
 	if _, changes := f.files[platformsPath]; !changes || !f.after.exists() || f.declared.proxy == nil {
@@ -23,9 +27,9 @@ func (f *forecast) staleServers() (out []plan.Effect) {
 	for _, old := range present {
 		name, why := f.interruption(old, next)
 		if why != "" && f.losesTasks(name) {
-			out = append(out, plan.Effect{Kind: plan.Closes, Object: "the routes to tasks that this run replaces",
-				Detail: "the proxy doesn't see their successors while " + why, Needs: plan.AllowInUse,
-				Remedy: "Use two runs: apply that change alone, and then the others."})
+			out = append(out, serversStale.On("the routes to tasks that this run replaces",
+				"the proxy doesn't see their successors while "+why,
+				"Use two runs: apply that change alone, and then the others."))
 		}
 	}
 	return out

@@ -37,6 +37,9 @@ func (f *forecast) leavingWildcards(compared []string) (out []plan.Effect) {
 	return out
 }
 
+var wildcardPathCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When: "A host name gets a `route` block of its own, so that a path of its wildcard closes for that name."}
+
 func (f *forecast) leavingWildcard(host, path string) []plan.Effect {
 	before, after := f.before.at(host+path), f.after.at(host+path)
 	object, pattern := f.after.spell(host+path), table.Wildcard(host)
@@ -45,8 +48,7 @@ func (f *forecast) leavingWildcard(host, path string) []plan.Effect {
 	case !slices.Contains(before.Hosts, pattern):
 		return nil
 	case !after.answers():
-		e = plan.Effect{Kind: plan.Closes, Object: object, Detail: "it led to " + before.Backends[0].String(),
-			Needs: plan.AllowAccess}
+		e = wildcardPathCloses.On(object, "it led to "+before.Backends[0].String(), "")
 	case lost != nil && f.samePort(before, after):
 		e = exposure(object, lost)
 	default:
