@@ -55,14 +55,18 @@ func isInternal(labels map[string]string, index int) bool {
 	return len(groups) > 0 && !slices.Contains(groups, "external")
 }
 
+var routerWithdrawn = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When: "A deployment removes the router for Traefik of a port whose labels for marathon-lb lack the group " +
+		"`external`."}
+
 // withdrawnRouters names the routers of internal ports that an app has from an earlier release, and that a
 // deployment removes.
 func (a App) withdrawnRouters(live object) (effects []plan.Effect) {
 	for _, label := range a.withdrawn {
 		if rule := member(live, "labels")[label]; rule != nil && member(a.def, "labels")[label] == nil {
-			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: fmt.Sprint("Traefik's route ", rule),
-				Detail: "if Traefik runs; the labels of the port lack the group external", Needs: plan.AllowAccess,
-				Remedy: `To keep it, add "traefik.enable" = "true" to labels.`})
+			effects = append(effects, routerWithdrawn.On(fmt.Sprint("Traefik's route ", rule),
+				"if Traefik runs; the labels of the port lack the group external",
+				`To keep it, add "traefik.enable" = "true" to labels.`))
 		}
 	}
 	return effects
