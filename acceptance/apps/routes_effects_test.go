@@ -35,7 +35,7 @@ func proxiedBy(t *testing.T, text string) proxied {
 	}
 	p := proxied{res.Desired, map[string]string{}, map[plan.Addr]app.Deployed{}}
 	for _, r := range p.Resources {
-		if a, ok := app.DeployedBy(r.Spec, nil); ok {
+		if a, ok := app.DeployedBy(r.Spec); ok {
 			p.apps[r.Addr] = a
 		} else if r.Addr == "proxy.edge.routes" || r.Addr == "proxy.edge.names" {
 			p.files[r.Spec.Claim().ID] = r.Spec.(plan.Digester).Digest()
@@ -50,7 +50,8 @@ func proxiedBy(t *testing.T, text string) proxied {
 func (p proxied) changesTo(next proxied) (out []plan.Planned) {
 	for _, r := range p.Resources {
 		if a, stays := next.apps[r.Addr]; a.ID() != p.apps[r.Addr].ID() {
-			out = append(out, plan.Planned{Resource: r, Change: plan.Change{Action: plan.Delete}, Replaced: stays})
+			removal := plan.Change{Action: plan.Delete, Transition: app.Transition{App: p.apps[r.Addr], Removed: true}}
+			out = append(out, plan.Planned{Resource: r, Change: removal, Replaced: stays})
 		}
 	}
 	for _, r := range next.Resources {
@@ -62,12 +63,13 @@ func (p proxied) changesTo(next proxied) (out []plan.Planned) {
 		case reflect.DeepEqual(old, next.apps[r.Addr]):
 			continue
 		case old.ID() == id:
-			c.Change.Deltas = []plan.Delta{{Field: "labels", Before: fmt.Sprint(old.Labels)}}
+			c.Change.Transition = app.Transition{App: next.apps[r.Addr], Redefines: true,
+				Before: app.Outline{Labels: old.Labels}, After: app.Outline{Labels: next.apps[r.Addr].Labels}}
 		case existed:
 			c.Predecessors = []plan.Orphan{{Claim: plan.Claim{ID: old.ID()}}}
 			fallthrough
 		default:
-			c.Change.Action = plan.Create
+			c.Change.Action, c.Change.Transition = plan.Create, app.Transition{App: next.apps[r.Addr], Arrives: true}
 		}
 		out = append(out, c)
 	}
@@ -215,8 +217,9 @@ func TestStoppedAppOfACopyLosesItsServicePort(t *testing.T) {
 	found[table.StateDir+"/"+table.StateFile] = `{"platforms": {"marathon.main": {"apps": ` +
 		`[{"name": "/a", "wanted": 1, "ports": [{"service": 10001}]}]}}}`
 	old := p.Resources[slices.IndexFunc(p.Resources, func(r *plan.Resource) bool { return r.Addr == "app.a" })]
-	for want, ends := range map[string][]plan.End{"closes port 10001!": {{Kind: app.Apps}}, "": nil} {
-		left := plan.Planned{Resource: old, Change: plan.Change{Action: plan.Forget, Ends: ends}, Replaced: true}
+	for want, removed := range map[string]bool{"closes port 10001!": true, "": false} {
+		left := plan.Planned{Resource: old, Change: plan.Change{Action: plan.Forget}, Replaced: true}
+		left.Change.Transition = app.Transition{App: p.apps["app.a"], Removed: removed}
 		if got := p.effectsOf([]plan.Planned{left}, found); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -227,14 +230,17 @@ func TestUpdateGoesLiveBeforeItsProtection(t *testing.T) {
 	edge := proxyOf("marathon.main", "")
 	before := proxiedBy(t, edge+appRouted("a", `host = "a"`, ""))
 	after := proxiedBy(t, edge+appRouted("a", `host = "a"; networks = ["10.0.0.0/8"]`, ""))
-	for field, want := range map[string]bool{"image": true, "labels": false} {
+	for _, isNew := range []bool{true, false} {
 		changes := before.changesTo(after)
-		for i := range changes {
-			changes[i].Change.Deltas = []plan.Delta{{Field: field}}
+		for i, c := range changes {
+			if update, isApp := c.Change.Transition.(app.Transition); isApp {
+				update.NewVersion = isNew
+				changes[i].Change.Transition = update
+			}
 		}
 		got := after.effectsOf(changes, before.files)
-		if strings.Contains(got, "opens the new version of /a at http://a/") != want {
-			t.Errorf("with a change of %s, the effects are %s", field, got)
+		if strings.Contains(got, "opens the new version of /a at http://a/") != isNew {
+			t.Errorf("with a new version (%t), the effects are %s", isNew, got)
 		}
 	}
 }

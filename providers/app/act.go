@@ -43,7 +43,8 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	if c.Risk, c.Agreed = s.risk(); s.Deployment.ID != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}
-	return c
+	s.Deltas, s.Wanted = nil, s.Instances // a restart leaves both as they are
+	return r.withTransition(c, in, s)
 }
 
 type earlier struct{ Resource }
@@ -125,7 +126,7 @@ func (r scale) Diff(in plan.Input) plan.Change {
 	if c, ok := r.there(s); !ok {
 		return c
 	}
-	return r.decide(in, s)
+	return r.withTransition(r.decide(in, s), in, s)
 }
 
 func (r scale) Return(past plan.Snapshot) plan.Spec {

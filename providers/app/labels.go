@@ -50,30 +50,20 @@ type Deployed struct {
 // ID is that of its claim.
 func (d Deployed) ID() string { return claimID(d.Platform, d.Name) }
 
-// DeployedBy returns the app that the change of a spec deploys or removes. The facts are those of its
-// lane. ok is false for specs of other things.
-func DeployedBy(s plan.Spec, f plan.Facts) (d Deployed, ok bool) {
-	var r Resource
-	switch s := s.(type) {
-	case Resource:
-		r = s
-	case earlier:
-		r = s.Resource
-	case returned:
-		r = s.Resource
-		if s.noted[notedVersion] != "" {
-			if old, _, err := s.target(plan.Input{Facts: f}); err == nil {
-				r = old
-			}
-		}
-	default:
-		return d, false
+// DeployedBy returns the app that a declared spec deploys. ok is false for specs of other things.
+func DeployedBy(s plan.Spec) (d Deployed, ok bool) {
+	if r, isApp := s.(Resource); isApp {
+		return r.deployed(), true
 	}
-	d = Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
+	return d, false
+}
+
+func (r Resource) deployed() Deployed {
+	d := Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
 	if l, shows := r.App.(Labeller); shows {
 		d.App = l.Shown()
 	}
-	return d, true
+	return d
 }
 
 // addressesOf returns the addresses in the route blocks of ports.

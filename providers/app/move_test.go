@@ -16,6 +16,7 @@ type knownApp struct {
 
 func (knownApp) Name() string                        { return "db" }
 func (knownApp) Apply(Goal, State) []plan.Operation  { return nil }
+func (knownApp) Outlines(plan.Facts) (_, _ Outline)  { return Outline{}, Outline{} }
 func (knownApp) Usage(plan.Facts) Usage              { return Usage{} }
 func (knownApp) Capacity(plan.Input, State) Capacity { return Capacity{} }
 func (a knownApp) Compare(plan.Input) State          { return a.state }

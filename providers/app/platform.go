@@ -147,6 +147,9 @@ type App interface {
 	// Endpoints lists the ports of the running tasks. It asks once, and Compare knows the health
 	// of single tasks if the answers are among its facts.
 	Endpoints(Ask) ([]Endpoint, error)
+	// Outlines reads from the answers to Queries how the app is now, and returns how it is declared. Each is zero if
+	// there is none, and has no Instances.
+	Outlines(plan.Facts) (present, declared Outline)
 	// Usage reads from the answers to Queries what depends on the app.
 	Usage(plan.Facts) Usage
 	// Exec runs a command in the environment of a running task, and returns its exit status.

@@ -173,7 +173,8 @@ func (r Resource) Diff(in plan.Input) plan.Change {
 		return s.locate(r.removal(in, s))
 	}
 	s := r.State(in)
-	return s.locate(r.withAgentNotes(r.withData(r.decide(in, s), in, s), in))
+	c := r.withAgentNotes(r.withData(r.decide(in, s), in, s), in)
+	return s.locate(r.withTransition(c, in, s))
 }
 
 // locate adds the ids of the platform and of the app to a change.
@@ -268,9 +269,9 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 			c.Effects = append(c.Effects, r.lostDrift(in.Facts, next)...)
 		}
 		c.Effects = append(c.Effects, r.unprotected(s, next)...)
-		return r.departure(c, s, next)
+		c = r.departure(c, s, next)
 	}
-	return c
+	return r.withRemoval(c, in, s)
 }
 
 func (s State) unchecked() []string {

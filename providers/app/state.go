@@ -18,7 +18,8 @@ type State struct {
 	Object string
 	Exists bool
 	// Owner is the configuration that it is marked with, "" for none.
-	Owner  string
+	Owner string
+	// Deltas are the differences from the declaration. One of them is for Instances, if that differs from Wanted.
 	Deltas []plan.Delta
 	// Restrictions name the protections in the present labels of an app that is being removed.
 	Restrictions []string
@@ -27,6 +28,8 @@ type State struct {
 	// Replaces says that the change replaces all tasks. Without it, only the number of
 	// instances changes.
 	Replaces bool
+	// OnlyLabels says that it replaces them because of the app's labels alone.
+	OnlyLabels bool
 	// Restarts says that the new tasks get the definition that the platform has, whatever is declared.
 	Restarts bool
 	// Submitted says that the platform has this definition, apart from the number of instances and
@@ -67,9 +70,20 @@ type State struct {
 	History History
 	// Consequences are those of the goal Deploy.
 	Consequences Consequences
+	// Own is a typed value with the platform's own objects before and after the change, for its finders in other
+	// changes; see OwnTransition.
+	Own any
 	// This package fills in Circumstances and Capacity before it calls Apply.
 	Circumstances
 	Capacity
+}
+
+// Redefines reports whether an app that exists differs in more than its number of instances.
+func (s State) Redefines() bool {
+	if s.Instances != s.Wanted {
+		return len(s.Deltas) > 1
+	}
+	return len(s.Deltas) > 0
 }
 
 // Deployment is a change of an app that its platform is carrying out.

@@ -26,7 +26,7 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 	}
 	for _, res := range rs {
 		s, isApp := res.Spec.(app.Resource)
-		a, _ := app.DeployedBy(res.Spec, nil)
+		a, _ := app.DeployedBy(res.Spec)
 		if !isApp || !slices.Contains(p.platforms, a.Platform) {
 			continue
 		}

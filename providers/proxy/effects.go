@@ -58,11 +58,11 @@ var labelsUnread = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 
 // unreadLabels stands for the effects of an app's labels if their present values are unknown.
 func (f *forecast) unreadLabels(c appChange) []plan.Effect {
-	follows := f.before.exists() && slices.Contains(f.declared.platforms, c.app.Platform)
-	if !follows || slices.Contains(f.known, c.app.Platform) || !c.changesLabels() {
+	follows := f.before.exists() && slices.Contains(f.declared.platforms, c.App.Platform)
+	if !follows || slices.Contains(f.known, c.App.Platform) || !c.changesLabels() {
 		return nil
 	}
-	e := labelsUnread.On("the addresses of "+c.app.Name,
+	e := labelsUnread.On("the addresses of "+c.App.Name,
 		"possibly, because its labels change and the proxy on "+f.lane+" wasn't read",
 		"Include the hosts of the proxy in the plan.")
 	_, answered := f.q.Facts(f.lane, steps.File{Path: statePath, Content: mostBytes})
@@ -74,20 +74,20 @@ func (f *forecast) unreadLabels(c appChange) []plan.Effect {
 
 // bypassed returns the protected addresses that an app's platform begins to serve itself.
 func (f *forecast) bypassed(c appChange) (out []plan.Effect) {
-	if c.app.OwnAddresses == nil || c.Change.Action == plan.Delete {
+	if c.App.OwnAddresses == nil || c.Removed {
 		return nil
 	}
 	isSame := func(b table.Backend) bool {
 		id := app.ClaimID(b)
 		replaced := slices.ContainsFunc(c.Predecessors, func(old plan.Orphan) bool { return old.ID == id })
-		return id == c.app.ID() || replaced
+		return id == c.App.ID() || replaced
 	}
-	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), c.app.OwnAddresses)) {
+	for _, address := range providers.SortedSet(slices.Concat(f.before.addresses(), c.App.OwnAddresses)) {
 		before := f.before.at(address)
-		concerned := slices.Contains(c.app.OwnAddresses, address) || slices.ContainsFunc(before.Backends, isSame)
+		concerned := slices.Contains(c.App.OwnAddresses, address) || slices.ContainsFunc(before.Backends, isSame)
 		begins := c.Change.Action == plan.Create || !f.after.at(address).answers()
 		if lost := before.beyond(access{}); lost != nil && concerned && begins && !isPort(address) {
-			out = append(out, app.SelfServed(f.before.spell(address), c.app.Platform, lost))
+			out = append(out, app.SelfServed(f.before.spell(address), c.App.Platform, lost))
 		}
 	}
 	return out
@@ -107,7 +107,7 @@ func (f *forecast) cause(backends []table.Backend) string {
 	}
 	ids := slices.Sorted(maps.Keys(f.apps))
 	guarding := slices.IndexFunc(ids, func(id string) bool {
-		return f.apps[id].changesLabels() || f.apps[id].Change.Action == plan.Delete
+		return f.apps[id].changesLabels() || f.apps[id].Removed
 	})
 	return f.apps[ids[max(0, guarding)]].Key()
 }
@@ -264,7 +264,7 @@ func (f *forecast) protectedLate(address string, after access) (out []plan.Effec
 	early := f.between.at(address)
 	lacks := after.beyond(early)
 	for _, b := range early.Backends {
-		if f.apps[app.ClaimID(b)].changesTasks() && lacks != nil {
+		if f.apps[app.ClaimID(b)].NewVersion && lacks != nil {
 			version := fmt.Sprintf("the new version of %s at %s", b.App, f.after.spell(address))
 			detail := fmt.Sprintf("without %s, until all apps are deployed. To avoid that, apply the route first",
 				strings.Join(lacks, ", "))
@@ -419,7 +419,7 @@ func (f *forecast) stillWanted(address string, b table.Backend) bool {
 		return false
 	case declared:
 		return inGroup(settings, block.Declared)
-	case has(f.before.table, address), c.Change.Action == plan.Delete:
+	case has(f.before.table, address), c.Removed:
 		return false
 	}
 	asked := labels.Refusal() != nil || slices.Contains(labels.Addresses(), address)

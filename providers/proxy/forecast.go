@@ -29,20 +29,17 @@ var decisive = []string{tablePath, settingsPath, platformsPath, followerPath, na
 // appChange is a change that deploys or removes an app.
 type appChange struct {
 	plan.Planned
-	app app.Deployed
+	app.Transition
 }
 
-// changesTasks reports whether it updates more than the labels, which also change with a route.
-func (c appChange) changesTasks() bool {
-	return c.Change.Action == plan.Update && slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool {
-		return d.Field != "instances" && !strings.Contains(d.Field, "labels")
-	})
-}
-
-func (c appChange) changesPorts() bool {
-	return slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool {
-		return strings.Contains(strings.ToLower(d.Field), "port")
-	})
+// changesLabels reports whether an update changes or removes a label of marathon-lb.
+func (c appChange) changesLabels() bool {
+	for name, before := range c.Before.Labels {
+		if c.Redefines && strings.HasPrefix(name, table.LabelPrefix) && c.After.Labels[name] != before {
+			return true
+		}
+	}
+	return false
 }
 
 // forecast is what a plan does to the proxy on one host.
@@ -94,9 +91,9 @@ func findEffects(q *plan.Inquiry, declared []*plan.Resource) map[string][]plan.E
 	for _, lane := range slices.Sorted(maps.Keys(hosts)) {
 		f := hosts[lane]
 		for _, c := range changes {
-			concerns := len(f.files) > 0 || slices.Contains(f.declared.platforms, c.app.Platform)
-			if f.declared.proxy != nil && concerns || c.app.OwnAddresses != nil {
-				f.apps[c.app.ID()] = c
+			concerns := len(f.files) > 0 || slices.Contains(f.declared.platforms, c.App.Platform)
+			if f.declared.proxy != nil && concerns || c.App.OwnAddresses != nil {
+				f.apps[c.App.ID()] = c
 			}
 		}
 		if len(f.files)+len(f.apps) > 0 {
@@ -110,15 +107,8 @@ func findEffects(q *plan.Inquiry, declared []*plan.Resource) map[string][]plan.E
 
 func appChanges(q *plan.Inquiry) (out []appChange) {
 	for _, c := range q.Planned {
-		if c.Change.Action == plan.Forget && len(c.Change.Ends) > 0 { // it stays, but without tasks
-			c.Change.Action = plan.Delete
-		}
-		redefines := slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
-		arrives := c.Change.Action == plan.Create || len(c.Predecessors) > 0 // a killed run may have created it
-		if redefines || arrives || c.Change.Action == plan.Delete {
-			if a, ok := app.DeployedBy(c.Spec, q.Known[c.Lane]); ok {
-				out = append(out, appChange{c, a})
-			}
+		if t, isApp := c.Change.Transition.(app.Transition); isApp && (t.Redefines || t.Arrives || t.Removed) {
+			out = append(out, appChange{c, t})
 		}
 	}
 	return out
@@ -191,13 +181,13 @@ func (f *forecast) read() {
 	after.numbers = app.ContainerPorts(f.q.Declared)
 	before.numbers = maps.Clone(after.numbers)
 	for id, c := range f.apps {
-		if c.changesPorts() {
-			delete(before.numbers, id) // platforms don't list them, so all of its ports count as different
+		if c.ChangesPorts() {
+			delete(before.numbers, id) // all of its ports count as different
 		}
-		if c.Change.Action == plan.Delete {
+		if c.Removed {
 			delete(after.apps, id)
-		} else if slices.Contains(followed, c.app.Platform) {
-			after.apps[id] = withServicePorts(c.app, after.apps[id].Ports)
+		} else if slices.Contains(followed, c.App.Platform) {
+			after.apps[id] = withServicePorts(c.App, after.apps[id].Ports)
 		}
 	}
 
@@ -300,11 +290,4 @@ func (f *forecast) ask(p app.AppPlatform) app.Ask {
 		facts, _ := f.q.Facts(host, qs...)
 		return (&app.Replay{Facts: facts}).Ask(qs...)
 	}
-}
-
-// changesLabels reports whether it changes or removes a label of marathon-lb.
-func (c appChange) changesLabels() bool {
-	return slices.ContainsFunc(c.Change.Deltas, func(d plan.Delta) bool {
-		return d.Before != "" && strings.Contains(d.Field+d.Before, table.LabelPrefix)
-	})
 }

@@ -38,8 +38,7 @@ var portOccupied = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 func (f *forecast) occupied() (out []plan.Effect) {
 	present := declaredPorts(f.before.settings, f.before.table)
 	for _, port := range declaredPorts(f.after.settings, f.after.table) {
-		object := fmt.Sprint("port ", port)
-		if slices.Contains(present, port) || f.closes(object) {
+		if slices.Contains(present, port) || f.freed(port) {
 			continue
 		}
 		facts, _ := f.q.Facts(f.lane, listening)
@@ -51,7 +50,7 @@ func (f *forecast) occupied() (out []plan.Effect) {
 			return !oneAddress || strings.Trim(address, "0") == ""
 		})
 		if held {
-			out = append(out, portOccupied.On(object+" of the proxy",
+			out = append(out, portOccupied.On(fmt.Sprintf("port %d of the proxy", port),
 				"another program on "+f.lane+" listens on it, so apply fails unless that ends first",
 				"Give the route or the proxy another port. On the host, ss -ltnp shows the program."))
 		}
@@ -59,12 +58,10 @@ func (f *forecast) occupied() (out []plan.Effect) {
 	return out
 }
 
-// closes reports whether another change of the plan gives up a port.
-func (f *forecast) closes(port string) bool {
-	return slices.ContainsFunc(f.q.Planned, func(c plan.Planned) bool {
-		return slices.ContainsFunc(c.Change.Effects, func(e plan.Effect) bool {
-			return e.Kind == plan.Closes && e.Object == port
-		})
+// freed reports whether the change of an app gives up a port.
+func (f *forecast) freed(port int) bool {
+	return slices.ContainsFunc(plan.Transitions[app.Transition](f.q), func(t app.Transition) bool {
+		return t.Frees(port)
 	})
 }
 

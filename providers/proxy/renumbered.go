@@ -43,7 +43,7 @@ func (f *forecast) renumbered(c appChange) (out []plan.Effect) {
 	if c.Change.Action != plan.Update {
 		return nil
 	}
-	before, after := backendsOf(f.before.table, c.app.ID()), backendsOf(f.after.table, c.app.ID())
+	before, after := backendsOf(f.before.table, c.App.ID()), backendsOf(f.after.table, c.App.ID())
 	addresses := slices.Sorted(maps.Keys(before))
 	for _, address := range addresses {
 		next, stays := after[address]

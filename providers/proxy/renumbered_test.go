@@ -31,7 +31,7 @@ func servedPorts(ports string) served {
 func TestRoutesWhileTheirPortsChange(t *testing.T) {
 	var update appChange
 	update.Change.Action = plan.Update
-	update.app.Platform, update.app.Name = "p", "web"
+	update.App.Platform, update.App.Name = "p", "web"
 	for _, c := range []struct{ before, after, want string }{
 		{"a=www b=inner", "b=inner", ""},
 		{"a=www b=inner", "b=inner a=www", ""},

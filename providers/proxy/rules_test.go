@@ -63,10 +63,10 @@ func changing(before, after inputs) *forecast {
 
 // change adds one of the app /shop to the plan.
 func (f *forecast) change(action plan.Action, edit func(*appChange)) {
-	c := appChange{Planned: plan.Planned{Resource: &plan.Resource{Addr: "app.shop"}}, app: labelled("/shop", 0, "")}
-	c.Change.Action = action
+	c := appChange{Planned: plan.Planned{Resource: &plan.Resource{Addr: "app.shop"}}}
+	c.Change.Action, c.App, c.Removed = action, labelled("/shop", 0, ""), action == plan.Delete
 	edit(&c)
-	f.apps[c.app.ID()] = c
+	f.apps[c.App.ID()] = c
 }
 
 // declareNames makes the plan write a table of names.
@@ -124,7 +124,7 @@ func TestSituationsAndTheirConsent(t *testing.T) {
 		"a new proxy": {after: edge(open), want: "opens port 80; opens http://shop/"},
 		"a new login": {before: edge(open), after: edge(guarded), want: "closes http://shop/"},
 		"a new login and a new version": {edge(open), edge(guarded), func(f *forecast) {
-			f.change(plan.Update, func(c *appChange) { c.Change.Deltas = []plan.Delta{{Field: "image"}} })
+			f.change(plan.Update, func(c *appChange) { c.NewVersion = true })
 		}, "closes http://shop/; opens the new version of /shop at http://shop/"},
 		"a login on a service port": {before: edge(port(table.Route{Hosts: shop, Login: shopLogin, OpenPort: true})),
 			after: edge(port(table.Route{Hosts: shop, Login: shopLogin})), want: "closes port 7000 access"},
@@ -148,14 +148,19 @@ func TestSituationsAndTheirConsent(t *testing.T) {
 		"an occupied port": {edge(nil), edge(port(table.Route{TCP: true})), func(f *forecast) {
 			f.q.Known["p1"][listening.Key()] = steps.OutputFact{Stdout: []byte("0:1B58")} // 7000
 		}, "breaks port 7000 of the proxy in-use; opens port 7000"},
+		"a port that an app frees": {edge(nil), edge(port(table.Route{TCP: true})), func(f *forecast) {
+			f.q.Known["p1"][listening.Key()] = steps.OutputFact{Stdout: []byte("0:1B58")}
+			frees := app.Transition{Before: app.Outline{Published: []int{7000}}}
+			f.q.Planned = []plan.Planned{{Change: plan.Change{Transition: frees}}}
+		}, "opens port 7000"},
 		"a service port without a number": {edge(guarded), edge(guarded, labelled("/shop", 0, "")), func(f *forecast) {
 			f.declared.numbering = []string{"p"}
 			f.change(plan.Update, func(*appChange) {})
 		}, "opens a service port of /shop access"},
-		"a new name server":  {before: edge(nil), after: named, want: "opens port 53"},
-		"no name server":     {before: named, after: edge(nil), want: "closes port 53 access"},
-		"more clients of it": {before: named, after: named.with(answering("0.0.0.0/1")), want: "exposes port 53 access"},
-		"a new name":         {named, named, func(f *forecast) { f.declareNames(db) }, "opens db.m.mesos"},
+		"a new name server": {before: edge(nil), after: named, want: "opens port 53"},
+		"no name server":    {before: named, after: edge(nil), want: "closes port 53 access"},
+		"more clients":      {before: named, after: named.with(answering("0.0.0.0/1")), want: "exposes port 53 access"},
+		"a new name":        {named, named, func(f *forecast) { f.declareNames(db) }, "opens db.m.mesos"},
 		"a removed name": {named, named, func(f *forecast) {
 			f.haveNames(db)
 			f.declareNames()
@@ -188,7 +193,7 @@ func TestLabelsChangeWithoutTheirProxy(t *testing.T) {
 		f := changing(edge(nil), edge(nil))
 		f.known, f.q.Hosts = nil, hosts
 		f.change(plan.Update, func(c *appChange) {
-			c.Change.Deltas = []plan.Delta{{Field: "labels.HAPROXY_GROUP", Before: "h", After: "g"}}
+			c.Redefines, c.Before.Labels = true, map[string]string{"HAPROXY_GROUP": "g"}
 		})
 		got := f.unreadLabels(f.apps["p:/shop"])
 		if len(got) != 1 || got[0].Needs != plan.AllowAccess || (got[0].Unread != "") != (hosts != nil) {

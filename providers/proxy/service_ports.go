@@ -23,12 +23,12 @@ var chosenPortOpens = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
 
 // chosenPorts names the service ports that a change opens, and whose numbers the plan can't know.
 func (f *forecast) chosenPorts(c appChange) (out []plan.Effect) {
-	chooses := f.declared.proxy != nil && slices.Contains(f.declared.numbering, c.app.Platform)
-	known := c.Change.Action == plan.Create || slices.Contains(f.known, c.app.Platform)
-	if !chooses || !known || c.Change.Action == plan.Delete {
+	chooses := f.declared.proxy != nil && slices.Contains(f.declared.numbering, c.App.Platform)
+	known := c.Change.Action == plan.Create || slices.Contains(f.known, c.App.Platform)
+	if !chooses || !known || c.Removed {
 		return nil
 	}
-	a := f.after.apps[c.app.ID()]
+	a := f.after.apps[c.App.ID()]
 	for i, p := range a.Ports {
 		l := f.after.settings.ReadLabels(a.Labels, i, unchosen)
 		if p.Service != 0 || l.Listen != unchosen || !f.after.settings.Selects(l) || l.Refusal() != nil {

@@ -211,7 +211,7 @@ func (p *proxy) checkLabels(declared []table.Route, rs []*plan.Resource) (ds dia
 	in := inputs{settings: p.settings, table: declared, apps: map[string]app.Deployed{}}
 	blocks := map[string]*plan.Resource{}
 	for _, res := range rs {
-		if a, ok := app.DeployedBy(res.Spec, nil); ok && slices.Contains(p.platforms, a.Platform) {
+		if a, ok := app.DeployedBy(res.Spec); ok && slices.Contains(p.platforms, a.Platform) {
 			in.apps[a.ID()] = a
 			blocks[a.ID()] = res
 		}

@@ -84,9 +84,8 @@ func (f *forecast) losesTasks(platform string) bool {
 		if level := c.Change.Risk.Level; level != plan.Drains && level != plan.Kills {
 			return false
 		}
-		a, isApp := app.DeployedBy(c.Spec, nil)
-		if isApp {
-			return a.Platform == platform && len(a.Ports) > 0 && c.Change.Action == plan.Update
+		if t, isApp := c.Change.Transition.(app.Transition); isApp {
+			return t.App.Platform == platform && len(t.App.Ports) > 0 && c.Change.Action == plan.Update
 		}
 		return c.Addr.Block() == platform
 	})

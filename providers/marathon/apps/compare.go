@@ -435,8 +435,9 @@ func (a App) Compare(in plan.Input) app.State {
 	if out.Deltas = a.differs(s, in); len(out.Deltas) > 0 {
 		out.Consequences.Effects = out.Takeover(in, app.Apps, a.id)
 	}
-	out.Replaces = slices.ContainsFunc(out.Deltas, func(d plan.Delta) bool { return d.Field != "instances" })
+	out.Replaces = out.Redefines()
 	if out.Replaces {
+		out.OnlyLabels = onlyIn(out.Deltas, "labels")
 		out.Consequences.Effects = append(out.Consequences.Effects, a.withdrawnRouters(s.def)...)
 	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy

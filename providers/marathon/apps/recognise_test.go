@@ -170,7 +170,7 @@ func TestInternalAppGetsNoRouterForTraefik(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		deployed, _ := app.DeployedBy(r.Spec, nil)
+		deployed, _ := app.DeployedBy(r.Spec)
 		if got := deployed.Labels["traefik.enable"]; got != want {
 			t.Errorf("with %s, traefik.enable is %q", given, got)
 		}

@@ -200,6 +200,12 @@ func (r result) actions() string {
 	return strings.Join(list, " ")
 }
 
+// transition returns that of the plan's first change.
+func (r result) transition() app.Transition {
+	t, _ := r.Items[0].Change.Transition.(app.Transition)
+	return t
+}
+
 // options say how a run differs from a plain apply.
 type options struct {
 	plan.Options

@@ -46,7 +46,9 @@ var appCases = []testCase{
 	{"scale", func(s *suite) {
 		before := s.tasks()
 		s.instances = 3
-		s.apply("update")
+		if t := s.apply("update").transition(); t.Redefines || t.Replaces || t.After.Instances != 3 {
+			s.Errorf("the transition is %+v", t)
+		}
 		s.serves("one", 3)
 		s.keeps(before, 2)
 		s.instances = 2
@@ -63,7 +65,9 @@ var appCases = []testCase{
 	}},
 	{"update", func(s *suite) {
 		s.version = "two"
-		s.apply("update")
+		if t := s.apply("update").transition(); !t.Redefines || !t.NewVersion || t.ChangesPorts() {
+			s.Errorf("the transition is %+v", t)
+		}
 		s.serves("two", 2)
 	}},
 	{"secrets", func(s *suite) {

@@ -227,6 +227,16 @@ func (w workload) Compare(in plan.Input) app.State {
 	return s
 }
 
+func (w workload) Outlines(f plan.Facts) (present, declared app.Outline) {
+	outline := func(d definition) app.Outline {
+		return app.Outline{Ports: providers.Map(d.Ports, func(name string) app.TaskPort {
+			return app.TaskPort{Name: name}
+		})}
+	}
+	r, _ := f[w.Key()].(record)
+	return outline(r.version(r.present)), outline(w.def)
+}
+
 func (w workload) Capacity(_ plan.Input, s app.State) app.Capacity {
 	if w.def.CPUs > 8 {
 		return app.Capacity{Impossible: "No host has more than 8 CPUs."}
