@@ -80,6 +80,8 @@ var only = []struct {
 // those below it, with the reason.
 var barred = []struct{ pkg, imports, reason string }{
 	{"providers/mesos/cluster", "plan providers/mesos/agent providers/mesos/master", "a declared cluster is the same whatever hosts say, so it never sees facts"},
+	{"cmd/internal/view", "plan/planner plan/apply plan/fleet steps/ssh steps/api steps/kube",
+		"a view renders data, and neither plans nor reaches a host"},
 }
 
 func level(pkg string) (int, bool) {
