@@ -13,7 +13,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-var update = flag.Bool("update", false, "write the generated parts of docs/reference/blocks")
+var update = flag.Bool("update", false, "write the generated parts of the manual")
 
 const (
 	referenceDir = "../../docs/reference/blocks"

@@ -3,8 +3,8 @@
 // a platform fulfils.
 //
 // It depends on no platform: the registry passes each Kind to Provider. Start reading at
-// platform.go (the contract), then spec.go (what is declared) and resource.go (what a plan decides).
-// move.go has what changes when an app leaves its platform, and copy.go how its data follows.
+// platform.go and abilities.go (the contract), then spec.go (what is declared) and resource.go (what a plan
+// decides). move.go has what changes when an app leaves its platform, and copy.go how its data follows.
 package app
 
 import (

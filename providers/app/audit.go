@@ -2,12 +2,6 @@ package app
 
 import "github.com/clusterform/clusterform/plan"
 
-// Auditor is a workload that accounts for the fields of a definition that somebody else wrote.
-type Auditor interface {
-	// Audit sets Replaced if a deployment would send the whole definition.
-	Audit(plan.Input) plan.Audit
-}
-
 // auditOf returns the plan.Resource.Audit of a declared app or job, nil if its platform has none.
 func auditOf(spec plan.Spec) func(plan.Input, plan.Change) plan.Audit {
 	var auditor Auditor

@@ -8,14 +8,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Composite is a workload that consists of several objects, which its removal also affects. Somebody else may have
-// made each of them.
-type Composite interface {
-	// Removal reads from the answers to Queries what the goal Remove does. found says that somebody else
-	// has made the object that runs the tasks, so that the workload counts as adopted.
-	Removal(plan.Facts) (_ Consequences, found bool)
-}
-
 // Consequences are what a change does beyond its deltas; see the same fields of plan.Change.
 type Consequences struct {
 	Effects []plan.Effect

@@ -23,12 +23,6 @@ func (m moving) stateful() bool {
 	return slices.ContainsFunc(m.volumes, func(v Volume) bool { return v.keepsData() || v.Size.Set && !v.Data.Set })
 }
 
-// Storing is an app that may have volumes in the fields of its platform.
-type Storing interface {
-	// Stores returns the directories of hosts, and the names of volumes, in which its tasks can keep data.
-	Stores() []string
-}
-
 // storesElsewhere reports whether an app keeps data in a place that no volume block describes.
 func (m moving) storesElsewhere(a App) bool {
 	storing, tells := a.(Storing)

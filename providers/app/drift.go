@@ -5,20 +5,6 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// Comparer is an app that is being replaced, and that can compare what runs with the block of its successor.
-type Comparer interface {
-	// Undeclared names the fields whose present value the block doesn't have. It fails for a block that its platform
-	// can't express.
-	Undeclared(f plan.Facts, next Successor) (fields []string, ok bool)
-}
-
-// Successor is an app that replaces another one, with its block.
-type Successor struct {
-	App  App
-	In   *providers.Instance
-	Spec *Spec
-}
-
 // lostDrift names the settings of a running app that its successor doesn't get, such as an image that a pipeline has
 // deployed. Like the differences in an update, they need no consent. It shows no values, which may be secret.
 func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
@@ -30,11 +16,6 @@ func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
 	return r.dropped(r.App, fields, ok)
-}
-
-// JobComparer is a Comparer for jobs.
-type JobComparer interface {
-	Undeclared(f plan.Facts, next *providers.Instance, s *JobSpec) (fields []string, ok bool)
 }
 
 // lostDrift does for a job what it does for an app. It also finds a schedule that somebody has paused.

@@ -15,11 +15,6 @@ import (
 
 // A move copies no read-only or shared path of a host. This file finds the new nodes that have other files there.
 
-// Placer is a workload that can tell on which declared hosts its tasks may start. lane reaches its platform.
-type Placer interface {
-	Hosts(q *plan.Inquiry, lane string) []string
-}
-
 // ExpectedVolumes returns the volumes of hosts whose files the app neither makes nor gets from a copy.
 func ExpectedVolumes(volumes []Volume) []Volume {
 	return providers.Filter(volumes, func(v Volume) bool {

@@ -45,12 +45,6 @@ type ImageStart struct {
 // Definition is a workload in the form of a platform, or of an export.
 type Definition interface{ Declared() string }
 
-// Starter is a Definition that says how its containers start.
-type Starter interface {
-	// Starts takes the label of a container block, or "".
-	Starts(container string) Start
-}
-
 // Start is what a platform gives a container.
 type Start struct {
 	// Sets reports whether the container gets a variable, or may get it.

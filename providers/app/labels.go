@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -17,27 +16,6 @@ import (
 
 // The labels for marathon-lb and Traefik limit the route blocks of their app, on every platform.
 // Package onhost/wire/table reads them.
-
-// Labeller is an app whose platform shows its labels to proxies.
-type Labeller interface {
-	// Shown returns the name, labels and ports of its definition. A service port is 0 if the platform
-	// chooses it.
-	Shown() feed.App
-}
-
-// Lister is a platform whose apps a plan can read, also those that no block declares.
-type Lister interface {
-	// Apps asks once, and returns no endpoints.
-	Apps(Ask) ([]feed.App, error)
-	// Created asks once for feed.App.Created.
-	Created(ask Ask, name string) (time.Time, error)
-}
-
-// PortHolder is an app whose platform listens on fixed ports of hosts for it.
-type PortHolder interface {
-	// HeldPorts returns the TCP ports that it may hold on a host.
-	HeldPorts(host string) []int
-}
 
 // Deployed is an app on a platform, as a proxy sees it.
 type Deployed struct {

@@ -18,19 +18,6 @@ import (
 // A proxy with a name server keeps the addresses that apps have on Mesos. This file has what it needs to know of apps,
 // and what reports and plans learn from it.
 
-// Forwarder is a platform with a resolver of its own.
-type Forwarder interface {
-	// Forward returns the resources that send the questions for some zones to these IP addresses.
-	Forward(proxy *providers.Instance, zones, servers []string) []*plan.Resource
-}
-
-// NameUser is an app that needs other settings if a proxy answers names on its platform.
-type NameUser interface {
-	// UsingNames takes the IP addresses of the servers. guarded says that a route restricts access to the app, so
-	// that no other way to it may open.
-	UsingNames(servers []string, guarded bool) App
-}
-
 // Callee is an app as its callers find it.
 type Callee struct {
 	App plan.Addr

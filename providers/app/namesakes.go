@@ -14,12 +14,6 @@ import (
 // Only the ledger knows where a workload comes from. If its block changes its platform before the first apply, or
 // together with its label, the plan sees a new workload, and the old one keeps running.
 
-// Catalog is a platform that workloads leave, and that can look for one which no block declares.
-type Catalog interface {
-	Platform
-	Named(name string) Workload
-}
-
 var namesakeRuns = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowInUse,
 	When: "A new app or job has the name of one that runs on Mesos without a block, so both will run. That " +
 		"happens if a block changes its platform before its first apply, or together with its label.",

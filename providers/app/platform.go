@@ -12,8 +12,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// This file is the whole contract between clusterform and a platform. Package apptest tests that a
-// platform fulfils it.
+// This file has what every platform must implement, and abilities.go what it may. Package apptest tests both.
 
 // The blocks that platforms run. They are also the kinds of their claims.
 const (
@@ -40,6 +39,8 @@ type Kind struct {
 	Left func(platform string, c plan.Orphan) Workload
 	// Recognise finds what already runs on such platforms; may be nil.
 	Recognise *providers.Recognise
+	// Without has an excuse for each interface of abilities.go that neither its platforms nor its workloads implement.
+	Without []Excuse
 
 	// These say how workloads move between kinds of platforms; see features.go.
 	// Describe returns the settings of the platform's own block, if the instance has one, and what the
@@ -67,12 +68,6 @@ type Platform interface {
 	// that is done when it accepts changes.
 	Reach() (hosts []string, ready string)
 }
-
-// Based is a platform that runs only containers, and may have an image for the tasks without one.
-type Based interface{ BaseImage() string }
-
-// Configured is a platform whose block has arguments that change what becomes of its workloads.
-type Configured interface{ Sets(argument string) bool }
 
 // AppPlatform runs apps.
 type AppPlatform interface {
@@ -155,9 +150,6 @@ type App interface {
 	// Exec runs a command in the environment of a running task, and returns its exit status.
 	Exec(c Console, task Instance, command []string) (status int, err error)
 }
-
-// SelfRouted is an app whose platform may serve its routes, so that proxies don't.
-type SelfRouted interface{ ServesRoutes() bool }
 
 // Previous is the version before the present one that was last healthy, without its number of instances.
 const Previous = "previous"

@@ -67,12 +67,6 @@ const (
 	shownBytes = 4096
 )
 
-// CheckLogger is a workload whose platform keeps the output of health checks.
-type CheckLogger interface {
-	// FailedCheck returns what the last check of a task wrote, if it failed and that can be read.
-	FailedCheck(Ask, Instance) []byte
-}
-
 // LastLines returns the end of what the last failed task of the present version wrote or, without
 // one, a task that isn't healthy; "" if there is neither. run chooses a run of a job.
 func LastLines(w Workload, ask Ask, run string) string {

@@ -5,10 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/kit/transfer"
 )
 
 // The values of a volume's argument data.
@@ -23,33 +21,6 @@ type Mount struct {
 	Path string // in the task; see InTask
 	Host string // the directory of the host; "" for a persistent volume
 	Name string // of the persistent volume
-}
-
-// Source is an app whose data can be copied away.
-type Source interface {
-	// Locate returns the directory of a mount of the running task, and the names and addresses of its host.
-	Locate(Ask, Mount) (host []string, dir string, err error)
-	// Neighbours returns the mounts of the platform's other apps that run on a host, by the names of the apps.
-	Neighbours(ask Ask, host []string) (map[string][]Mount, error)
-	// Suspend scales the app to 0, which keeps its volumes, and waits for the end of its task. It fails if that
-	// has started on another host.
-	Suspend(host []string) plan.Operation
-}
-
-// Keeper is an app whose platform can keep it on one node, with its data.
-type Keeper interface {
-	// Provide returns the operations that make a persistent volume on its node, before the app is deployed.
-	Provide(Volume) []plan.Operation
-	// Directory returns where the node has that volume, or will have it. ask reaches the platform.
-	Directory(ask Ask, v Volume) (string, error)
-	// CheckNode says why no task could start on a host, unless Capacity does.
-	CheckNode(ask Ask, host *providers.Host) error
-}
-
-// Preparer is a Keeper that can find out on its node whether a task could start there.
-type Preparer interface {
-	// Prepare returns operations that run while the old app still serves, before the copies to the node.
-	Prepare(node string, copies []transfer.Copy) []plan.Operation
 }
 
 // InTask returns the absolute path of a volume in a task.

@@ -32,7 +32,7 @@ func Provider() providers.Provider {
 func Kind() app.Kind {
 	return app.Kind{
 		Runs: app.Jobs, Block: blockName, Schema: &jobBlock{}, Doc: "the definition of a job of Chronos",
-		Recognise: jobs, Split: split, Describe: describe,
+		Recognise: jobs, Split: split, Describe: describe, Without: without,
 		Of: func(handle any) app.Platform {
 			if p, ok := handle.(*Platform); ok {
 				return p

@@ -30,6 +30,7 @@ func Kind() app.Kind {
 	return app.Kind{
 		Runs: app.Jobs, Block: "metronome", Schema: &nativeBlock{}, Recognise: recognise, Left: abandoned,
 		Doc: "other settings of a run, under Metronome's names", Split: split, Describe: describe,
+		Without: without,
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*Handle); ok {
 				return h

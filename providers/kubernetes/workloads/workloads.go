@@ -28,6 +28,7 @@ func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 		Doc:       "settings of Kubernetes that other platforms don't have",
 		Export:    app.Export{Format: blockName, Write: export},
 		OwnRoutes: "ingress",
+		Without:   appsWithout,
 		Of: func(handle any) app.Platform {
 			if c, ok := handle.(*kubernetes.Cluster); ok {
 				return Platform{c, clusters}
@@ -47,6 +48,7 @@ func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 		},
 	}
 	jobs := apps
+	jobs.Without = jobsWithout
 	jobs.Runs, jobs.Schema, jobs.Takes, jobs.Usual = app.Jobs, &JobBlock{}, jobTakes(), usualOfJobs
 	return []app.Kind{apps, jobs}
 }

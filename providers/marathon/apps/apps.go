@@ -87,7 +87,7 @@ func (m *Marathons) remember(h *marathon.Handle) {
 func (m *Marathons) Kind() app.Kind {
 	return app.Kind{
 		Runs: app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise, Split: split,
-		Describe: describe, Mentions: mentions,
+		Describe: describe, Mentions: mentions, Without: without,
 		Doc: "settings of Marathon that other platforms don't have, under Marathon's names",
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*marathon.Handle); ok {

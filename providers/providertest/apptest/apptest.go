@@ -67,7 +67,7 @@ func Run(t *testing.T, target Target) {
 		}
 		s := &suite{Target: target, dir: t.TempDir(),
 			block: block{kind: kind, owner: "apptest", platform: platform, name: "apptest", secret: secretText}}
-		for _, c := range cases {
+		for _, c := range slices.Concat([]testCase{{"abilities", (*suite).hasAbilities}}, cases) {
 			if target.NoHosts && slices.Contains(needTasks, c.name) {
 				continue
 			}
@@ -174,6 +174,14 @@ func (s *suite) open() session {
 		return r.Addr.Block() != s.kind+".x"
 	})
 	return session{d, s.Connect(res)}
+}
+
+func (s *suite) hasAbilities() {
+	c := s.open()
+	defer c.hosts.Close()
+	for _, fault := range implementationOf(c.desired.Resources[0]).faults() {
+		s.Error(fault)
+	}
 }
 
 // result is a plan, and the diagnostics of making and applying it.

@@ -45,7 +45,13 @@ func memoryProviders() []providers.Provider {
 			return providers.Expansion{Handle: platform(in.Addr)}, nil
 		})
 	kind := func(runs string) app.Kind {
-		return app.Kind{Runs: runs, Block: "memory", Schema: &struct{}{}, Doc: "nothing",
+		var without []app.Excuse
+		for _, a := range abilities {
+			if a.appliesTo(app.Kind{Runs: runs}) {
+				without = append(without, app.Excuse{Ability: a.Type, Reason: "it has only what is required"})
+			}
+		}
+		return app.Kind{Runs: runs, Block: "memory", Schema: &struct{}{}, Doc: "nothing", Without: without,
 			Of: func(handle any) app.Platform { p, _ := handle.(app.Platform); return p },
 			Left: func(address string, c plan.Orphan) app.Workload {
 				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
