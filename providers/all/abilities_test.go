@@ -11,7 +11,15 @@ import (
 )
 
 const otherPlatforms = `
+package_source "metronome" {
+  archive {
+    url    = "https://mirror.example.com/metronome-0.6.48.tgz"
+    sha256 = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+    prefix = "/opt/metronome"
+  }
+}
 metronome "main" {
+  source    = package_source.metronome
   hosts     = host.m1
   version   = "0.6.48"
   master    = "10.0.0.11:5050"
