@@ -70,7 +70,7 @@ type Auditor interface {
 type Composite interface {
 	// Removal reads from the answers to Queries what the goal Remove does. found says that somebody else
 	// has made the object that runs the tasks, so that the workload counts as adopted.
-	Removal(plan.Facts) (_ Consequences, found bool)
+	Removal(plan.Facts) (_ Ending, found bool)
 }
 
 // Placer is a workload that can tell on which declared hosts its tasks may start. lane reaches its platform.

@@ -38,8 +38,8 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	s.Capacity = r.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
 	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
-		Deltas:  []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}},
-		Effects: s.Effects, Finders: s.Finders}
+		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}}
+	s.Capacity.AddTo(&c)
 	if c.Risk, c.Agreed = s.risk(); s.Deployment.ID != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}
@@ -108,14 +108,14 @@ type scale struct {
 func (r scale) State(in plan.Input) State {
 	s := stateOf(r.App, in)
 	differs := s.Replaces
-	s.Consequences = Consequences{}
+	s.Consequences = plan.Consequences{Notes: s.Notes}
 	s.Paused = s.Paused && r.instances > 0
 	s.Deltas, s.Replaces, s.Wanted, s.ExternallyScaled = nil, false, r.instances, false
 	if !s.Exists || s.Instances == s.Wanted {
 		return s
 	}
 	s.Deltas = []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted)}}
-	if s.Capacity = r.App.Capacity(in, s); differs {
+	if s = s.with(r.App.Capacity(in, s)); differs {
 		s.Impossible = "" // it is about the declared definition
 	}
 	return s

@@ -2,32 +2,23 @@ package app
 
 import (
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Consequences are what a change does beyond its deltas; see the same fields of plan.Change.
-type Consequences struct {
-	Effects []plan.Effect
-	Finders []plan.EffectFinder
-	Ends    []plan.End
-	// IfKept take the place of all these if the workload stays, because it existed before clusterform.
+// Ending is what the removal of a Composite does.
+type Ending struct {
+	plan.Consequences
+	// IfKept take their place if the workload stays, because it existed before clusterform.
 	IfKept []plan.EffectFinder
 }
 
-func (x Consequences) addTo(c *plan.Change) {
-	c.Effects = slices.Concat(c.Effects, x.Effects)
-	c.Finders = slices.Concat(c.Finders, x.Finders)
-	c.Ends = slices.Concat(c.Ends, x.Ends)
-}
-
-func removalOf(w Workload, f plan.Facts) (_ Consequences, found bool) {
+func removalOf(w Workload, f plan.Facts) (_ Ending, found bool) {
 	if composite, is := w.(Composite); is {
 		return composite.Removal(f)
 	}
-	return Consequences{}, false
+	return Ending{}, false
 }
 
 // ImageName returns the name of an image without its registry, its tag and its digest. Plans use it to recognise an app

@@ -94,12 +94,6 @@ func (r JobResource) Digest() string { return r.Job.Declared() }
 
 func (r JobResource) Diff(in plan.Input) plan.Change {
 	s := stateOf(r.Job, in)
-	c := r.decide(in, s)
-	c.Transition = s.Own
-	return c
-}
-
-func (r JobResource) decide(in plan.Input, s State) plan.Change {
 	if r.gone {
 		c := r.remove(r.Job, in, s)
 		if c.Action == plan.Delete && s.Impossible != "" {

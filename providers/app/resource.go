@@ -57,9 +57,8 @@ func (s State) Takeover(in plan.Input, kind, name string) []plan.Effect {
 // begin starts the change of a declared workload. final says that there is nothing more to decide:
 // the workload is new, unknown or refused.
 func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final bool) {
-	c = plan.Change{Action: plan.Update, Deltas: hideLogins(s.Deltas), Notes: s.Notes, Effects: s.Effects,
-		Finders: s.Finders}
-	s.Consequences.addTo(&c)
+	c = plan.Change{Action: plan.Update, Deltas: hideLogins(s.Deltas)}
+	s.AddTo(&c)
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}, true
@@ -134,7 +133,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	}
 	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s),
 		Finders: []plan.EffectFinder{removalEffects(s.RemovalEffects)}}
-	consequences.addTo(&c)
+	consequences.AddTo(&c)
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
 	}
@@ -187,7 +186,7 @@ func (s State) locate(c plan.Change) plan.Change {
 func (r Resource) State(in plan.Input) State {
 	s := stateOf(r.App, in)
 	if s.Asked && (!s.Exists || len(s.Deltas) > 0) {
-		s.Capacity = r.App.Capacity(in, s)
+		s = s.with(r.App.Capacity(in, s))
 	}
 	return s
 }

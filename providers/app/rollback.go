@@ -190,10 +190,7 @@ const reviewRemedy = "Correct the block, or review the earlier version with clus
 // checkLosses rejects such a way back if it needs consent for an effect that the plan lacked. That finds the loss of a
 // part of a setting that the plan has changed, such as one of several volumes.
 func checkLosses(planned, old App, start plan.Input) error {
-	effects := func(to App) []plan.Effect {
-		s := Resource{App: to}.State(start)
-		return slices.Concat(s.Effects, s.Consequences.Effects)
-	}
+	effects := func(to App) []plan.Effect { return Resource{App: to}.State(start).Effects }
 	shown := effects(planned)
 	for _, e := range effects(old) {
 		if e.Needs != "" && !slices.ContainsFunc(shown, e.Equal) {

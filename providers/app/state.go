@@ -23,8 +23,6 @@ type State struct {
 	Deltas []plan.Delta
 	// Restrictions name the protections in the present labels of an app that is being removed.
 	Restrictions []string
-	// Notes are shown with its change.
-	Notes []string
 	// Replaces says that the change replaces all tasks. Without it, only the number of
 	// instances changes.
 	Replaces bool
@@ -68,11 +66,8 @@ type State struct {
 	Replacing bool
 	// History summarises the runs of a job.
 	History History
-	// Consequences are those of the goal Deploy.
-	Consequences Consequences
-	// Own is a typed value with the platform's own objects before and after the change, for its finders in other
-	// changes; see OwnTransition.
-	Own any
+	// Consequences are those of the goal Deploy. This package adds those of Capacity.
+	plan.Consequences
 	// This package fills in Circumstances and Capacity before it calls Apply.
 	Circumstances
 	Capacity
@@ -123,8 +118,13 @@ type Capacity struct {
 	Accepted bool
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
-	// Effects are those of the change, such as data that its new tasks go on without.
-	Effects []plan.Effect
-	// Finders find more of them.
-	Finders []plan.EffectFinder
+	// Consequences are those of starting and ending its tasks, such as data that the new ones go on without. They
+	// also count for the commands that restart and scale an app.
+	plan.Consequences
+}
+
+// with returns the state with the capacity for its change.
+func (s State) with(c Capacity) State {
+	s.Capacity, s.Consequences = c, c.And(s.Consequences)
+	return s
 }

@@ -21,7 +21,7 @@ type Transition struct {
 	Redefines, Replaces bool
 	// NewVersion says that they are replaced for another reason than the app's labels.
 	NewVersion bool
-	// Own is State.Own.
+	// Own is the transition in the platform's plan.Consequences: its own objects before and after, for its finders.
 	Own any
 }
 
@@ -48,8 +48,7 @@ func (t Transition) Frees(port int) bool {
 	return slices.Contains(t.Before.Published, port) && !slices.Contains(t.After.Published, port)
 }
 
-// OwnTransition returns what a platform has said of a change: State.Own of an app or a job, and the
-// plan.Change.Transition of its other resources.
+// OwnTransition returns the transition that a platform has given a change, be that of an app or of anything else.
 func OwnTransition(c plan.Change) any {
 	if t, isApp := c.Transition.(Transition); isApp {
 		return t.Own
@@ -62,7 +61,8 @@ func (r Resource) withTransition(c plan.Change, in plan.Input, s State) plan.Cha
 	if !c.IsChange() {
 		return c
 	}
-	t := Transition{App: r.deployed(), Arrives: c.Action == plan.Create || len(in.Predecessors) > 0, Own: s.Own}
+	t := Transition{App: r.deployed(), Arrives: c.Action == plan.Create || len(in.Predecessors) > 0,
+		Own: c.Transition}
 	if s.Exists && s.Unread == "" {
 		t.Redefines, t.Replaces = s.Redefines(), s.Replaces
 		t.NewVersion = s.Replaces && !s.Restarts && !s.OnlyLabels
@@ -81,7 +81,8 @@ func (r Resource) withRemoval(c plan.Change, in plan.Input, s State) plan.Change
 	if !c.IsChange() {
 		return c
 	}
-	t := Transition{App: r.deployed(), Removed: c.Action == plan.Delete || len(c.Ends) > 0, Own: s.Own}
+	t := Transition{App: r.deployed(), Removed: c.Action == plan.Delete || len(c.Ends) > 0,
+		Own: c.Transition}
 	t.Before, _ = r.App.Outlines(in.Facts)
 	t.Before.Instances = s.Instances
 	if !t.Removed {

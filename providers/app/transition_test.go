@@ -14,6 +14,16 @@ func (republished) Outlines(plan.Facts) (present, declared Outline) {
 	return Outline{Published: []int{80}}, Outline{Published: []int{81}}
 }
 
+func (republished) Capacity(plan.Input, State) (c Capacity) {
+	c.Transition = "deployment"
+	return c
+}
+
+func (republished) Removal(plan.Facts) (e Ending, found bool) {
+	e.Transition = "removal"
+	return e, false
+}
+
 func TestTransitions(t *testing.T) {
 	running := func(wanted, deltas int) State {
 		return State{Asked: true, Exists: true, Instances: 1, Wanted: wanted, Deltas: make([]plan.Delta, deltas)}
@@ -43,12 +53,16 @@ func TestTransitions(t *testing.T) {
 		"removed":          {running(1, 0), gone, Transition{Removed: true}, true},
 		"forgotten":        {running(1, 0), adopted, Transition{}, false},
 	} {
-		c.state.Own = name
 		spec := c.spec(Resource{App: republished{knownApp{state: c.state}}})
 		change := spec.Diff(plan.Input{Owned: &plan.Claim{}, Lanes: map[string]plan.Facts{}})
 		got, _ := change.Transition.(Transition)
-		c.want.App, c.want.Before, c.want.After, c.want.Own = got.App, got.Before, got.After, name
-		if !reflect.DeepEqual(got, c.want) || got.Frees(80) != c.frees || OwnTransition(change) != name {
+		c.want.App, c.want.Before, c.want.After = got.App, got.Before, got.After
+		if c.want.Removed {
+			c.want.Own = "removal"
+		} else if change.Action != plan.Forget {
+			c.want.Own = "deployment"
+		}
+		if !reflect.DeepEqual(got, c.want) || got.Frees(80) != c.frees || OwnTransition(change) != c.want.Own {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -155,7 +155,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		s.Impossible = fmt.Sprintf("The app is a %s, and a change of its persistent volumes would make it a %s. "+
 			"Declare the new app in another block, with another name.", v.main["kind"], v.wantMain["kind"])
 	}
-	s.Consequences = w.pruning(v)
+	s.Consequences = w.pruning(v).Consequences
 	unsettled := false
 	for _, want := range v.want {
 		d, previewed := dry[want.Ref()]

@@ -141,14 +141,14 @@ func (w workload) compareRemoved(s *app.State, v view) {
 }
 
 // Removal implements app.Composite.
-func (w workload) Removal(f plan.Facts) (app.Consequences, bool) {
+func (w workload) Removal(f plan.Facts) (app.Ending, bool) {
 	w.text = secret.Text{}
 	v := w.view(f, w.owned)
 	return w.pruning(v), kubernetes.Foreign(v.main)
 }
 
 // pruning returns what becomes of the unwanted objects.
-func (w workload) pruning(v view) (c app.Consequences) {
+func (w workload) pruning(v view) (c app.Ending) {
 	for _, o := range w.unwanted(v) {
 		c.IfKept = append(c.IfKept, kubernetes.Release(o))
 		e := plan.Effect{Kind: plan.Deletes, Object: o.Title()}

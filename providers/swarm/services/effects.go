@@ -180,11 +180,12 @@ func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
 }
 
 // Removal implements app.Composite.
-func (a App) Removal(f plan.Facts) (_ app.Consequences, found bool) {
+func (a App) Removal(f plan.Facts) (_ app.Ending, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
 	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{a, f, v.Spec, nil},
 		fewerTasks{v.Spec})
-	return app.Consequences{Finders: finders, IfKept: []plan.EffectFinder{keptData{a}}}, false
+	return app.Ending{Consequences: plan.Consequences{Finders: finders},
+		IfKept: []plan.EffectFinder{keptData{a}}}, false
 }
 
 // successors returns the new services that take the place of one. If the label of a block is new, only their equal
