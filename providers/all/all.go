@@ -44,7 +44,7 @@ func Providers() []providers.Provider {
 		source.Provider(),
 		zookeeper.Provider(),
 		image.Provider(),
-		app.Provider(platforms...),
+		app.Provider(app.Hosts{}, platforms...),
 		proxy.Provider(platforms...),
 	}
 }

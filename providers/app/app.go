@@ -2,9 +2,12 @@
 // all platforms share. It owns their schemas, decides their changes, and defines the contract that
 // a platform fulfils.
 //
-// It depends on no platform: the registry passes each Kind to Provider. Start reading at
-// platform.go and abilities.go (the contract), then spec.go (what is declared) and resource.go (what a plan
-// decides). move.go has what changes when an app leaves its platform, and copy.go how its data follows.
+// It depends on no platform: the registry passes each Kind to Provider. Start reading at platform.go and
+// abilities.go (the contract), then spec.go (what is declared) and resource.go (what a plan decides). fit.go
+// translates a block for its platform, and move.go decides what changes when an app leaves one.
+//
+// The packages below it build on it, and it imports none of them: move copies data and compares hosts, report judges
+// a move in advance, and translate writes blocks in other forms.
 package app
 
 import (
@@ -19,14 +22,15 @@ import (
 )
 
 // Provider returns the provider of apps, proxies and jobs.
-func Provider(all ...Kind) providers.Provider {
+func Provider(mover Mover, all ...Kind) providers.Provider {
+	blocks := expander{all, mover}
 	apps, jobs := kinds(all).of(Apps), kinds(all).of(Jobs)
-	app := define(apps, Apps, "A program that keeps running on a platform", kinds(all).expandApp).
+	app := define(apps, Apps, "A program that keeps running on a platform", blocks.expandApp).
 		Exporting(map[string]string{
 			urls:   "URLs of its running tasks, on their first port; in outputs only",
 			routes: "its routes, for the module discovery",
 		})
-	job := define(jobs, Jobs, "A program that a platform runs to its end, now or by a schedule", kinds(all).expandJob)
+	job := define(jobs, Jobs, "A program that a platform runs to its end, now or by a schedule", blocks.expandJob)
 	return providers.Provider{
 		Name:    "app",
 		Blocks:  []providers.Block{app, proxyKind(), job},
@@ -35,6 +39,12 @@ func Provider(all ...Kind) providers.Provider {
 		Reach:   kinds(all).reach,
 		Orphans: map[string]func(plan.Orphan) plan.Spec{Apps: apps.orphan, Jobs: jobs.orphan},
 	}
+}
+
+// expander turns blocks into resources.
+type expander struct {
+	kinds
+	mover Mover
 }
 
 // kinds are kinds of platforms.
@@ -173,10 +183,10 @@ type Handle struct {
 
 const urls = "urls"
 
-func (ks kinds) expandApp(in *providers.Instance, s *Spec) (providers.Expansion, diag.List) {
+func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansion, diag.List) {
 	d, ds := ks.declare(in, s.Platform)
 	if ds == nil && s.Move != nil {
-		d.other, ds = s.Move.check(ks, in, s)
+		d.other, ds = s.Move.check(ks.kinds, in, s)
 	}
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
@@ -271,4 +281,23 @@ func URLs(a App, f plan.Facts) (list []string, ok bool) {
 	}
 	slices.Sort(list)
 	return list, err == nil
+}
+
+// writtenOf returns the block of an app or a job, nil for other resources.
+func writtenOf(r *plan.Resource) *declaration {
+	switch s := r.Spec.(type) {
+	case Resource:
+		return s.written
+	case JobResource:
+		return s.written
+	}
+	return nil
+}
+
+// workloadOf takes the resource of an app or a job.
+func workloadOf(r *plan.Resource) Workload {
+	if s, isApp := r.Spec.(Resource); isApp {
+		return s.App
+	}
+	return r.Spec.(JobResource).Job
 }

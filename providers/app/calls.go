@@ -2,20 +2,13 @@ package app
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"maps"
-	"net"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/zclconf/go-cty/cty"
-	ctyjson "github.com/zclconf/go-cty/cty/json"
-
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/graph"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -34,121 +27,9 @@ type Call struct {
 	Dependency bool
 }
 
-// text is a string in a block.
-type text struct {
-	name  string
-	at    diag.Range
-	value string
-}
-
-// silent are the arguments and blocks that call nobody.
-var silent = []string{"platform", "after", "name", "dns_name", "vips", "description", "route", moveBlock}
-
-// textsOf returns all strings of a block, also those in an attribute json, without the nested blocks of some types.
-func textsOf(b providers.Body, prefix string, without []string) (out []text) {
-	for _, name := range slices.Sorted(maps.Keys(b.Attrs)) {
-		a := b.Attrs[name]
-		if slices.Contains(silent, name) {
-			continue
-		}
-		walk(prefix+name, a.Value, func(path, value string) {
-			key := strings.TrimPrefix(path, prefix+name+".")
-			out = append(out, text{path, cmp.Or(a.Items[key], a.At), value})
-		})
-	}
-	for _, n := range b.Blocks {
-		if !slices.Contains(silent, n.Type) && !slices.Contains(without, n.Type) {
-			name := strings.Join(append([]string{n.Type}, n.Labels...), ".")
-			out = append(out, textsOf(n.Body, prefix+name+".", nil)...)
-		}
-	}
-	return withPorts(out)
-}
-
-var (
-	hostVariable = regexp.MustCompile(`^((?:.+\.)?env\.\w+_)(?i:HOST|HOSTNAME|ADDR|ADDRESS|SERVER)$`)
-	hostAndPort  = regexp.MustCompile(`^[\w.-]+:\d{1,5}$`)
-)
-
-// withPorts adds the port in a variable such as DB_PORT to the host in DB_HOST.
-func withPorts(texts []text) []text {
-	for i, t := range texts {
-		m := hostVariable.FindStringSubmatch(t.name)
-		if m == nil || t.value == "0.0.0.0" {
-			continue
-		}
-		port, _ := providers.First(texts, func(other text) bool { return strings.EqualFold(other.name, m[1]+"PORT") })
-		if address := t.value + ":" + port.value; hostAndPort.MatchString(address) {
-			texts[i].value = address
-		}
-	}
-	return texts
-}
-
-// walk finds the strings of a value. A list of strings is one text, as in a command line.
-func walk(path string, v cty.Value, found func(path, value string)) {
-	v, _ = v.Unmark()
-	var inner ctyjson.SimpleJSONValue
-	switch all := entries(v); {
-	case v.IsNull() || !v.IsKnown():
-	case v.Type() == cty.String && strings.HasSuffix(path, ".json") &&
-		json.Unmarshal([]byte(v.AsString()), &inner) == nil:
-		walk(strings.TrimSuffix(path, ".json"), inner.Value, found)
-	case v.Type() == cty.String:
-		found(path, v.AsString())
-	case v.Type() == cty.Number && strings.Contains(path, "env."): // as adopt writes DB_PORT
-		found(path, v.AsBigFloat().Text('g', 10))
-	case path == "image" && all != nil: // an image block
-		walk(path, all["ref"], found)
-	case all != nil:
-		for _, name := range slices.Sorted(maps.Keys(all)) {
-			walk(path+"."+name, all[name], found)
-		}
-	case isList(v):
-		var words []string
-		for _, item := range elements(v) {
-			walk(path, item, func(_, value string) { words = append(words, value) })
-		}
-		found(path, strings.Join(words, " "))
-	}
-}
-
-// mentions finds the names of other kinds of platforms. It never quotes a text, which may be sensitive.
-func (d *declaration) mentions(texts []text) (out []Finding) {
-	texts = slices.Clone(texts)
-	for i, t := range texts {
-		_, texts[i].value = d.lookUp(t)
-	}
-	for _, k := range d.kinds {
-		for _, m := range k.Mentions {
-			for _, t := range texts {
-				if k.Block != d.kind.Block && m.Fit != Same && m.isIn(t) {
-					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
-						Framework: m.Framework}
-					out = append(out, Finding{Setting: s, mention: true})
-				}
-			}
-		}
-	}
-	return out
-}
-
-func (m Mention) isIn(t text) bool {
-	return m.Field != nil && m.Field.MatchString(t.name) || len(m.matches(t.value)) > 0
-}
-
-func (m Mention) matches(text string) [][]string {
-	return slices.DeleteFunc(m.Pattern.FindAllStringSubmatch(text, -1), func(match []string) bool {
-		return m.Except != nil && m.Except.MatchString(match[0])
-	})
-}
-
 // ofRoutes finds the host names of routes, which outlive a move.
 var ofRoutes = Mention{Pattern: regexp.MustCompile(`[\w-]+(\.[\w-]+)+`),
 	Keys: func(match []string) []string { return []string{"host " + strings.ToLower(match[0])} }}
-
-// PortKey is the key of a port on the proxies.
-func PortKey(port any) string { return fmt.Sprint("port ", port) }
 
 // party is an app or a job of a report.
 type party struct {
@@ -161,30 +42,6 @@ type party struct {
 	dependencies Setting
 	// routes are those that proxies get after the move.
 	routes []Routed
-}
-
-// keptAddresses returns those of the routes and service ports in a translated block.
-func (d *declaration) keptAddresses(b providers.Body) (out []Setting) {
-	s := new(Spec)
-	_ = providers.Decode(b, s) // the report has named its errors
-	for _, g := range s.programs() {
-		for _, p := range g.Ports {
-			if d.keepsPort(p.Service.V) {
-				out = append(out, Setting{Key: PortKey(p.Service.V), Value: PortKey(p.Service.V)})
-			}
-			for _, r := range p.Routes {
-				for _, host := range r.inTable().Hosts {
-					if net.ParseIP(host) == nil { // all service ports have the proxy's IP address too
-						out = append(out, Setting{Key: "host " + host, Value: host})
-					}
-				}
-				if r.Listen.Set {
-					out = append(out, Setting{Key: PortKey(r.Listen.V), Value: PortKey(r.Listen.V)})
-				}
-			}
-		}
-	}
-	return out
 }
 
 // answer is an address with its owner.
@@ -357,5 +214,37 @@ func setWaves(all []party) {
 				}
 			}
 		}
+	}
+}
+
+// connectByDirectory records the calls to addresses of a directory, and takes these out of the texts.
+func connectByDirectory(all []party) {
+	parties := map[plan.Addr]party{}
+	for _, p := range all {
+		parties[p.Addr] = p
+	}
+	for _, p := range all {
+		for i, t := range p.texts {
+			found, rest := p.written.lookUp(t)
+			p.texts[i].value = rest
+			for _, l := range found {
+				for _, app := range l.Apps {
+					p.callKept(t, l, parties[app])
+				}
+			}
+		}
+	}
+}
+
+func (p party) callKept(t text, l lookup, callee party) {
+	c := Call{To: callee.Addr, Address: l.address, Setting: t.name, Ends: l.Fit == Impossible}
+	if slices.Contains(p.Calls, c) {
+		return
+	}
+	p.add(l.finding(t))
+	if callee.Addr != p.Addr {
+		p.Calls = append(p.Calls, c)
+		callee.add(Setting{Name: fmt.Sprintf("%s, called by %s", l.address, p.Addr), At: callee.written.in.Range,
+			Fit: l.Fit, Says: l.Says})
 	}
 }

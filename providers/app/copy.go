@@ -21,46 +21,6 @@ import (
 // headroom is the percentage by which the free space must exceed the data.
 const headroom = 10
 
-// copies reports whether the app gets the data of its predecessor.
-func (m moving) copies() bool { return slices.ContainsFunc(m.volumes, Volume.Copied) }
-
-// fate returns the argument data of the volume that takes the place of a mount.
-func (m moving) fate(old Mount) string {
-	v, _ := providers.First(m.volumes, func(v Volume) bool { return v.is(old) })
-	return v.Data.V
-}
-
-// settles reports whether the app says what becomes of each persistent volume of its predecessor.
-func (m moving) settles(old State) bool {
-	return len(old.Mounts) > 0 && !slices.ContainsFunc(old.Mounts, func(x Mount) bool {
-		return x.Host == "" && m.fate(x) != copyData && m.fate(x) != disposableData
-	})
-}
-
-// origin is an app that is being replaced.
-type origin struct {
-	Resource
-	lane  string
-	state State
-}
-
-func (o origin) String() string { return o.App.Name() + " on " + platformOf(o.id) }
-
-// originsOf returns the apps that an app replaces, as their platforms have them.
-func originsOf(in plan.Input) (origins []origin) {
-	for _, claim := range in.Predecessors {
-		if claim.Removal == nil {
-			continue
-		}
-		if old, isApp := claim.Removal.Spec.(Resource); isApp {
-			lane := claim.Removal.Lane
-			state := old.App.Compare(plan.Input{Facts: in.Lanes[lane], Lanes: in.Lanes})
-			origins = append(origins, origin{Resource: old, lane: lane, state: state})
-		}
-	}
-	return origins
-}
-
 // shipment works out how the volumes of an app get to their node.
 type shipment struct {
 	Resource
@@ -77,57 +37,8 @@ type shipment struct {
 	notes    []string
 }
 
-// withData puts the operations that make and fill the volumes of an app before those of its change.
-func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
-	if c.Refusal != nil || !s.Asked {
-		return c
-	}
-	if in.Partial && r.mayBeStale(in, s) {
-		return plan.Change{Action: plan.None, Refusal: plan.Unsafe("The app may have moved with its data, and this " +
-			"plan can't see whether it runs elsewhere. It would then run twice, here with its old data. Apply " +
-			"without -target and -limit, when all hosts are reachable.")}
-	}
-	if silent := r.silentSuccessor(in, s); silent != "" {
-		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app may have moved to %s with its data, and "+
-			"that platform doesn't answer. It would then run twice, here with its old data. Repair %[1]s first.", silent)}
-	}
-	if r.copies() {
-		c = r.withCopy(c, in, s)
-	}
-	if r.node == nil || !c.IsChange() || s.Exists && (s.Persistent || !s.Replaces) {
-		return c
-	}
-	for _, v := range r.volumes {
-		if v.Size.Set && v.Node.Set {
-			c.Ops = slices.Concat(r.App.(Keeper).Provide(v), c.Ops)
-		}
-	}
-	return c
-}
-
-// mayBeStale reports whether the app would start where a copy may have left its old data: its block still names the
-// node of that copy, or the ledger has forgotten it.
-func (r Resource) mayBeStale(in plan.Input, s State) bool {
-	_, isSource := r.App.(Source)
-	namesNode := slices.ContainsFunc(r.volumes, func(v Volume) bool { return v.Node.Set })
-	return isSource && s.starts() && (namesNode || s.Exists && s.Persistent && in.Owned == nil)
-}
-
-// silentSuccessor returns the platform to which a stopped app was being moved, if the change starts the app again and
-// that platform doesn't answer.
-func (r Resource) silentSuccessor(in plan.Input, s State) string {
-	if _, isSource := r.App.(Source); !isSource || !s.Exists || !s.starts() {
-		return ""
-	}
-	for _, other := range originsOf(in) {
-		if other.state.Unread != "" && !other.state.Abandoned {
-			return platformOf(other.id)
-		}
-	}
-	return ""
-}
-
-func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
+// Copy implements app.Mover.
+func (Hosts) Copy(r Resource, c plan.Change, in plan.Input, s State) plan.Change {
 	sh := &shipment{Resource: r, in: in, exists: s.Exists, wants: map[string][]plan.Query{},
 		needed: map[string]transfer.Size{}}
 	err := sh.findOrigin()
@@ -328,21 +239,4 @@ func (sh *shipment) operations() (ops []plan.Operation) {
 		Ops: []plan.Operation{sh.from.App.(Source).Suspend(sh.host)}})
 	add(transfer.Copy.Quiet, transfer.Copy.Rest, transfer.Copy.Compare, transfer.Copy.Confirm, transfer.Copy.Deliver)
 	return ops
-}
-
-// HasSuccessorWithData reports whether one of the resources has the name of an app, and its volumes on a node of
-// another platform. After a copy, that app stays without instances, only to hold the old data.
-func HasSuccessorWithData(name string, rs []*plan.Resource) bool {
-	return slices.ContainsFunc(rs, func(r *plan.Resource) bool {
-		next, isApp := r.Spec.(Resource)
-		return isApp && next.formerName() == name
-	})
-}
-
-// formerName returns the name on Marathon of an app whose data may be a copy from there; "" for other apps.
-func (r Resource) formerName() string {
-	if r.node == nil {
-		return ""
-	}
-	return path.Join("/", r.written.callee().ID)
 }

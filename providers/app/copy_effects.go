@@ -186,7 +186,7 @@ func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Ef
 			continue
 		}
 		for _, c := range copies {
-			if job.written.usesFiles(c.From) {
+			if usesFiles(job.written, c.From) {
 				effects = append(effects, sharedWithJob.On(fmt.Sprintf("the sharing of %s with %s", c.From, r.Addr),
 					"its runs on that host keep using the old files", "Move that job to the same node next."))
 			}
@@ -196,7 +196,7 @@ func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Ef
 }
 
 // usesFiles reports whether a job mounts a place, or has no image and names its path.
-func (d *declaration) usesFiles(place transfer.Place) bool {
+func usesFiles(d *declaration, place transfer.Place) bool {
 	s := new(JobSpec)
 	_ = providers.Decode(d.neutral(), s) // the block has been accepted
 	if slices.ContainsFunc(s.Volumes, func(v JobVolume) bool { return shows(v.Host.V, place) }) {

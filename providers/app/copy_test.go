@@ -14,7 +14,7 @@ import (
 
 // relocation is both apps of a move and their hosts, in memory. Data is the number of orders that it has.
 type relocation struct {
-	onlyName
+	App
 	old                    State
 	owned, started         bool // the new app
 	source, staged, target int
@@ -27,6 +27,12 @@ type relocation struct {
 	prints                 map[string]string // by host and command of package transfer
 }
 
+func resourceOf(a App, id string, written *declaration) Resource {
+	r := Resource{App: a}
+	r.id, r.written = id, written
+	return r
+}
+
 func newRelocation() *relocation {
 	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, agent: "a1", old: State{Asked: true,
 		Exists: true, Instances: 1, Running: 1, Mounts: []Mount{{Path: "/data", Host: "/srv/db"}}}}
@@ -37,6 +43,7 @@ func (*relocation) Reach() ([]string, string)            { return []string{"m1"}
 func (*relocation) Suspend([]string) plan.Operation      { return steps.Call{} }
 func (*relocation) CheckNode(Ask, *providers.Host) error { return nil }
 
+func (*relocation) Name() string                          { return "db" }
 func (*relocation) Provide(Volume) []plan.Operation       { return nil }
 func (*relocation) Directory(Ask, Volume) (string, error) { return "", nil }
 
@@ -55,14 +62,15 @@ func (w *relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{H
 func (w *relocation) plan() plan.Change {
 	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
 	hosts := map[string]*providers.Host{"a1": {Name: "a1", Aliases: []string{"agent.lan"}}, "w1": {Name: "w1"}}
-	next := Resource{App: w, managed: managed{id: "swarm.main:db", written: &declaration{platform: w}}}
+	next := resourceOf(w, "swarm.main:db", &declaration{platform: w})
 	next.written.in.World = &providers.World{Hosts: hosts}
 	next.node = hosts["w1"]
 	next.volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(copyData), Node: set("w1")}}
 	if w.copiesNothing {
 		next.volumes[0].Data = set(disposableData)
 	}
-	removal := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "marathon.main:db", gone: true}}}
+	old := resourceOf(w, "marathon.main:db", nil)
+	removal := &plan.Resource{Spec: old}
 	in := plan.Input{Predecessors: []plan.Orphan{{Removal: removal}}, Lanes: map[string]plan.Facts{"a1": {}, "w1": {}}}
 	if w.owned {
 		in.Owned, in.Interrupted = &plan.Claim{ID: next.id}, true
@@ -72,10 +80,14 @@ func (w *relocation) plan() plan.Change {
 	maps.Copy(answers, w.prints)
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
-		c := next.withAgentNotes(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
+		c := deploy
+		if next.copies() {
+			c = Hosts{}.Copy(next, c, in, State{Asked: true, Exists: w.started})
+		}
+		c = Hosts{}.NoteAgents(next, c, in)
 		if w.copiesNothing && len(c.Wants) == 0 {
 			c.Wants = map[string][]plan.Query{}
-			for _, finder := range removal.Spec.Diff(plan.Input{Successor: next}).Finders {
+			for _, finder := range (Hosts{}).Departure(old, next) {
 				c.Effects = append(c.Effects, finder.Effects(&plan.Inquiry{Known: in.Lanes, Missing: c.Wants}, "")...)
 			}
 		}
@@ -171,39 +183,6 @@ func TestCopyIsRefused(t *testing.T) {
 	}
 }
 
-func TestStoppedSourceWaitsForItsSuccessorsPlatform(t *testing.T) {
-	w := newRelocation()
-	successor := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "swarm.main:db"}}}
-	in := plan.Input{Predecessors: []plan.Orphan{{Removal: successor}}}
-	stopped := State{Asked: true, Exists: true, Wanted: 1}
-	for unread, want := range map[string]bool{"timeout": true, "": false} {
-		w.old.Unread = unread
-		if c := (Resource{App: w}).withData(plan.Change{Action: plan.Update}, in, stopped); c.Unsafe() != want {
-			t.Errorf("the platform's error is %q: %+v", unread, c)
-		}
-	}
-}
-
-func (*relocation) Apply(Goal, State) []plan.Operation { return nil }
-
-func TestOnlyDisposableVolumesGoWithTheirApp(t *testing.T) {
-	w := newRelocation()
-	w.old.Persistent, w.old.Mounts = true, []Mount{{Path: "/0"}, {Path: "/1"}}
-	for fates, want := range map[string]plan.Action{"copy copy": plan.Forget, "disposable copy": plan.Forget,
-		"disposable disposable": plan.Delete, "copy": plan.None, "shared disposable": plan.None} {
-		var next Resource
-		for i, fate := range strings.Fields(fates) {
-			v := Volume{Path: fmt.Sprint("/", i), Data: providers.Attr[string]{V: fate, Set: true}}
-			next.volumes = append(next.volumes, v)
-		}
-		next.id = "swarm.main:db"
-		c := managed{id: "marathon.main:db"}.remove(w, plan.Input{Successor: next}, w.old)
-		if c.Action != want || c.Unsafe() != (want == plan.None) {
-			t.Errorf("%s: %+v", fates, c)
-		}
-	}
-}
-
 // wantConsent checks what the copy must be allowed; "" is nothing.
 func (w *relocation) wantConsent(t *testing.T, want string) {
 	t.Helper()
@@ -289,13 +268,13 @@ func TestVolumeOfTheImageNeedsConsent(t *testing.T) {
 
 func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 	w := newRelocation()
-	old := Resource{App: w, managed: managed{id: "marathon.main:db"}}
+	old := resourceOf(w, "marathon.main:db", nil)
 	for name, c := range map[string]struct {
 		move   *Move
 		unread string
 		want   int
 	}{"by shares": {&Move{}, "", 1}, "its platform is down": {nil, "timeout", 1}, "it is removed": {nil, "", 0}} {
-		next := Resource{managed: managed{id: "swarm.main:db", written: &declaration{move: c.move}}}
+		next := resourceOf(nil, "swarm.main:db", &declaration{move: c.move})
 		q := &plan.Inquiry{Hosts: []string{"a1"}, Declared: []*plan.Resource{{Spec: old}, {Addr: "move", Spec: next}},
 			Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
 		finder := bypassedVolumes{next, []origin{{Resource: old, state: State{Unread: c.unread}}}}

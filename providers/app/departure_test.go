@@ -8,8 +8,7 @@ import (
 
 type onlyName struct{ App }
 
-func (onlyName) Name() string                       { return "db" }
-func (onlyName) Outlines(plan.Facts) (_, _ Outline) { return Outline{}, Outline{} }
+func (onlyName) Name() string { return "db" }
 
 func TestAdoptedAppDoesNotRunTwice(t *testing.T) {
 	for name, c := range map[string]struct {

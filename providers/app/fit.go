@@ -19,6 +19,7 @@ import (
 // declaration is the block of an app or a job, for one platform.
 type declaration struct {
 	kinds    kinds
+	mover    Mover
 	in       providers.Instance // as it is written
 	address  string             // of the platform
 	platform Platform
@@ -35,9 +36,10 @@ type declaration struct {
 	keptPorts func() map[string]bool
 }
 
-func (ks kinds) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*declaration, diag.List) {
+func (ks expander) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*declaration, diag.List) {
 	p, kind, ds := ks.platform(in, ref)
-	d := &declaration{kinds: ks, in: *in, address: ref.V.ID, platform: p, kind: kind, base: baseImageOf(p)}
+	d := &declaration{kinds: ks.kinds, mover: ks.mover, in: *in, address: ref.V.ID, platform: p, kind: kind,
+		base: baseImageOf(p)}
 	d.in.Body.Attrs = maps.Clone(in.Body.Attrs) // the instances of a block share them
 	return d, ds
 }

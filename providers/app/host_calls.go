@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -17,93 +16,7 @@ import (
 )
 
 // A move gives an app other hosts. That ends the calls to its old hosts, and its own calls to routes that admit only
-// these. The report names both from the declarations, and the plan checks them against the tasks.
-
-var addressInText = regexp.MustCompile(`([\w.-]*[\w}])(?::(\d{1,5})\b)?`)
-
-// hasAddress reports whether a text has a host and a port that meet a condition. A missing port is 0.
-func (t text) hasAddress(is func(host string, port int) bool) bool {
-	return slices.ContainsFunc(addressInText.FindAllStringSubmatch(t.value, -1), func(m []string) bool {
-		port, _ := strconv.Atoi(m[2])
-		return is(strings.ToLower(m[1]), port)
-	})
-}
-
-// ownTexts returns the texts of an accepted block.
-func (d *declaration) ownTexts() []text {
-	t, _ := d.translate(d.from())
-	return d.texts(t)
-}
-
-// limitedRoute is a route that admits only some networks.
-type limitedRoute struct {
-	app             plan.Addr
-	hosts, networks []string
-	ports           []int
-}
-
-func limitedRoutes(callees []Callee) (routes []limitedRoute) {
-	for _, c := range callees {
-		for i, p := range c.Ports {
-			labels := table.Settings{}.ReadLabels(c.Labels, i, p.Service.V)
-			routes = append(routes, limitedRoute{c.App, labels.Hosts, labels.Allow, []int{p.Service.V, labels.Listen}})
-			for _, r := range p.Routes {
-				for _, networks := range [][]string{r.Networks.V, labels.Allow} {
-					routes = append(routes, limitedRoute{c.App, r.inTable().Hosts, networks, []int{r.Listen.V}})
-				}
-			}
-		}
-	}
-	return providers.Filter(routes, func(r limitedRoute) bool { return len(r.networks) > 0 })
-}
-
-func (r limitedRoute) isCalledIn(t text) bool {
-	return !hostLabel.MatchString(t.name) && t.hasAddress(func(host string, port int) bool {
-		return slices.Contains(r.hosts, host) || port != 0 && slices.Contains(r.ports, port)
-	})
-}
-
-// nameHostCalls adds both kinds of calls to a report.
-func nameHostCalls(all []party, callees []Callee) {
-	routes := limitedRoutes(callees)
-	moving := map[int][]plan.Addr{} // by their fixed host ports
-	for _, c := range callees {
-		for _, p := range c.Ports {
-			if p.Host.V != 0 && writtenOf(c.Resources[0]).onMesos() {
-				moving[p.Host.V] = append(moving[p.Host.V], c.App)
-			}
-		}
-	}
-	for _, p := range all {
-		for _, t := range p.texts {
-			p.nameLimitedRoute(t, routes)
-			p.nameHostPorts(t, moving)
-		}
-	}
-}
-
-func (p party) nameLimitedRoute(t text, routes []limitedRoute) {
-	r, calls := providers.First(routes, func(r limitedRoute) bool { return r.app != p.Addr && r.isCalledIn(t) })
-	if calls && !p.There {
-		p.add(Setting{Name: fmt.Sprintf("%s, for %s", t.name, r.app), At: t.at, Fit: Differs,
-			Says: "It calls a route that admits only some networks. Make sure that these include the new nodes, " +
-				"and on Kubernetes their pods."})
-	}
-}
-
-func (p party) nameHostPorts(t text, moving map[int][]plan.Addr) {
-	for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
-		port, _ := strconv.Atoi(m[2])
-		for _, callee := range moving[port] {
-			hosts := slices.Collect(maps.Values(p.written.in.World.Hosts))
-			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
-				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.name, port, callee), At: t.at, Fit: Differs,
-					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
-						"leaves the host. Use the app's name in DNS, or a route with listen."})
-			}
-		}
-	}
-}
+// these. The plan checks both against the tasks.
 
 // hostCalls finds both kinds of calls for an app that leaves Mesos.
 type hostCalls struct {
@@ -121,7 +34,7 @@ func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 	for _, p := range c.callee().Ports {
 		c.ports = append(c.ports, p.Host.V, p.Container.V)
 	}
-	for _, old := range h.next.oldSides(q, h.origins) {
+	for _, old := range oldSides(q, h.next, h.origins) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			ports := sh.portsOn(host, old)
 			c.before = append(c.before, host)

@@ -27,12 +27,12 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 	declare := func(address plan.Addr, host, command string) Resource {
 		body := providers.Body{Attrs: map[string]providers.Value{"command": {Value: cty.StringVal(command)}}}
 		written := &declaration{in: providers.Instance{Addr: address, World: world, Body: body}}
-		return Resource{App: placedOn{newRelocation(), host}, managed: managed{id: "swarm.main:a", written: written}}
+		return resourceOf(placedOn{newRelocation(), host}, "swarm.main:a", written)
 	}
 	var port providers.Body
 	port.Block("route", providers.Body{Attrs: map[string]providers.Value{
 		"listen": {Value: cty.NumberIntVal(81)}, "networks": {Value: cty.StringVal("10.0.0.0/24")}}})
-	old := origin{Resource: Resource{App: newRelocation(), managed: managed{id: "marathon.main:/web"}}}
+	old := origin{Resource: resourceOf(newRelocation(), "marathon.main:/web", nil)}
 	for _, c := range []struct{ node, calls, calledAt, want string }{
 		{"w1", "lb:81", "10.0.0.1:80", ""},
 		{"w2", "lb:82", "10.0.0.2:31080", ""},

@@ -3,37 +3,15 @@ package app
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // A move copies no read-only or shared path of a host. This file finds the new nodes that have other files there.
-
-// ExpectedVolumes returns the volumes of hosts whose files the app neither makes nor gets from a copy.
-func ExpectedVolumes(volumes []Volume) []Volume {
-	return providers.Filter(volumes, func(v Volume) bool {
-		copied := slices.ContainsFunc(volumes, func(other Volume) bool {
-			return other.Copied() && other.Host.Set && other.place().Overlaps(v.place())
-		})
-		return v.Host.Set && !copied && (v.Data.V == sharedData || v.ReadOnly.V && !v.Data.Set)
-	})
-}
-
-func (v Volume) place() transfer.Place { return transfer.Place{Dir: path.Clean(v.Host.V)} }
-
-// ChangesPath reports whether the plan changes a path of a host, a part of it or a parent.
-func ChangesPath(q *plan.Inquiry, host, source string) bool {
-	return slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
-		id := c.Spec.Claim().ID
-		return c.Lane == host && path.IsAbs(id) && transfer.Place{Dir: id}.Overlaps(transfer.Place{Dir: source})
-	})
-}
 
 // emptyDirectory is an answer to askContents.
 const emptyDirectory = "empty"
@@ -76,7 +54,7 @@ func (o otherFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 
 func (o otherFiles) oldHosts(q *plan.Inquiry) (hosts []string) {
 	sh := &shipment{Resource: o.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	for _, old := range o.next.oldSides(q, o.origins) {
+	for _, old := range oldSides(q, o.next, o.origins) {
 		hosts = slices.AppendSeq(hosts, maps.Keys(sh.tasksOf(old)))
 	}
 	return providers.SortedSet(hosts)

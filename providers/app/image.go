@@ -275,3 +275,11 @@ func (f *fitting) variables() {
 				"it a default in the template block.", f.block, strings.Join(unset, ", "))...)
 	}
 }
+
+// start returns what the platform gives the first container, as far as it tells.
+func (r Resource) start() Start {
+	if s, tells := r.App.(Starter); tells {
+		return s.Starts("")
+	}
+	return Start{}
+}

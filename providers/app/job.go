@@ -42,7 +42,7 @@ type Schedule struct {
 	Enabled    providers.Attr[bool]               `cf:"enabled" doc:"false keeps the schedule without following it"`
 }
 
-func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {
+func (ks expander) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {
 	d, ds := ks.declare(in, s.Platform)
 	if ds != nil {
 		return providers.Expansion{}, ds

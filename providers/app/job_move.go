@@ -76,7 +76,7 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 		if r.written != nil {
 			c.Notes = append(c.Notes, r.written.differences(from)...)
 			c.Notes = append(c.Notes, "apply starts no run there; try one with: clusterform job run "+r.Job.Name())
-			c.Finders = append(c.Finders, jobCalls{r}, otherJobFiles{r})
+			c.Finders = append(c.Finders, r.written.mover.JobArrival(r)...)
 		}
 	}
 	return c

@@ -18,6 +18,19 @@ import (
 // name, but not the address, so either side can become the whole app without a change on its platform.
 // The side that ends is the predecessor of the one that stays; see plan.Declared.Coexists.
 
+// Mover does the part of a move that depends on the hosts of both sides. Package move implements it.
+type Mover interface {
+	// Copy puts the copy of an app's data before the operations of its change, or refuses that.
+	Copy(r Resource, c plan.Change, in plan.Input, s State) plan.Change
+	// NoteAgents adds to the change of a declared app the notes about the hosts that it leaves.
+	NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change
+	// Arrival and JobArrival return the finders for a workload that starts on another platform.
+	Arrival(r Resource, origins []origin) []plan.EffectFinder
+	JobArrival(JobResource) []plan.EffectFinder
+	// Departure returns those for an app that is deleted in favour of another.
+	Departure(old, next Resource) []plan.EffectFinder
+}
+
 // Move is a second platform of an app. Its other arguments override those of the app there.
 type Move struct {
 	Range     diag.Range                           `cf:",range"`
@@ -96,7 +109,7 @@ func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
 	in.Body = overridden(in.Body, own)
 	in.Body.Attrs["platform"] = own.Attrs["to"]
 	in.Body.Blocks = slices.Delete(in.Body.Blocks, at, at+1)
-	side, _ := d.kinds.declare(&in, m.To) // Move.check has found the platform
+	side, _ := expander{d.kinds, d.mover}.declare(&in, m.To) // Move.check has found the platform
 	written := *m
 	written.body = own
 	side.other, side.move = d.kind, &written
@@ -225,11 +238,7 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 			"the move to %s could change its number of tasks. Set instances; clusterform app list shows the "+
 			"number.", here)}
 	}
-	origins := originsOf(in)
-	c.Finders = append(c.Finders, bypassedVolumes{r, origins}, otherFiles{r, origins})
-	if !r.written.onMesos() { // on another Marathon, it keeps its network and may keep its agents
-		c.Finders = append(c.Finders, undeclaredPorts{r, origins}, hostCalls{r, origins})
-	}
+	c.Finders = append(c.Finders, r.written.mover.Arrival(r, originsOf(in))...)
 	c.Notes = slices.Concat(c.Notes, r.written.differences(from))
 	return c
 }

@@ -302,6 +302,7 @@ func (d *declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
 // hostLabel matches the labels that give a route its host names, for marathon-lb and Traefik.
 var hostLabel = regexp.MustCompile(`(^|\.)labels\.(HAPROXY_\d+_VHOST|traefik\..*\.rule)$`)
 
+// finding says what a move does to the use of the address in a text.
 func (l lookup) finding(t text) Setting {
 	if hostLabel.MatchString(t.name) {
 		return Setting{Name: t.name, At: t.at, Fit: l.Fit, Says: fmt.Sprintf("The host name of its route leads to "+
@@ -310,36 +311,4 @@ func (l lookup) finding(t text) Setting {
 	}
 	name := fmt.Sprintf("%s, for %s of %s", t.name, l.address, l.Apps[0])
 	return Setting{Name: name, At: t.at, Fit: l.Fit, Says: l.Says}
-}
-
-// connectByDirectory records the calls to addresses of a directory, and takes these out of the texts.
-func connectByDirectory(all []party) {
-	parties := map[plan.Addr]party{}
-	for _, p := range all {
-		parties[p.Addr] = p
-	}
-	for _, p := range all {
-		for i, t := range p.texts {
-			found, rest := p.written.lookUp(t)
-			p.texts[i].value = rest
-			for _, l := range found {
-				for _, app := range l.Apps {
-					p.callKept(t, l, parties[app])
-				}
-			}
-		}
-	}
-}
-
-func (p party) callKept(t text, l lookup, callee party) {
-	c := Call{To: callee.Addr, Address: l.address, Setting: t.name, Ends: l.Fit == Impossible}
-	if slices.Contains(p.Calls, c) {
-		return
-	}
-	p.add(l.finding(t))
-	if callee.Addr != p.Addr {
-		p.Calls = append(p.Calls, c)
-		callee.add(Setting{Name: fmt.Sprintf("%s, called by %s", l.address, p.Addr), At: callee.written.in.Range,
-			Fit: l.Fit, Says: l.Says})
-	}
 }

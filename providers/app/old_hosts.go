@@ -21,18 +21,10 @@ var (
 	zoneOfMesos       = regexp.MustCompile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
 )
 
-// start returns what the platform gives the first container, as far as it tells.
-func (r Resource) start() Start {
-	if s, tells := r.App.(Starter); tells {
-		return s.Starts("")
-	}
-	return Start{}
-}
-
-// withAgentNotes notes the search domains that a moving app leaves on its agents, and the agents that aren't declared.
-// It skips unreadable hosts.
-func (r Resource) withAgentNotes(c plan.Change, in plan.Input) plan.Change {
-	if c.Action != plan.Create || r.written == nil || len(c.Wants) > 0 {
+// NoteAgents implements app.Mover. It notes the search domains that an app leaves on its agents, and the agents that
+// aren't declared. It skips unreadable hosts.
+func (Hosts) NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change {
+	if c.Action != plan.Create || len(c.Wants) > 0 {
 		return c
 	}
 	sh := &shipment{Resource: r, in: in, wants: map[string][]plan.Query{}}
@@ -119,7 +111,7 @@ func searchDomains(f plan.Facts) []string {
 }
 
 // oldSides returns the apps whose traffic a new one gets: its origins, or the first side of a move by shares.
-func (r Resource) oldSides(q *plan.Inquiry, origins []origin) []origin {
+func oldSides(q *plan.Inquiry, r Resource, origins []origin) []origin {
 	if first, found := r.firstSide(q); found {
 		return []origin{{Resource: first.Spec.(Resource), lane: first.Lane}}
 	}

@@ -28,14 +28,6 @@ type Outlook struct {
 	Wave  int
 }
 
-// Target is the platform that a report or an export is for.
-type Target struct {
-	// To is a kind of platform, the address of a block, or the format of an export.
-	To string
-	// BaseImage is for the tasks without an image; default: that of the platform.
-	BaseImage string
-}
-
 // Report says how all apps and jobs would move.
 type Report struct {
 	Outlooks []Outlook
@@ -82,7 +74,7 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 			if p.Kind == Apps && d.onMesos() && !target.onMesos() {
 				report.Usual = append(report.Usual, readersOfMesos)
 			}
-			name := target.judge(&p, d)
+			name := p.judge(target, d)
 			if other := names[p.Kind+" "+name]; other != "" && name != "" {
 				p.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,
 					Says: fmt.Sprintf("It would have the same name as %s. Change name in one of them.", other)})
@@ -93,7 +85,7 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 	}
 	nameHostCalls(all, Callees(rs))
 	connect(all, ks)
-	nameRefusedRoutes(all, routingOf(rs).routers)
+	nameRefusedRoutes(all, Routers(rs))
 	for _, p := range all {
 		report.Outlooks = append(report.Outlooks, *p.Outlook)
 	}
@@ -101,61 +93,9 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 	return report, nil
 }
 
-func workloadOf(r *plan.Resource) Workload {
-	if s, isApp := r.Spec.(Resource); isApp {
-		return s.App
-	}
-	return r.Spec.(JobResource).Job
-}
-
-// is reports whether the platform has a kind or an address.
-func (d *declaration) is(platform string) bool {
-	return d.address == platform || d.kind.Block == platform
-}
-
-// on returns the same block on another platform. It has no kind if that doesn't run such blocks; lacks then says why.
-func (d *declaration) on(t Target) (target *declaration, lacks string, _ error) {
-	var known []string
-	found := false
-	target = &declaration{kinds: d.kinds, in: d.in, address: t.To, directory: d.directory}
-	for _, k := range d.kinds {
-		p := k.Of(d.in.World.Handles[t.To])
-		if known = append(known, k.Block); p == nil && k.Block != t.To {
-			continue
-		}
-		if found, lacks = true, k.Lacks; k.Runs == d.in.Type {
-			target.kind, target.platform, target.base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
-		}
-	}
-	if known = providers.SortedSet(known); !found {
-		return nil, "", fmt.Errorf("%q is neither a kind of platform (%s) nor the address of a platform's block.%s",
-			t.To, strings.Join(known, ", "), diag.DidYouMean(t.To, known))
-	}
-	return target, lacks, nil
-}
-
-// asItRuns is translate for a workload that is still on the kind of platform from. It assumes that the block has the
-// nested block of that kind, without which its defaults aren't carried over. write is that block if it is missing.
-func (d *declaration) asItRuns(from Kind) (t translation, write []string, ds diag.List) {
-	if from.Block == d.kind.Block {
-		from = Kind{}
-	}
-	if d.move != nil || from.Describe == nil || Sets(d.in.Body, from.Block) {
-		t, ds = d.translate(from)
-		return t, nil, ds
-	}
-	whole := *d
-	whole.in.Body.Blocks = slices.Clip(d.in.Body.Blocks)
-	whole.in.Body.Block(from.Block, providers.Body{Range: d.in.Range})
-	if t, ds = whole.translate(from); !isEmpty(t.carried) {
-		write = []string{from.Block + " {}"}
-	}
-	return t, write, ds
-}
-
-// judge fills in how a workload fits the platform of the declaration. now is its present one. It returns the name
-// that it would have, "" if that isn't known.
-func (d *declaration) judge(o *party, now *declaration) (name string) {
+// judge fills in how a workload fits the platform of d. now is its present one. It returns the name that it would
+// have, "" if that isn't known.
+func (o *party) judge(d, now *declaration) (name string) {
 	from := now.kind
 	t, write, ds := d.asItRuns(from)
 	o.texts, o.kept = d.texts(t), d.keptAddresses(t.in.Body)
@@ -194,25 +134,4 @@ func (o *Outlook) add(s Setting) {
 		o.Fit, o.Findings = max(o.Fit, s.Fit), append(o.Findings, Finding{Setting: s})
 		slices.SortStableFunc(o.Findings, func(a, b Finding) int { return int(b.Fit - a.Fit) })
 	}
-}
-
-// try checks a translated block as a plan would.
-func (d *declaration) try(in *providers.Instance) (name string, ds diag.List) {
-	spec := newSpec(in.Type)
-	if ds = providers.Decode(in.Body, spec); ds.HasErrors() {
-		return "", ds
-	}
-	s, isApp := spec.(*Spec)
-	if isApp {
-		ds = s.check(in)
-	}
-	switch p, declared := d.platform.(AppPlatform); {
-	case ds.HasErrors():
-	case d.kind.Check != nil:
-		return d.kind.Check(in, spec)
-	case isApp && declared && d.move == nil:
-		s.Platform.V = providers.Ref{ID: d.address}
-		_, ds = p.Accept(in, s)
-	}
-	return "", ds
 }

@@ -209,3 +209,6 @@ func unique(ds diag.List) diag.List {
 		return again
 	})
 }
+
+// Routers returns the proxy blocks among the resources.
+func Routers(rs []*plan.Resource) []Router { return routingOf(rs).routers }

@@ -35,8 +35,10 @@ func (m managed) inherits(w Workload, c plan.Claim, f plan.Facts) bool {
 	return is && c.Kind == m.kind && heir.Inherits(c, f)
 }
 
+// foreign reports whether another configuration owns the workload.
 func (m managed) foreign(s State) bool { return s.Owner != "" && s.Owner != m.owner }
 
+// platform returns what messages call the platform.
 func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
 
 var workloadTakenOver = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
@@ -172,7 +174,10 @@ func (r Resource) Diff(in plan.Input) plan.Change {
 		return s.locate(r.removal(in, s))
 	}
 	s := r.State(in)
-	c := r.withAgentNotes(r.withData(r.decide(in, s), in, s), in)
+	c := r.withData(r.decide(in, s), in, s)
+	if r.written != nil {
+		c = r.written.mover.NoteAgents(r, c, in)
+	}
 	return s.locate(r.withTransition(c, in, s))
 }
 
@@ -258,8 +263,8 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		if c.Action == plan.Forget && !s.Declared { // the app stays, but its routes lead to the successor
 			c.Effects = append(c.Effects, s.localData(next)...)
 		}
-		if c.Action == plan.Delete && !next.copies() { // a copy ends the old task in its own step
-			c.Finders = append(c.Finders, unnamedVolumes{r, next})
+		if c.Action == plan.Delete && next.written != nil {
+			c.Finders = append(c.Finders, next.written.mover.Departure(r, next)...)
 		}
 		if c.Action == plan.Delete {
 			c.Effects = append(c.Effects, r.idleSuccessor(s, next)...)

@@ -22,17 +22,6 @@ type Rewrite struct {
 	Problem string
 }
 
-// writtenOf returns the block of an app or a job, nil for other resources.
-func writtenOf(r *plan.Resource) *declaration {
-	switch s := r.Spec.(type) {
-	case Resource:
-		return s.written
-	case JobResource:
-		return s.written
-	}
-	return nil
-}
-
 // Rewrites returns one for each block that has the block of another kind of platform, unless it has a move block.
 func Rewrites(rs []*plan.Resource) (out []Rewrite) {
 	for _, r := range rs {

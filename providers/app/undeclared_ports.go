@@ -31,7 +31,7 @@ func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
 	hosts := map[transfer.Listener][]string{}
 	var ports []transfer.Listener
-	for _, old := range u.next.oldSides(q, u.origins) {
+	for _, old := range oldSides(q, u.next, u.origins) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			for _, port := range sh.undeclaredOn(host, old) {
 				if hosts[port] == nil {

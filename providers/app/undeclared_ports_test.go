@@ -17,11 +17,11 @@ func TestMoveClosesUndeclaredPorts(t *testing.T) {
 	for keepsNetwork, want := range map[bool]string{false: closed, true: ""} {
 		w := newRelocation()
 		w.start.HostNetwork = keepsNetwork
-		next := Resource{App: w, managed: managed{id: "swarm.main:web", written: &declaration{}}}
+		next := resourceOf(w, "swarm.main:web", &declaration{})
 		port := providers.Body{Attrs: map[string]providers.Value{"host": {Value: cty.NumberIntVal(443)}}}
 		next.written.in.Body.Block("port", port, "https")
 		next.written.in.World = &providers.World{Hosts: map[string]*providers.Host{"a1": {Name: "a1"}}}
-		old := origin{Resource: Resource{App: w, managed: managed{id: "marathon.main:/web"}}}
+		old := origin{Resource: resourceOf(w, "marathon.main:/web", nil)}
 		finder := undeclaredPorts{next, []origin{old}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
 		finder.Effects(q, "")

@@ -5,8 +5,10 @@ import (
 	"path"
 	"slices"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/transfer"
 )
 
 // The values of a volume's argument data.
@@ -51,6 +53,7 @@ func (v Volume) Paths() []string {
 	return providers.Map(append([]string{v.Path}, v.Aliases.V...), InTask)
 }
 
+// is reports whether a mount has one of its paths.
 func (v Volume) is(m Mount) bool { return slices.Contains(v.Paths(), m.Path) }
 
 // Node returns the host that has the app's volumes, "" if the platform chooses.
@@ -128,4 +131,25 @@ func (s *Spec) checkNodes(hosts map[string]*providers.Host) (ds diag.List) {
 		}
 	}
 	return ds
+}
+
+// ExpectedVolumes returns the volumes of hosts whose files the app neither makes nor gets from a copy.
+func ExpectedVolumes(volumes []Volume) []Volume {
+	return providers.Filter(volumes, func(v Volume) bool {
+		copied := slices.ContainsFunc(volumes, func(other Volume) bool {
+			return other.Copied() && other.Host.Set && other.place().Overlaps(v.place())
+		})
+		return v.Host.Set && !copied && (v.Data.V == sharedData || v.ReadOnly.V && !v.Data.Set)
+	})
+}
+
+// place returns its directory, on no particular host.
+func (v Volume) place() transfer.Place { return transfer.Place{Dir: path.Clean(v.Host.V)} }
+
+// ChangesPath reports whether the plan changes a path of a host, a part of it or a parent.
+func ChangesPath(q *plan.Inquiry, host, source string) bool {
+	return slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
+		id := c.Spec.Claim().ID
+		return c.Lane == host && path.IsAbs(id) && transfer.Place{Dir: id}.Overlaps(transfer.Place{Dir: source})
+	})
 }

@@ -114,7 +114,7 @@ type emptyBlock struct{}
 
 // standing is a provider whose metronome block is a service.
 func standing() providers.Provider {
-	p := app.Provider(Kind())
+	p := app.Provider(app.Hosts{}, Kind())
 	p.Blocks = append(p.Blocks, providers.Define("metronome", "", false,
 		func(in *providers.Instance, _ *emptyBlock) (providers.Expansion, diag.List) {
 			h := handle()

@@ -96,7 +96,7 @@ func planEffects(t *testing.T, lane *recorded, hcl []byte) string {
 	dir, clusters := t.TempDir(), new(kubernetes.Clusters)
 	write(t, filepath.Join(dir, "main.cf.hcl"), hcl)
 	res, ds := eval.Load(eval.Options{Dir: dir,
-		Providers: []providers.Provider{clusters.Provider(), app.Provider(workloads.Kinds(clusters)...)}})
+		Providers: []providers.Provider{clusters.Provider(), app.Provider(app.Hosts{}, workloads.Kinds(clusters)...)}})
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}

@@ -24,7 +24,7 @@ func removeDB(t *testing.T, seen *Marathons, fields string, in plan.Input) plan.
 	in.Facts = listed(running(def))
 	in.Owned = &plan.Claim{Kind: "app", ID: "marathon.main:/db", Adopted: in.Owned != nil && in.Owned.Adopted,
 		Data: map[string]string{"name": "/db", "servers": "http://m1:8080"}}
-	return app.Provider(seen.Kind()).Orphans["app"](plan.Orphan{Claim: *in.Owned}).Diff(in)
+	return app.Provider(app.Hosts{}, seen.Kind()).Orphans["app"](plan.Orphan{Claim: *in.Owned}).Diff(in)
 }
 
 // successor declares the app that replaces /db.

@@ -23,7 +23,7 @@ func written(t *testing.T, content string, digest func(string) (string, error)) 
 		providers.Define("marathon", "", false, func(*providers.Instance, *marathonBlock) (providers.Expansion, diag.List) {
 			return providers.Expansion{Handle: handle("1.10.26")}, nil
 		})}}
-	apps := app.Provider((&Marathons{}).Kind())
+	apps := app.Provider(app.Hosts{}, (&Marathons{}).Kind())
 	expand := apps.Blocks[0].Expand
 	apps.Blocks[0].Expand = func(in *providers.Instance, v any) (providers.Expansion, diag.List) {
 		in.World.Digest = digest

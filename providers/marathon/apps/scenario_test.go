@@ -119,6 +119,6 @@ func TestScenarios(t *testing.T) {
 			h.API.Authorization = login
 			return providers.Expansion{Handle: h, Resources: []*plan.Resource{in.Resource("service", "m1", linux.Service{Name: "marathon", Enabled: linux.On(), Running: linux.On()})}}, nil
 		})}}
-	conformance.RunOn(t, []providers.Provider{seen.Of(platform), app.Provider(seen.Kind()), linux.Provider()},
+	conformance.RunOn(t, []providers.Provider{seen.Of(platform), app.Provider(app.Hosts{}, seen.Kind()), linux.Provider()},
 		"testdata/*.txtar", serve)
 }

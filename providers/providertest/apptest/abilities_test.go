@@ -13,8 +13,8 @@ import (
 
 // An interface that stands elsewhere, or has no row, would be an ability that no platform has to account for.
 func TestEachInterfaceOfAPlatformIsAnAbility(t *testing.T) {
-	// Images, proxies and exports implement these.
-	others := []string{"Built", "AddressBook", "Router", "Definition"}
+	// Images, proxies, exports and package move implement these.
+	others := []string{"Built", "AddressBook", "Router", "Definition", "Mover"}
 	declaration := regexp.MustCompile(`(?m)^type ([A-Z]\w*) interface`)
 	files, _ := filepath.Glob("../../app/*.go")
 	rows := 1 // for plan.Heir

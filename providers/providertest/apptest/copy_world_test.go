@@ -81,7 +81,7 @@ func dataProviders() []providers.Provider {
 				return withData(workload{query: query{address, c.Kind, "x"}, def: definition{Owner: c.Configuration}})
 			}})
 	}
-	return []providers.Provider{{Blocks: blocks}, app.Provider(kinds...)}
+	return []providers.Provider{{Blocks: blocks}, app.Provider(app.Hosts{}, kinds...)}
 }
 
 // disk runs the commands of package transfer. The content of a directory is its number of orders.

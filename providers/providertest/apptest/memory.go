@@ -57,7 +57,7 @@ func memoryProviders() []providers.Provider {
 				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
 			}}
 	}
-	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(kind(app.Apps), kind(app.Jobs))}
+	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(app.Hosts{}, kind(app.Apps), kind(app.Jobs))}
 }
 
 // query asks for the record of a workload.

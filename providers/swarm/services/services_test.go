@@ -34,7 +34,7 @@ func load(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(cluster+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	both := []providers.Provider{m.Of(swarm.Provider()), app.Provider(m.Kind())}
+	both := []providers.Provider{m.Of(swarm.Provider()), app.Provider(app.Hosts{}, m.Kind())}
 	return eval.Load(eval.Options{Dir: dir, Providers: both})
 }
 

@@ -1,0 +1,54 @@
+package app
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// nameHostCalls adds the calls that depend on the hosts of an app: those to its old hosts, and its own calls to routes
+// that admit only these.
+func nameHostCalls(all []party, callees []Callee) {
+	routes := limitedRoutes(callees)
+	moving := map[int][]plan.Addr{} // by their fixed host ports
+	for _, c := range callees {
+		for _, p := range c.Ports {
+			if p.Host.V != 0 && writtenOf(c.Resources[0]).onMesos() {
+				moving[p.Host.V] = append(moving[p.Host.V], c.App)
+			}
+		}
+	}
+	for _, p := range all {
+		for _, t := range p.texts {
+			p.nameLimitedRoute(t, routes)
+			p.nameHostPorts(t, moving)
+		}
+	}
+}
+
+func (p party) nameLimitedRoute(t text, routes []limitedRoute) {
+	r, calls := providers.First(routes, func(r limitedRoute) bool { return r.app != p.Addr && r.isCalledIn(t) })
+	if calls && !p.There {
+		p.add(Setting{Name: fmt.Sprintf("%s, for %s", t.name, r.app), At: t.at, Fit: Differs,
+			Says: "It calls a route that admits only some networks. Make sure that these include the new nodes, " +
+				"and on Kubernetes their pods."})
+	}
+}
+
+func (p party) nameHostPorts(t text, moving map[int][]plan.Addr) {
+	for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
+		port, _ := strconv.Atoi(m[2])
+		for _, callee := range moving[port] {
+			hosts := slices.Collect(maps.Values(p.written.in.World.Hosts))
+			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
+				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.name, port, callee), At: t.at, Fit: Differs,
+					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
+						"leaves the host. Use the app's name in DNS, or a route with listen."})
+			}
+		}
+	}
+}

@@ -1,0 +1,18 @@
+package app
+
+import (
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/providers"
+)
+
+func TestPortOfAVariableMayBeANumber(t *testing.T) {
+	env := map[string]cty.Value{"DB_HOST": cty.StringVal("localhost"), "DB_PORT": cty.NumberIntVal(31000)}
+	var b providers.Body
+	b.Set("env", cty.ObjectVal(env), "")
+	if got := textsOf(b, "", nil)[0].value; got != "localhost:31000" {
+		t.Errorf("the address is %q", got)
+	}
+}
