@@ -26,11 +26,11 @@ func Without[T any](reason string) Excuse { return Excuse{reflect.TypeFor[T](), 
 
 // Implementation returns what fulfils the contract for a declared app or job. The workload is nil for other resources.
 func Implementation(r *plan.Resource) (Kind, Platform, Workload) {
-	d := writtenOf(r)
+	d := WrittenOf(r)
 	if d == nil {
 		return Kind{}, nil, nil
 	}
-	return d.kind, d.platform, workloadOf(r)
+	return d.Kind, d.Platform, WorkloadOf(r)
 }
 
 // Based is a platform that runs only containers, and may have an image for the tasks without one.

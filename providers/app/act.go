@@ -143,7 +143,7 @@ func (r Resource) there(s State) (plan.Change, bool) {
 		problem = "The platform doesn't answer: " + s.Unread + "."
 	case !s.Exists:
 		problem = fmt.Sprintf("The app %s isn't deployed. Apply the configuration first.", r.App.Name())
-	case r.foreign(s):
+	case r.Foreign(s):
 		problem = fmt.Sprintf("The app %s belongs to the configuration %q.", r.App.Name(), s.Owner)
 	case s.Deployment.ID != "" && !s.Forced:
 		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.",

@@ -24,7 +24,7 @@ import (
 // Provider returns the provider of apps, proxies and jobs.
 func Provider(mover Mover, all ...Kind) providers.Provider {
 	blocks := expander{all, mover}
-	apps, jobs := kinds(all).of(Apps), kinds(all).of(Jobs)
+	apps, jobs := Kinds(all).Of(Apps), Kinds(all).Of(Jobs)
 	app := define(apps, Apps, "A program that keeps running on a platform", blocks.expandApp).
 		Exporting(map[string]string{
 			urls:   "URLs of its running tasks, on their first port; in outputs only",
@@ -36,22 +36,22 @@ func Provider(mover Mover, all ...Kind) providers.Provider {
 		Blocks:  []providers.Block{app, proxyKind(), job},
 		Settle:  checkRoutes,
 		Effects: mountedPaths,
-		Reach:   kinds(all).reach,
+		Reach:   Kinds(all).reach,
 		Orphans: map[string]func(plan.Orphan) plan.Spec{Apps: apps.orphan, Jobs: jobs.orphan},
 	}
 }
 
 // expander turns blocks into resources.
 type expander struct {
-	kinds
+	Kinds
 	mover Mover
 }
 
-// kinds are kinds of platforms.
-type kinds []Kind
+// Kinds are kinds of platforms.
+type Kinds []Kind
 
 // reach returns the hosts through which the platform with this handle is reached.
-func (ks kinds) reach(handle any) (hosts []string) {
+func (ks Kinds) reach(handle any) (hosts []string) {
 	for _, k := range ks {
 		if p := k.Of(handle); p != nil {
 			hosts, _ = p.Reach()
@@ -60,8 +60,8 @@ func (ks kinds) reach(handle any) (hosts []string) {
 	return hosts
 }
 
-// of returns those that run one kind of block.
-func (ks kinds) of(block string) kinds {
+// Of returns those that run one kind of block.
+func (ks Kinds) Of(block string) Kinds {
 	return slices.DeleteFunc(slices.Clone(ks), func(k Kind) bool { return k.Runs != block })
 }
 
@@ -73,7 +73,7 @@ type extended[S any] struct {
 
 func (b *extended[S]) Extended() (any, *providers.Schema) { return &b.spec, b.schema }
 
-func define[S any](ks kinds, typ, doc string,
+func define[S any](ks Kinds, typ, doc string,
 	expand func(*providers.Instance, *S) (providers.Expansion, diag.List)) providers.Block {
 	schema := providers.SchemaOf(new(S))
 	for _, k := range ks {
@@ -91,7 +91,7 @@ func define[S any](ks kinds, typ, doc string,
 }
 
 // recognise finds what runs on platforms of all kinds.
-func (ks kinds) recognise() *providers.Recognise {
+func (ks Kinds) recognise() *providers.Recognise {
 	ks = slices.DeleteFunc(slices.Clone(ks), func(k Kind) bool { return k.Recognise == nil })
 	return &providers.Recognise{
 		Ask: func(s *providers.Survey, host string) (out []plan.Query) {
@@ -119,9 +119,9 @@ func (ks kinds) recognise() *providers.Recognise {
 }
 
 // platform returns the platform that a block refers to, and its kind.
-func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Ref]) (Platform, Kind, diag.List) {
+func (ks Kinds) platform(in *providers.Instance, ref providers.Attr[providers.Ref]) (Platform, Kind, diag.List) {
 	var types []string
-	for _, k := range ks.of(in.Type) {
+	for _, k := range ks.Of(in.Type) {
 		if p := k.Of(in.World.Handles[ref.V.ID]); p != nil {
 			return p, k, nil
 		}
@@ -138,7 +138,7 @@ func (ks kinds) platform(in *providers.Instance, ref providers.Attr[providers.Re
 		ref.V.ID, in.Type, strings.Join(types, " or "), why)
 }
 
-func (ks kinds) orphan(c plan.Orphan) plan.Spec {
+func (ks Kinds) orphan(c plan.Orphan) plan.Spec {
 	address, _, _ := strings.Cut(c.ID, ":")
 	for _, k := range ks {
 		if w := k.Left(address, c); w != nil {
@@ -150,7 +150,7 @@ func (ks kinds) orphan(c plan.Orphan) plan.Spec {
 
 // Removal returns the spec that removes the workload of a claim.
 func Removal(w Workload, c plan.Orphan) plan.Spec {
-	m := managed{kind: c.Kind, id: c.ID, owner: c.Configuration, gone: true, adopted: c.Adopted}
+	m := managed{kind: c.Kind, ID: c.ID, owner: c.Configuration, gone: true, adopted: c.Adopted}
 	if c.Kind == Jobs {
 		return JobResource{Job: w.(Job), managed: m}
 	}
@@ -186,7 +186,7 @@ const urls = "urls"
 func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansion, diag.List) {
 	d, ds := ks.declare(in, s.Platform)
 	if ds == nil && s.Move != nil {
-		d.other, ds = s.Move.check(ks.kinds, in, s)
+		d.Other, ds = s.Move.check(ks.Kinds, in, s)
 	}
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
@@ -204,7 +204,7 @@ func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansi
 		return providers.Expansion{}, ds
 	}
 	a := r.Spec.(Resource).App
-	hosts, _ := d.platform.Reach()
+	hosts, _ := d.Platform.Reach()
 	return providers.Expansion{
 		Resources: list,
 		Handle:    &Handle{App: a, Platform: s.Platform.V.ID},
@@ -229,9 +229,9 @@ func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansi
 
 // app returns the resource of an app on one platform, and its translated block. block is the address of that, and
 // share its percentage of the traffic.
-func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, diag.List) {
+func (d *Declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, diag.List) {
 	var a App
-	in, s := &d.in, new(Spec)
+	in, s := &d.In, new(Spec)
 	ds := d.admit(func(in *providers.Instance) (ds diag.List) {
 		if ds = providers.Decode(in.Body, s); !ds.HasErrors() {
 			ds = s.check(in)
@@ -249,20 +249,20 @@ func (d *declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 	if ds.HasErrors() {
 		return nil, nil, ds
 	}
-	m := managed{kind: Apps, id: claimID(d.address, a.Name()), owner: in.World.Name, written: d}
+	m := managed{kind: Apps, ID: claimID(d.Address, a.Name()), owner: in.World.Name, Written: d}
 	self, may := a.(SelfRouted)
 	how := moving{exclusive: !s.Overlap.Or(true), unscaled: !s.Instances.Set, share: share,
-		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, volumes: s.Volumes,
+		unproxied: may && self.ServesRoutes(), overlaps: s.Overlap.V, Volumes: s.Volumes,
 		idle: s.Instances.Set && s.Instances.V == 0}
 	if _, keeps := a.(Keeper); keeps && s.Node() != "" {
-		how.node, how.exclusive = in.World.Hosts[s.Node()], true
+		how.Node, how.exclusive = in.World.Hosts[s.Node()], true
 	}
-	ports := s.declaredPorts(block, d.address, a.Name(), share, s.labelsOf(a))
+	ports := s.declaredPorts(block, d.Address, a.Name(), share, s.labelsOf(a))
 	if how.unproxied {
 		how.ownAddresses = addressesOf(ports)
 		ports = nil
 	}
-	r := resource(in, d.platform, Resource{App: a, managed: m, ports: ports, moving: how})
+	r := resource(in, d.Platform, Resource{App: a, managed: m, ports: ports, moving: how})
 	if how.awaitsRemoval() {
 		r.Needs = append(r.Needs, plan.Vacated(r.Addr))
 	}
@@ -283,19 +283,19 @@ func URLs(a App, f plan.Facts) (list []string, ok bool) {
 	return list, err == nil
 }
 
-// writtenOf returns the block of an app or a job, nil for other resources.
-func writtenOf(r *plan.Resource) *declaration {
+// WrittenOf returns the block of an app or a job, nil for other resources.
+func WrittenOf(r *plan.Resource) *Declaration {
 	switch s := r.Spec.(type) {
 	case Resource:
-		return s.written
+		return s.Written
 	case JobResource:
-		return s.written
+		return s.Written
 	}
 	return nil
 }
 
-// workloadOf takes the resource of an app or a job.
-func workloadOf(r *plan.Resource) Workload {
+// WorkloadOf takes the resource of an app or a job.
+func WorkloadOf(r *plan.Resource) Workload {
 	if s, isApp := r.Spec.(Resource); isApp {
 		return s.App
 	}

@@ -34,8 +34,8 @@ var ofRoutes = Mention{Pattern: regexp.MustCompile(`[\w-]+(\.[\w-]+)+`),
 // party is an app or a job of a report.
 type party struct {
 	*Outlook
-	written *declaration
-	texts   []text
+	written *Declaration
+	texts   []Text
 	// addresses have a key, and as their value a text for people. Those that are kept outlive the move.
 	addresses, kept []Setting
 	// dependencies has as its value the ids of the apps and groups that it needs.
@@ -52,7 +52,7 @@ type answer struct {
 }
 
 // connect finds the calls, and names an address that ends as work on both sides.
-func connect(all []party, ks kinds) {
+func connect(all []party, ks Kinds) {
 	connectByDirectory(all)
 	answers := map[string][]answer{}
 	for i, p := range all {
@@ -128,7 +128,7 @@ func nameFrameworkCallers(all []party) {
 		for _, c := range p.Calls {
 			if frameworks[c.To] && !c.Ends {
 				p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", c.Setting, c.Address, c.To),
-					At: p.written.in.Range, Fit: Impossible, Says: "It calls a framework, which ends with Mesos. " +
+					At: p.written.In.Range, Fit: Impossible, Says: "It calls a framework, which ends with Mesos. " +
 						"Let it call the replacement, or give that the same address."})
 			}
 		}
@@ -136,8 +136,8 @@ func nameFrameworkCallers(all []party) {
 }
 
 // answersTo returns the addresses that a text has. If other apps explain all matches, the finding of the mention goes.
-func (p party) answersTo(m Mention, t text, answers map[string][]answer) (out []answer) {
-	matches := m.matches(t.value)
+func (p party) answersTo(m Mention, t Text, answers map[string][]answer) (out []answer) {
+	matches := m.Matches(t.Value)
 	explained := len(matches) > 0
 	for _, match := range matches {
 		var found []answer
@@ -149,20 +149,20 @@ func (p party) answersTo(m Mention, t text, answers map[string][]answer) (out []
 	}
 	others := !slices.ContainsFunc(out, func(a answer) bool { return slices.ContainsFunc(p.addresses, a.is) })
 	if explained && others {
-		p.drop(func(f Finding) bool { return f.Name == t.name && f.Key == m.Pattern.String() })
+		p.drop(func(f Finding) bool { return f.Name == t.Name && f.Key == m.Pattern.String() })
 	}
 	return out
 }
 
 // call records one, and reports whether it is new and its address ends.
-func (p party) call(t text, to plan.Addr, a answer) bool {
-	c := Call{To: to, Address: fmt.Sprint(a.Value), Setting: t.name, Ends: a.ends}
+func (p party) call(t Text, to plan.Addr, a answer) bool {
+	c := Call{To: to, Address: fmt.Sprint(a.Value), Setting: t.Name, Ends: a.ends}
 	if slices.Contains(p.Calls, c) || p.shares(t, a) {
 		return false
 	}
 	p.Calls = append(p.Calls, c)
 	if a.ends {
-		p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", t.name, a.Value, to), At: t.at, Fit: Impossible,
+		p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", t.Name, a.Value, to), At: t.At, Fit: Impossible,
 			Says: "It uses an address that ends when one of the two moves. " +
 				cmp.Or(a.Keep, "Use a route of the other app instead.")})
 	}
@@ -171,9 +171,9 @@ func (p party) call(t text, to plan.Addr, a answer) bool {
 
 // shares reports whether a text has the address of another app because it is also the workload's own. The host of a
 // route counts only in labels: in a variable, it may lead to the path of the other app.
-func (p party) shares(t text, a answer) bool {
+func (p party) shares(t Text, a answer) bool {
 	return slices.ContainsFunc(p.addresses, a.is) ||
-		strings.Contains("."+t.name, ".labels.") && slices.ContainsFunc(p.kept, a.is)
+		strings.Contains("."+t.Name, ".labels.") && slices.ContainsFunc(p.kept, a.is)
 }
 
 func (a answer) is(s Setting) bool { return s.Key == a.Key }
@@ -225,8 +225,8 @@ func connectByDirectory(all []party) {
 	}
 	for _, p := range all {
 		for i, t := range p.texts {
-			found, rest := p.written.lookUp(t)
-			p.texts[i].value = rest
+			found, rest := p.written.LookUp(t)
+			p.texts[i].Value = rest
 			for _, l := range found {
 				for _, app := range l.Apps {
 					p.callKept(t, l, parties[app])
@@ -236,15 +236,15 @@ func connectByDirectory(all []party) {
 	}
 }
 
-func (p party) callKept(t text, l lookup, callee party) {
-	c := Call{To: callee.Addr, Address: l.address, Setting: t.name, Ends: l.Fit == Impossible}
+func (p party) callKept(t Text, l Lookup, callee party) {
+	c := Call{To: callee.Addr, Address: l.Address, Setting: t.Name, Ends: l.Fit == Impossible}
 	if slices.Contains(p.Calls, c) {
 		return
 	}
-	p.add(l.finding(t))
+	p.add(l.Finding(t))
 	if callee.Addr != p.Addr {
 		p.Calls = append(p.Calls, c)
-		callee.add(Setting{Name: fmt.Sprintf("%s, called by %s", l.address, p.Addr), At: callee.written.in.Range,
+		callee.add(Setting{Name: fmt.Sprintf("%s, called by %s", l.Address, p.Addr), At: callee.written.In.Range,
 			Fit: l.Fit, Says: l.Says})
 	}
 }

@@ -26,7 +26,7 @@ type shipment struct {
 	Resource
 	in     plan.Input
 	exists bool    // the new app
-	from   *origin // nil for none
+	from   *Origin // nil for none
 	wants  map[string][]plan.Query
 
 	pending  []transfer.Copy
@@ -44,10 +44,10 @@ func (Hosts) Copy(r Resource, c plan.Change, in plan.Input, s State) plan.Change
 	err := sh.findOrigin()
 	switch {
 	case err != nil:
-	case r.node == nil, sh.from == nil && c.Action != plan.Create:
+	case r.Node == nil, sh.from == nil && c.Action != plan.Create:
 		return c
 	case s.Unread != "":
-		err = fmt.Errorf("%s doesn't answer (%s). Apply it first", s.platform(), s.Unread)
+		err = fmt.Errorf("%s doesn't answer (%s). Apply it first", s.PlatformName(), s.Unread)
 	default:
 		err = sh.survey()
 	}
@@ -63,7 +63,7 @@ func (Hosts) Copy(r Resource, c plan.Change, in plan.Input, s State) plan.Change
 			"is copied and compared, and the new one is healthy", sh.from),
 			"only files are copied: data in the app's memory is lost, unless the app saves it before it is killed")
 		c.Notes = append(c.Notes, sh.notes...)
-		if running := sh.from.state.Running; running > 0 {
+		if running := sh.from.State.Running; running > 0 {
 			c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: running}, true
 		}
 	}
@@ -85,19 +85,19 @@ func (sh *shipment) ask(lanes ...string) Ask {
 }
 
 func (sh *shipment) findOrigin() error {
-	for _, o := range originsOf(sh.in) {
+	for _, o := range OriginsOf(sh.in) {
 		_, isSource := o.App.(Source)
-		switch s := o.state; {
+		switch s := o.State; {
 		case s.Declared && sh.exists: // only the block of its platform has a new name
 		case s.Abandoned && s.Unread != "" && sh.exists:
 		case !s.Asked || s.Unread != "":
 			return fmt.Errorf("%s must stop first, and its platform doesn't answer: %s", o, s.Unread)
 		case !s.Exists:
-		case s.Declared || sh.foreign(s):
+		case s.Declared || sh.Foreign(s):
 			return fmt.Errorf("another block or configuration declares %s now", o)
-		case !isSource || sh.node == nil:
+		case !isSource || sh.Node == nil:
 			return fmt.Errorf(`a copy from %s to %s isn't supported. Remove data = "copy", and copy the files yourself`,
-				typeOf(platformOf(o.id)), typeOf(platformOf(sh.id)))
+				TypeOf(PlatformOf(o.ID)), TypeOf(PlatformOf(sh.ID)))
 		case sh.from != nil:
 			return fmt.Errorf("it replaces both %s and %s. Finish the earlier move first", sh.from, o)
 		case s.Instances > 1:
@@ -112,13 +112,13 @@ func (sh *shipment) findOrigin() error {
 // survey reads the sources and the targets of all volumes.
 func (sh *shipment) survey() error {
 	keeper := sh.App.(Keeper)
-	lanes, _ := sh.written.platform.Reach()
-	if err := keeper.CheckNode(sh.ask(lanes...), sh.node); err != nil {
+	lanes, _ := sh.Written.Platform.Reach()
+	if err := keeper.CheckNode(sh.ask(lanes...), sh.Node); err != nil {
 		return err
 	}
 	var targets []transfer.Place
-	for _, v := range providers.Filter(sh.volumes, Volume.Copied) {
-		to := transfer.Place{Host: sh.node.Name, Dir: path.Clean(v.Host.V)}
+	for _, v := range providers.Filter(sh.Volumes, Volume.Copied) {
+		to := transfer.Place{Host: sh.Node.Name, Dir: path.Clean(v.Host.V)}
 		if v.Size.Set {
 			var err error
 			if to.Dir, err = keeper.Directory(sh.ask(lanes...), v); err != nil {
@@ -148,14 +148,14 @@ var (
 func (sh *shipment) add(v Volume, to transfer.Place) error {
 	target, err := to.Inspect(sh.ask(to.Host))
 	// The ledger has the app before its copy begins. A copy without that entry is from a move that was given up.
-	delivered := target.Stage == transfer.Delivered && sh.in.Owned != nil && sh.in.Owned.ID == sh.id
+	delivered := target.Stage == transfer.Delivered && sh.in.Owned != nil && sh.in.Owned.ID == sh.ID
 	switch {
 	case err != nil:
 		return err
-	case delivered && sh.from != nil && sh.from.state.Instances+sh.from.state.Running > 0:
+	case delivered && sh.from != nil && sh.from.State.Instances+sh.from.State.Running > 0:
 		return fmt.Errorf("%s was started again after the copy to %s, so the two may differ. To keep the copy, scale "+
 			"that app to 0. To copy again, remove the new app and that directory", sh.from, to)
-	case delivered && sh.from != nil && sh.written.in.World.Hosts[target.Source.Host] != nil:
+	case delivered && sh.from != nil && sh.Written.In.World.Hosts[target.Source.Host] != nil:
 		return transfer.Copy{From: target.Source, To: to}.CheckCurrent(sh.ask(target.Source.Host), sh.ask(to.Host))
 	case delivered:
 		return nil
@@ -167,7 +167,7 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 			`app's present files, set data = "shared"`, to)
 	case sh.exists:
 		return fmt.Errorf("%s exists on %s already, and may write to %s. Remove it there first", sh.App.Name(),
-			platformOf(sh.id), to)
+			PlatformOf(sh.ID), to)
 	}
 	from, err := sh.locate(v, target.Source)
 	if err != nil {
@@ -195,18 +195,18 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 
 // locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.
 func (sh *shipment) locate(v Volume, recorded transfer.Place) (transfer.Place, error) {
-	hosts := sh.written.in.World.Hosts
-	mount, found := providers.First(sh.from.state.Mounts, v.is)
+	hosts := sh.Written.In.World.Hosts
+	mount, found := providers.First(sh.from.State.Mounts, v.Is)
 	switch {
 	case !found:
 		return transfer.Place{}, fmt.Errorf("%s has nothing at %s that can be copied. Keep the path of the volume; "+
 			"pods and named volumes of Docker aren't supported", sh.from, v.Path)
-	case sh.from.state.Instances == 0 && hosts[recorded.Host] != nil && sh.in.Interrupted:
+	case sh.from.State.Instances == 0 && hosts[recorded.Host] != nil && sh.in.Interrupted:
 		return recorded, nil
-	case sh.from.state.Running == 0:
+	case sh.from.State.Running == 0:
 		return transfer.Place{}, fmt.Errorf("only a running task tells where the data is. Start %s first", sh.from)
 	}
-	names, dir, err := sh.from.App.(Source).Locate(sh.ask(sh.from.lane), mount)
+	names, dir, err := sh.from.App.(Source).Locate(sh.ask(sh.from.Lane), mount)
 	if err != nil {
 		return transfer.Place{}, err
 	}
@@ -229,13 +229,13 @@ func (sh *shipment) operations() (ops []plan.Operation) {
 		}
 	}
 	if p, can := sh.App.(Preparer); can {
-		ops = p.Prepare(sh.node.Name, sh.pending)
+		ops = p.Prepare(sh.Node.Name, sh.pending)
 	}
 	add(transfer.Copy.Begin)
-	if sh.from.state.Instances > 0 {
+	if sh.from.State.Instances > 0 {
 		add(transfer.Copy.Bulk, transfer.Copy.CatchUp)
 	}
-	ops = append(ops, steps.Delegate{What: "stop " + sh.from.String(), Lane: sh.from.lane,
+	ops = append(ops, steps.Delegate{What: "stop " + sh.from.String(), Lane: sh.from.Lane,
 		Ops: []plan.Operation{sh.from.App.(Source).Suspend(sh.host)}})
 	add(transfer.Copy.Quiet, transfer.Copy.Rest, transfer.Copy.Compare, transfer.Copy.Confirm, transfer.Copy.Deliver)
 	return ops

@@ -34,7 +34,7 @@ var nothingToCopy = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 
 // checkAnyFiles adds the effect of stopping an app for a copy of nothing.
 func (sh *shipment) checkAnyFiles() {
-	if len(sh.pending) > 0 && !sh.hasFiles && sh.from.state.Instances > 0 {
+	if len(sh.pending) > 0 && !sh.hasFiles && sh.from.State.Instances > 0 {
 		sh.effects = append(sh.effects, nothingToCopy.On("any data of "+sh.from.String(),
 			"no copied volume has files, so it can only be in the task's memory or at another path",
 			"Make the app save its data in a copied volume first."))
@@ -51,7 +51,7 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 	targets = slices.DeleteFunc(targets, func(target string) bool {
 		within := func(dir string) bool { return strings.HasPrefix(target+"/", path.Clean(dir)+"/") }
 		return providers.UseOf(target) != providers.DataPath ||
-			slices.ContainsFunc(sh.volumes, func(other Volume) bool {
+			slices.ContainsFunc(sh.Volumes, func(other Volume) bool {
 				return slices.ContainsFunc(other.Paths(), within) || within(other.Host.V)
 			})
 	})
@@ -65,7 +65,7 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 
 // checkTask checks the task whose data is copied. Unlike unnamedVolumes, it fails if that can't be read.
 func (sh *shipment) checkTask(v Volume, from transfer.Place) error {
-	tasks, err := sh.from.App.Tasks(sh.ask(sh.from.lane), false)
+	tasks, err := sh.from.App.Tasks(sh.ask(sh.from.Lane), false)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ var namedAfterHost = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLos
 // checkHostname adds the effect of files that the app may find by its host name, as RabbitMQ does.
 func (sh *shipment) checkHostname(v Volume, from transfer.Place, task Instance) error {
 	name, entries, err := from.Namesakes(sh.ask(from.Host), task.ID)
-	if len(entries) > 0 && sh.start().Hostname == "" {
+	if len(entries) > 0 && sh.Start().Hostname == "" {
 		sh.effects = append(sh.effects, namedAfterHost.On("the host name "+name,
 			fmt.Sprintf("the volume %s has %s, which the app may ignore under another host name", v.Path,
 				strings.Join(entries, ", ")),
@@ -154,7 +154,7 @@ var sharedWithApp = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // checkNeighbours adds an effect for each other app that mounts the old directory, a part of it or a parent.
 func (sh *shipment) checkNeighbours(from transfer.Place) error {
-	neighbours, err := sh.from.App.(Source).Neighbours(sh.ask(sh.from.lane), sh.host)
+	neighbours, err := sh.from.App.(Source).Neighbours(sh.ask(sh.from.Lane), sh.host)
 	shares := func(m Mount) bool { return shows(m.Host, from) }
 	for _, name := range slices.Sorted(maps.Keys(neighbours)) {
 		if slices.ContainsFunc(neighbours[name], shares) {
@@ -182,11 +182,11 @@ type strandedJobs []transfer.Copy
 func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, r := range q.Declared {
 		job, isJob := r.Spec.(JobResource)
-		if !isJob || job.written == nil || !job.written.onMesos() {
+		if !isJob || job.Written == nil || !job.Written.OnMesos() {
 			continue
 		}
 		for _, c := range copies {
-			if usesFiles(job.written, c.From) {
+			if usesFiles(job.Written, c.From) {
 				effects = append(effects, sharedWithJob.On(fmt.Sprintf("the sharing of %s with %s", c.From, r.Addr),
 					"its runs on that host keep using the old files", "Move that job to the same node next."))
 			}
@@ -196,12 +196,12 @@ func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Ef
 }
 
 // usesFiles reports whether a job mounts a place, or has no image and names its path.
-func usesFiles(d *declaration, place transfer.Place) bool {
+func usesFiles(d *Declaration, place transfer.Place) bool {
 	s := new(JobSpec)
-	_ = providers.Decode(d.neutral(), s) // the block has been accepted
+	_ = providers.Decode(d.Neutral(), s) // the block has been accepted
 	if slices.ContainsFunc(s.Volumes, func(v JobVolume) bool { return shows(v.Host.V, place) }) {
 		return true
 	}
 	named := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(place.Dir) + `($|[^\w.-])`)
-	return !s.Image.Set && slices.ContainsFunc(d.ownTexts(), func(t text) bool { return named.MatchString(t.value) })
+	return !s.Image.Set && slices.ContainsFunc(d.OwnTexts(), func(t Text) bool { return named.MatchString(t.Value) })
 }

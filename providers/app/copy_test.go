@@ -27,9 +27,9 @@ type relocation struct {
 	prints                 map[string]string // by host and command of package transfer
 }
 
-func resourceOf(a App, id string, written *declaration) Resource {
+func resourceOf(a App, id string, written *Declaration) Resource {
 	r := Resource{App: a}
-	r.id, r.written = id, written
+	r.ID, r.Written = id, written
 	return r
 }
 
@@ -62,18 +62,18 @@ func (w *relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{H
 func (w *relocation) plan() plan.Change {
 	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
 	hosts := map[string]*providers.Host{"a1": {Name: "a1", Aliases: []string{"agent.lan"}}, "w1": {Name: "w1"}}
-	next := resourceOf(w, "swarm.main:db", &declaration{platform: w})
-	next.written.in.World = &providers.World{Hosts: hosts}
-	next.node = hosts["w1"]
-	next.volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(copyData), Node: set("w1")}}
+	next := resourceOf(w, "swarm.main:db", &Declaration{Platform: w})
+	next.Written.In.World = &providers.World{Hosts: hosts}
+	next.Node = hosts["w1"]
+	next.Volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(CopyData), Node: set("w1")}}
 	if w.copiesNothing {
-		next.volumes[0].Data = set(disposableData)
+		next.Volumes[0].Data = set(DisposableData)
 	}
 	old := resourceOf(w, "marathon.main:db", nil)
 	removal := &plan.Resource{Spec: old}
 	in := plan.Input{Predecessors: []plan.Orphan{{Removal: removal}}, Lanes: map[string]plan.Facts{"a1": {}, "w1": {}}}
 	if w.owned {
-		in.Owned, in.Interrupted = &plan.Claim{ID: next.id}, true
+		in.Owned, in.Interrupted = &plan.Claim{ID: next.ID}, true
 	}
 	answers := map[string]string{"a1 measure": "1000\n",
 		"w1 inspect": fmt.Sprintf("%s\n1\n%d\n0\n%s\n", w.stage, w.free, w.record)}
@@ -81,7 +81,7 @@ func (w *relocation) plan() plan.Change {
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
 		c := deploy
-		if next.copies() {
+		if next.Copies() {
 			c = Hosts{}.Copy(next, c, in, State{Asked: true, Exists: w.started})
 		}
 		c = Hosts{}.NoteAgents(next, c, in)
@@ -274,10 +274,10 @@ func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 		unread string
 		want   int
 	}{"by shares": {&Move{}, "", 1}, "its platform is down": {nil, "timeout", 1}, "it is removed": {nil, "", 0}} {
-		next := resourceOf(nil, "swarm.main:db", &declaration{move: c.move})
+		next := resourceOf(nil, "swarm.main:db", &Declaration{Move: c.move})
 		q := &plan.Inquiry{Hosts: []string{"a1"}, Declared: []*plan.Resource{{Spec: old}, {Addr: "move", Spec: next}},
 			Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
-		finder := bypassedVolumes{next, []origin{{Resource: old, state: State{Unread: c.unread}}}}
+		finder := bypassedVolumes{next, []Origin{{Resource: old, State: State{Unread: c.unread}}}}
 		finder.Effects(q, "")
 		for _, asked := range q.Missing["a1"] {
 			q.Known["a1"][asked.Key()] = steps.OutputFact{Stdout: []byte("/data\n")}
@@ -285,7 +285,7 @@ func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 		if got := plan.Unannounced(nil, finder.Effects(q, "")); len(got) != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
-		if IsSecondSide(q, next.id) != (c.move != nil) {
+		if IsSecondSide(q, next.ID) != (c.move != nil) {
 			t.Errorf("%s: the second side isn't recognised", name)
 		}
 	}

@@ -20,14 +20,14 @@ func (v Volume) keepsData() bool {
 
 // stateful reports whether the app has data of which its block doesn't say how it moves.
 func (m moving) stateful() bool {
-	return slices.ContainsFunc(m.volumes, func(v Volume) bool { return v.keepsData() || v.Size.Set && !v.Data.Set })
+	return slices.ContainsFunc(m.Volumes, func(v Volume) bool { return v.keepsData() || v.Size.Set && !v.Data.Set })
 }
 
 // storesElsewhere reports whether an app keeps data in a place that no volume block describes.
 func (m moving) storesElsewhere(a App) bool {
 	storing, tells := a.(Storing)
 	return tells && slices.ContainsFunc(storing.Stores(), func(source string) bool {
-		return HoldsData(source) && !slices.ContainsFunc(m.volumes, func(v Volume) bool {
+		return HoldsData(source) && !slices.ContainsFunc(m.Volumes, func(v Volume) bool {
 			return path.Clean(v.Host.Or(v.Path)) == path.Clean(source)
 		})
 	})
@@ -57,7 +57,7 @@ func leftOnHosts(source string) plan.Effect {
 
 // declaredData returns the effects of starting the second side of a move.
 func (m moving) declaredData() (effects []plan.Effect) {
-	for _, v := range m.volumes {
+	for _, v := range m.Volumes {
 		if v.keepsData() {
 			effects = append(effects, leftOnHosts(v.Host.V))
 		}
@@ -67,7 +67,7 @@ func (m moving) declaredData() (effects []plan.Effect) {
 
 // declaredData returns the effects of starting a job's runs on another platform.
 func (r JobResource) declaredData() (effects []plan.Effect) {
-	for _, v := range r.volumes {
+	for _, v := range r.Volumes {
 		if !v.ReadOnly.V && HoldsData(v.Host.V) {
 			e := leftOnHosts(v.Host.V)
 			e.Remedy = "If the job needs these files, copy them to the hosts of its new platform first."
@@ -79,7 +79,7 @@ func (r JobResource) declaredData() (effects []plan.Effect) {
 
 // Portable reports whether the app declares the data in a directory of the hosts as shared or disposable.
 func (m moving) Portable(source string) bool {
-	return slices.ContainsFunc(m.volumes, func(v Volume) bool {
+	return slices.ContainsFunc(m.Volumes, func(v Volume) bool {
 		return v.Movable() && path.Clean(v.Host.V) == path.Clean(source)
 	})
 }
@@ -89,7 +89,7 @@ func (m moving) Portable(source string) bool {
 func Portable(q *plan.Inquiry, platform, name, dir string) bool {
 	return dir != "" && slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
 		declared, isApp := r.Spec.(Resource)
-		return isApp && declared.id == claimID(platform, name) && declared.Portable(dir)
+		return isApp && declared.ID == claimID(platform, name) && declared.Portable(dir)
 	})
 }
 
@@ -103,7 +103,7 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 			e = dataOfRemovedApp.On(e.Object, "it stays on the hosts of the tasks", "")
 		}
 		copied := slices.ContainsFunc(s.Mounts, func(m Mount) bool {
-			return m.Host == source && next.fate(m) == copyData
+			return m.Host == source && next.fate(m) == CopyData
 		})
 		if !copied && !next.Portable(source) && HoldsData(source) {
 			effects = append(effects, e)
@@ -115,7 +115,7 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 // DisposablePaths returns the mount points whose data the app can do without.
 func (s *Spec) DisposablePaths() (paths []string) {
 	for _, v := range s.Volumes {
-		if v.Data.V == disposableData {
+		if v.Data.V == DisposableData {
 			paths = append(paths, v.Paths()...)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 func TestPortableOnlyForTheDeclaringApp(t *testing.T) {
 	var cache Resource
-	cache.id = claimID("kubernetes.main", "cache")
-	cache.volumes = []Volume{{Host: providers.Attr[string]{V: "/srv/", Set: true}}}
-	cache.volumes[0].Data.Set = true
+	cache.ID = claimID("kubernetes.main", "cache")
+	cache.Volumes = []Volume{{Host: providers.Attr[string]{V: "/srv/", Set: true}}}
+	cache.Volumes[0].Data.Set = true
 	q := &plan.Inquiry{Declared: []*plan.Resource{{Spec: cache}}}
 	if !Portable(q, "kubernetes.main", "cache", "/srv") {
 		t.Error("its own declaration doesn't count")
@@ -38,7 +38,7 @@ func TestStatefulApps(t *testing.T) {
 		"a directory": {Volume{Host: set("/srv/db")}, true},
 		"a socket":    {Volume{Host: set("/run/docker.sock")}, false},
 	} {
-		if got := (moving{volumes: []Volume{c.volume}}).stateful(); got != c.want {
+		if got := (moving{Volumes: []Volume{c.volume}}).stateful(); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

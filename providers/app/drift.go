@@ -9,10 +9,10 @@ import (
 // deployed. Like the differences in an update, they need no consent. It shows no values, which may be secret.
 func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	old, compares := r.App.(Comparer)
-	if !compares || next.written == nil {
+	if !compares || next.Written == nil {
 		return nil
 	}
-	in, s := next.written.in, new(Spec)
+	in, s := next.Written.In, new(Spec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
 	return r.dropped(r.App, fields, ok)
@@ -21,10 +21,10 @@ func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 // lostDrift does for a job what it does for an app. It also finds a schedule that somebody has paused.
 func (r JobResource) lostDrift(f plan.Facts, next JobResource) []plan.Effect {
 	old, compares := r.Job.(JobComparer)
-	if !compares || next.written == nil {
+	if !compares || next.Written == nil {
 		return nil
 	}
-	in, s := next.written.in, new(JobSpec)
+	in, s := next.Written.In, new(JobSpec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, &in, s)
 	return r.dropped(r.Job, fields, ok)
@@ -43,7 +43,7 @@ var (
 func (m managed) dropped(w Workload, fields []string, compared bool) []plan.Effect {
 	if !compared {
 		return []plan.Effect{driftUnknown.On("any undeclared settings of "+w.Name(),
-			"the plan can't compare its block with what runs on "+platformOf(m.id), "")}
+			"the plan can't compare its block with what runs on "+PlatformOf(m.ID), "")}
 	}
 	return providers.Map(fields, func(field string) plan.Effect {
 		return driftDropped.On("the present "+field+" of "+w.Name(), "its block has another value, or none", "")

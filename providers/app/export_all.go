@@ -15,14 +15,14 @@ import (
 // as in a move. A workload that would lose a setting is an error, and is left out.
 func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) (text string, ds diag.List) {
 	format := t.To
-	var all []*declaration
+	var all []*Declaration
 	var addrs []plan.Addr
 	for _, r := range rs {
-		switch d := writtenOf(r); {
+		switch d := WrittenOf(r); {
 		case d == nil:
-		case d.move == nil && chosen(r):
+		case d.Move == nil && chosen(r):
 			all, addrs = append(all, d), append(addrs, r.Addr)
-		case d.move != nil && d.kind.Export.Format == format && len(all) > 0 && all[len(all)-1].in.Addr == d.in.Addr:
+		case d.Move != nil && d.Kind.Export.Format == format && len(all) > 0 && all[len(all)-1].In.Addr == d.In.Addr:
 			all[len(all)-1] = d // the app as it runs on the platform that it moves to
 		}
 	}
@@ -30,26 +30,26 @@ func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) 
 	var shared []string
 	var sharedHead string
 	for i, d := range all {
-		ks := providers.Filter(d.kinds, func(k Kind) bool { return k.Export.Format == format && format != "" })
+		ks := providers.Filter(d.Kinds, func(k Kind) bool { return k.Export.Format == format && format != "" })
 		if ks == nil {
-			known := providers.SortedSet(providers.Map(d.kinds, func(k Kind) string { return k.Export.Format }))
+			known := providers.SortedSet(providers.Map(d.Kinds, func(k Kind) string { return k.Export.Format }))
 			return "", diag.List{{Summary: "Unknown format",
 				Detail: fmt.Sprintf("clusterform can't export to %q. Use %s.",
 					format, strings.Join(slices.DeleteFunc(known, func(s string) bool { return s == "" }), " or "))}}
 		}
-		own := kinds(ks).of(d.in.Type)
+		own := Kinds(ks).Of(d.In.Type)
 		if len(own) == 0 {
-			ds = append(ds, diag.Warnf(d.in.Range, "Left out", "The format %s has no %ss, so %s isn't exported.",
-				format, d.in.Type, addrs[i])...)
+			ds = append(ds, diag.Warnf(d.In.Range, "Left out", "The format %s has no %ss, so %s isn't exported.",
+				format, d.In.Type, addrs[i])...)
 			continue
 		}
 		out, more := export(d, own[0], t.BaseImage, addrs[i])
-		if other := names[d.in.Type+" "+out.Name]; other != "" && !more.HasErrors() {
-			more = diag.Errorf(d.in.Range, "Duplicate name", "%s and %s would have the same name. Change name in "+
+		if other := names[d.In.Type+" "+out.Name]; other != "" && !more.HasErrors() {
+			more = diag.Errorf(d.In.Range, "Duplicate name", "%s and %s would have the same name. Change name in "+
 				"one of them, or export them separately.", addrs[i], other)
 		}
 		if ds = append(ds, more...); !more.HasErrors() {
-			text, names[d.in.Type+" "+out.Name] = cmp.Or(text, own[0].Export.Head)+out.Text, addrs[i]
+			text, names[d.In.Type+" "+out.Name] = cmp.Or(text, own[0].Export.Head)+out.Text, addrs[i]
 			shared, sharedHead = append(shared, out.Shared...), own[0].Export.Shared
 		}
 	}
@@ -59,24 +59,24 @@ func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) 
 	return text, ds
 }
 
-func export(d *declaration, to Kind, base string, addr plan.Addr) (Exported, diag.List) {
-	target, from := declaration{kinds: d.kinds, in: d.in, address: to.Export.Format, kind: to}, d.kind
-	if d.move != nil {
-		target, from = *d, d.other
+func export(d *Declaration, to Kind, base string, addr plan.Addr) (Exported, diag.List) {
+	target, from := Declaration{Kinds: d.Kinds, In: d.In, Address: to.Export.Format, Kind: to}, d.Kind
+	if d.Move != nil {
+		target, from = *d, d.Other
 	}
-	target.base = cmp.Or(base, d.base)
-	t, _, ds := target.asItRuns(from)
-	for _, f := range t.findings {
+	target.Base = cmp.Or(base, d.Base)
+	t, _, ds := target.AsItRuns(from)
+	for _, f := range t.Findings {
 		switch {
 		case f.Fit != Impossible:
 		case f.Guess, f.Feature == LocalData, f.Feature == Persistent && to.Takes[Persistent].Fit != Impossible:
 			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Says)...)
 		default:
-			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.in.Range), "Setting can't be exported", "%s of %s: %s",
+			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.In.Range), "Setting can't be exported", "%s of %s: %s",
 				f.Name, addr, f.Says)...)
 		}
 	}
-	in := t.in
+	in := t.In
 	spec, more := DecodePinned(&in)
 	ds = append(ds, more...)
 	if ds.HasErrors() {
@@ -90,16 +90,16 @@ func export(d *declaration, to Kind, base string, addr plan.Addr) (Exported, dia
 }
 
 // write exports a *Spec or a *JobSpec with the corrections that its images need.
-func write(d *declaration, to Kind, in *providers.Instance, spec any) (Exported, diag.List) {
-	out, ds := to.Export.Write(d.platform, in, spec)
+func write(d *Declaration, to Kind, in *providers.Instance, spec any) (Exported, diag.List) {
+	out, ds := to.Export.Write(d.Platform, in, spec)
 	if ds.HasErrors() {
 		return out, ds
 	}
 	spec, corrected, notes := FitImages(in, spec, out.Definition)
 	if corrected {
-		out, ds = to.Export.Write(d.platform, in, spec)
+		out, ds = to.Export.Write(d.Platform, in, spec)
 	}
-	if to.Block == d.kind.Block {
+	if to.Block == d.Kind.Block {
 		return out, ds // the configuration has these notes already
 	}
 	return out, append(ds, notes...)

@@ -16,19 +16,19 @@ import (
 // This file has the one translation of plans, reports and exports. Its result depends only on the text of a block,
 // so an app stays the same from the first share of a move until the block of its old platform is gone.
 
-// declaration is the block of an app or a job, for one platform.
-type declaration struct {
-	kinds    kinds
+// Declaration is the block of an app or a job, for one platform.
+type Declaration struct {
+	Kinds    Kinds
 	mover    Mover
-	in       providers.Instance // as it is written
-	address  string             // of the platform
-	platform Platform
-	// kind is that of the platform. other is that of the app's other platform, if it has two.
-	kind, other Kind
-	// move isn't nil if the platform is the second one.
-	move *Move
-	// base is the image for tasks without one, "" for none.
-	base string
+	In       providers.Instance // as it is written
+	Address  string             // of the platform
+	Platform Platform
+	// Kind is that of the platform. Other is that of the app's other platform, if it has two.
+	Kind, Other Kind
+	// Move isn't nil if the platform is the second one.
+	Move *Move
+	// Base is the image for tasks without one, "" for none.
+	Base string
 	// directory is nil if no proxy keeps the addresses from Mesos. doubts are the names that don't work without one.
 	directory AddressBook
 	doubts    []Finding
@@ -36,11 +36,11 @@ type declaration struct {
 	keptPorts func() map[string]bool
 }
 
-func (ks expander) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*declaration, diag.List) {
+func (ks expander) declare(in *providers.Instance, ref providers.Attr[providers.Ref]) (*Declaration, diag.List) {
 	p, kind, ds := ks.platform(in, ref)
-	d := &declaration{kinds: ks.kinds, mover: ks.mover, in: *in, address: ref.V.ID, platform: p, kind: kind,
-		base: baseImageOf(p)}
-	d.in.Body.Attrs = maps.Clone(in.Body.Attrs) // the instances of a block share them
+	d := &Declaration{Kinds: ks.Kinds, mover: ks.mover, In: *in, Address: ref.V.ID, Platform: p, Kind: kind,
+		Base: baseImageOf(p)}
+	d.In.Body.Attrs = maps.Clone(in.Body.Attrs) // the instances of a block share them
 	return d, ds
 }
 
@@ -52,11 +52,11 @@ func baseImageOf(p Platform) string {
 }
 
 // from returns the other kind of platform that also runs the app, if the declaration is the second side of a move.
-func (d *declaration) from() Kind {
-	if d.move == nil || d.other.Block == d.kind.Block {
+func (d *Declaration) from() Kind {
+	if d.Move == nil || d.Other.Block == d.Kind.Block {
 		return Kind{}
 	}
-	return d.other
+	return d.Other
 }
 
 // Finding is a setting, with what becomes of it on a platform.
@@ -68,102 +68,102 @@ type Finding struct {
 	mention bool
 }
 
-// translation is a block as its platform gets it.
-type translation struct {
-	in       providers.Instance
-	findings []Finding
-	// carried is what the blocks of other platforms have added.
-	carried providers.Body
+// Translation is a block as its platform gets it.
+type Translation struct {
+	In       providers.Instance
+	Findings []Finding
+	// Carried is what the blocks of other platforms have added.
+	Carried providers.Body
 }
 
-// translate carries the settings in the blocks of other platforms over, and judges all settings by the table of the
+// Translate carries the settings in the blocks of other platforms over, and judges all settings by the table of the
 // declaration's platform. from is the kind of platform that it comes from, if that is known.
-func (d *declaration) translate(from Kind) (t translation, ds diag.List) {
-	t.in = d.in
-	for _, k := range d.kinds.of(d.in.Type) {
+func (d *Declaration) Translate(from Kind) (t Translation, ds diag.List) {
+	t.In = d.In
+	for _, k := range d.Kinds.Of(d.In.Type) {
 		// The block of the app's second platform has no meaning for the first.
-		second := k.Block == d.other.Block && d.move == nil
-		if k.Block == d.kind.Block || second || k.Block != from.Block && nested(d.in.Body, k.Block) < 0 {
+		second := k.Block == d.Other.Block && d.Move == nil
+		if k.Block == d.Kind.Block || second || k.Block != from.Block && nested(d.In.Body, k.Block) < 0 {
 			continue
 		}
-		settings, more := k.describe(&d.in)
+		settings, more := k.Settings(&d.In)
 		ds = append(ds, more...)
 		for _, s := range settings {
 			d.carry(&t, s, k)
 		}
 	}
-	if d.move != nil {
-		t.in.Body.Attrs = maps.Clone(t.in.Body.Attrs)
-		maps.DeleteFunc(t.in.Body.Attrs, func(name string, _ providers.Value) bool { return d.move.removes(name) })
+	if d.Move != nil {
+		t.In.Body.Attrs = maps.Clone(t.In.Body.Attrs)
+		maps.DeleteFunc(t.In.Body.Attrs, func(name string, _ providers.Value) bool { return d.Move.removes(name) })
 	}
-	if d.kind.Takes == nil && from.Block == "" {
+	if d.Kind.Takes == nil && from.Block == "" {
 		return t, ds
 	}
 	d.runOnBase(&t)
-	spec := newSpec(d.in.Type)
-	ds = append(ds, providers.Decode(t.in.Body, spec)...)
-	all := description{block: d.in.Range, moves: from.Block != ""}
+	spec := newSpec(d.In.Type)
+	ds = append(ds, providers.Decode(t.In.Body, spec)...)
+	all := description{block: d.In.Range, moves: from.Block != ""}
 	spec.describe(&all)
 	for _, s := range all.settings {
 		if why := immovable[s.Feature]; why != "" && from.Block != "" {
 			s.Fit, s.Says = Impossible, why
-		} else if _, listed := d.kind.Takes[s.Feature]; listed {
+		} else if _, listed := d.Kind.Takes[s.Feature]; listed {
 			s, _ = d.find(s)
 		}
-		t.findings = append(t.findings, Finding{Setting: s})
+		t.Findings = append(t.Findings, Finding{Setting: s})
 	}
-	t.findings = slices.Concat(t.findings, d.mentions(d.texts(t)), d.otherResolvers(t))
+	t.Findings = slices.Concat(t.Findings, d.mentions(d.Texts(t)), d.otherResolvers(t))
 	return t, ds
 }
 
-// texts returns those that the platform gets.
-func (d *declaration) texts(t translation) []text {
+// Texts returns those that the platform gets.
+func (d *Declaration) Texts(t Translation) []Text {
 	var others []string
-	for _, k := range d.kinds {
-		if k.Block != d.kind.Block {
+	for _, k := range d.Kinds {
+		if k.Block != d.Kind.Block {
 			others = append(others, k.Block)
 		}
 	}
-	return textsOf(t.in.Body, "", others)
+	return TextsOf(t.In.Body, "", others)
 }
 
 // carry adds a setting of another kind of platform to a translation. What the block says itself has priority.
-func (d *declaration) carry(t *translation, s Setting, k Kind) {
+func (d *Declaration) carry(t *Translation, s Setting, k Kind) {
 	if s.Feature == Address && s.Fit == Same || d.keeps(s) {
 		return
 	}
 	s, wanted := d.find(d.withObstacle(s))
-	more := missing(t.in.Body, wanted)
+	more := missing(t.In.Body, wanted)
 	switch {
-	case d.move != nil && slices.Contains(d.move.Without.V, s.Name):
+	case d.Move != nil && slices.Contains(d.Move.Without.V, s.Name):
 		s.Fit, s.Says = Differs, "It runs without it."
-	case s.yieldsToNode() && namesNode(d.in.Body):
+	case s.yieldsToNode() && namesNode(d.In.Body):
 		s.Fit, s.Says = Differs, "Instead, its one task stays on the node of its volume, and stops before an update."
 	case isEmpty(more):
-	case nested(d.in.Body, k.Block) < 0:
+	case nested(d.In.Body, k.Block) < 0:
 		s.Fit, s.Says = Differs, fmt.Sprintf("%s implies %s, which only moves with a %[1]s block. Add an empty "+
 			"one to keep it: %[1]s {}", k.Block, strings.Join(strings.Fields(strings.Join(lines(more), " ")), " "))
 		if s.Needed {
 			s.Fit = Impossible
 		}
-	case d.move != nil && Sets(more, "overlap"):
+	case d.Move != nil && Sets(more, "overlap"):
 		s.Fit, s.Says = Impossible, "It keeps the app from running twice, and a move block runs it on both "+
 			"platforms. Change platform instead. If both may run, set overlap = true."
 	default:
-		more = placed(more, cmp.Or(s.At, d.in.Range))
-		t.in.Body, t.carried = joined(t.in.Body, more), joined(t.carried, more)
+		more = placed(more, cmp.Or(s.At, d.In.Range))
+		t.In.Body, t.Carried = joined(t.In.Body, more), joined(t.Carried, more)
 	}
-	t.findings = append(t.findings, Finding{Setting: s, block: k.Block})
+	t.Findings = append(t.Findings, Finding{Setting: s, block: k.Block})
 }
 
 // runOnBase gives the base image to the tasks that have no image.
-func (d *declaration) runOnBase(t *translation) {
-	if d.base == "" {
+func (d *Declaration) runOnBase(t *Translation) {
+	if d.Base == "" {
 		return
 	}
 	var image, wanted providers.Body
-	image.Set("image", cty.StringVal(d.base), "")
-	for _, n := range t.in.Body.Blocks {
+	image.Set("image", cty.StringVal(d.Base), "")
+	for _, n := range t.In.Body.Blocks {
 		if n.Type == "container" {
 			wanted.Block(n.Type, image, n.Labels...)
 		}
@@ -171,19 +171,19 @@ func (d *declaration) runOnBase(t *translation) {
 	if isEmpty(wanted) {
 		wanted = image
 	}
-	s := Setting{Name: "image", At: d.in.Range, Feature: BaseImage, Value: Sandbox, Common: missing(t.in.Body, wanted)}
+	s := Setting{Name: "image", At: d.In.Range, Feature: BaseImage, Value: Sandbox, Common: missing(t.In.Body, wanted)}
 	if isEmpty(s.Common) {
 		return
 	} else if len(s.Common.Blocks) < len(wanted.Blocks) {
 		s.Says = "A container has no image, so all containers start in the sandbox."
 	}
 	s, wanted = d.find(s)
-	t.in.Body = joined(t.in.Body, placed(missing(t.in.Body, wanted), d.in.Range))
-	t.findings = append(t.findings, Finding{Setting: s})
+	t.In.Body = joined(t.In.Body, placed(missing(t.In.Body, wanted), d.In.Range))
+	t.Findings = append(t.Findings, Finding{Setting: s})
 }
 
-// describe returns the settings of a platform's own block.
-func (k Kind) describe(in *providers.Instance) (out []Setting, _ diag.List) {
+// Settings returns the settings of a platform's own block.
+func (k Kind) Settings(in *providers.Instance) (out []Setting, _ diag.List) {
 	at := nested(in.Body, k.Block)
 	switch {
 	case k.Describe != nil:
@@ -210,18 +210,18 @@ var immovable = map[Feature]string{
 }
 
 // find looks a setting up in the table of the platform, and returns the arguments that stand for it there.
-func (d *declaration) find(s Setting) (_ Setting, wanted providers.Body) {
-	row, listed := d.kind.Takes[s.Feature]
+func (d *Declaration) find(s Setting) (_ Setting, wanted providers.Body) {
+	row, listed := d.Kind.Takes[s.Feature]
 	if !listed {
 		if s.Says == "" && (s.Feature != "" || isEmpty(s.Common)) {
 			s.Fit, s.Says = Impossible, fmt.Sprintf("It has no equivalent there. Check that the %s works without it.",
-				d.in.Type)
+				d.In.Type)
 		}
 		return s, s.Common
 	}
 	sets := func(name string) bool {
-		p, configured := d.platform.(Configured)
-		return Sets(d.in.Body, d.kind.Block+"."+name) || configured && p.Sets(name)
+		p, configured := d.Platform.(Configured)
+		return Sets(d.In.Body, d.Kind.Block+"."+name) || configured && p.Sets(name)
 	}
 	if row.For != nil {
 		row = row.For(s, sets)
@@ -230,16 +230,16 @@ func (d *declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 		s.Fit, s.Says = max(s.Fit, row.Fit), strings.TrimSpace(s.Says+" "+row.Says)
 	}
 	if own := row.body(s); !isEmpty(own) {
-		wanted.Block(d.kind.Block, own)
+		wanted.Block(d.Kind.Block, own)
 	}
 	return s, joined(wanted, s.Common)
 }
 
 // admit reports everything that the platform would drop. accept asks the platform itself, for the translated block.
-func (d *declaration) admit(accept func(*providers.Instance) diag.List) diag.List {
-	t, ds := d.translate(d.from())
+func (d *Declaration) admit(accept func(*providers.Instance) diag.List) diag.List {
+	t, ds := d.Translate(d.from())
 	var late diag.List // the platform may have more to say about these
-	for _, f := range t.findings {
+	for _, f := range t.Findings {
 		switch {
 		case f.Fit != Impossible:
 		case f.Feature == LocalData: // the plan asks for consent when the app starts there
@@ -252,11 +252,11 @@ func (d *declaration) admit(accept func(*providers.Instance) diag.List) diag.Lis
 			ds = append(ds, d.leftBehind(f)...)
 		default:
 			late = append(late, diag.Errorf(f.At, "Not possible on this platform", "%s on %s: %s",
-				f.Name, d.address, f.Says)...)
+				f.Name, d.Address, f.Says)...)
 		}
 	}
 	if !ds.HasErrors() {
-		ds = append(ds, accept(&t.in)...)
+		ds = append(ds, accept(&t.In)...)
 	}
 	if !ds.HasErrors() {
 		ds = append(ds, late...)
@@ -265,15 +265,15 @@ func (d *declaration) admit(accept func(*providers.Instance) diag.List) diag.Lis
 }
 
 // differences returns the notes for a workload that arrives from the platform with an address.
-func (d *declaration) differences(address string) (notes []string) {
+func (d *Declaration) differences(address string) (notes []string) {
 	from := d.from()
-	for _, k := range d.kinds.of(d.in.Type) {
-		if k.Block == typeOf(address) && k.Block != d.kind.Block {
+	for _, k := range d.Kinds.Of(d.In.Type) {
+		if k.Block == TypeOf(address) && k.Block != d.Kind.Block {
 			from = k
 		}
 	}
-	t, _ := d.translate(from) // admit has reported the errors
-	for _, f := range t.findings {
+	t, _ := d.Translate(from) // admit has reported the errors
+	for _, f := range t.Findings {
 		if f.Fit == Differs && !d.isKept(f, t) || f.Fit == Impossible && (f.block != "" || f.Feature == DockerFiles) {
 			notes = append(notes, f.Name+": "+f.Says)
 		}
@@ -282,11 +282,11 @@ func (d *declaration) differences(address string) (notes []string) {
 }
 
 // leftBehind is the error for a setting in the block of another platform.
-func (d *declaration) leftBehind(f Finding) diag.List {
+func (d *Declaration) leftBehind(f Finding) diag.List {
 	remedy := fmt.Sprintf("To run without it, remove it from the %s block.", f.block)
-	if d.move != nil {
+	if d.Move != nil {
 		remedy = fmt.Sprintf("To move without it, add %q to without in the move block.", f.Name)
 	}
-	return diag.Errorf(cmp.Or(f.At, d.in.Range), "Setting of another platform", "%s is a setting of %s, and %s would "+
-		"ignore it. %s\n\n%s", f.Name, f.block, d.address, f.Says, remedy)
+	return diag.Errorf(cmp.Or(f.At, d.In.Range), "Setting of another platform", "%s is a setting of %s, and %s would "+
+		"ignore it. %s\n\n%s", f.Name, f.block, d.Address, f.Says, remedy)
 }

@@ -10,7 +10,7 @@ import (
 
 // uncheckedStart returns the note for a new app that takes clients from another one before it may be ready.
 func (r Resource) uncheckedStart(s State) []string {
-	secondSide := r.written != nil && r.written.move != nil
+	secondSide := r.Written != nil && r.Written.Move != nil
 	if !s.NoHealthCheck || r.exclusive || !s.Replacing && !secondSide {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (r Resource) idleSuccessor(s State, next Resource) []plan.Effect {
 	if !next.idle || s.Running == 0 {
 		return nil
 	}
-	e := successorIdle.On("the last tasks of "+r.App.Name(), "it has instances = 0 on "+platformOf(next.id),
+	e := successorIdle.On("the last tasks of "+r.App.Name(), "it has instances = 0 on "+PlatformOf(next.ID),
 		"Raise instances, or stop the app first.")
 	if next.exclusive {
 		e = e.Waived()
@@ -49,13 +49,13 @@ type earlyStop struct {
 func (e earlyStop) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	startsOtherSide := func(p plan.Planned) bool {
 		other, _ := p.Spec.(Resource)
-		sameBlock := other.written != nil && other.written.in.Addr == e.block
+		sameBlock := other.Written != nil && other.Written.In.Addr == e.block
 		return sameBlock && !other.idle && (p.Change.Action == plan.Create || p.Change.Starts)
 	}
 	if !slices.ContainsFunc(q.Planned, startsOtherSide) {
 		return nil
 	}
-	return []plan.Effect{sideStopsEarly.On("the last tasks on "+platformOf(e.id),
+	return []plan.Effect{sideStopsEarly.On("the last tasks on "+PlatformOf(e.id),
 		"the app has downtime until its other side serves",
 		"Start the other side first, and set instances = 0 in a second run.")}
 }

@@ -21,17 +21,17 @@ import (
 // hostCalls finds both kinds of calls for an app that leaves Mesos.
 type hostCalls struct {
 	next    Resource
-	origins []origin
+	origins []Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	sh := &shipment{Resource: h.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	c := caller{declaration: h.next.written, start: h.next.start()}
+	c := caller{Declaration: h.next.Written, start: h.next.Start()}
 	if placer, tells := h.next.App.(Placer); tells {
 		c.after = placer.Hosts(q, lane)
 	}
-	for _, p := range c.callee().Ports {
+	for _, p := range c.Callee().Ports {
 		c.ports = append(c.ports, p.Host.V, p.Container.V)
 	}
 	for _, old := range oldSides(q, h.next, h.origins) {
@@ -56,8 +56,8 @@ func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if !tells {
 		return nil
 	}
-	c := caller{declaration: j.next.written, after: placer.Hosts(q, lane)}
-	c.before = slices.Sorted(maps.Keys(c.in.World.Hosts))
+	c := caller{Declaration: j.next.Written, after: placer.Hosts(q, lane)}
+	c.before = slices.Sorted(maps.Keys(c.In.World.Hosts))
 	if starter, tells := j.next.Job.(Starter); tells {
 		c.start = starter.Starts("")
 	}
@@ -65,13 +65,13 @@ func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 }
 
 // portsOn returns the ports that an old app has on a host, with or without declaring them.
-func (sh *shipment) portsOn(host string, old origin) []int {
+func (sh *shipment) portsOn(host string, old Origin) []int {
 	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
 	ports := providers.Map(listening, func(l transfer.Listener) int { return l.Port })
-	endpoints, _ := old.App.Endpoints(sh.ask(old.lane)) // the plan names the hosts that it couldn't check
+	endpoints, _ := old.App.Endpoints(sh.ask(old.Lane)) // the plan names the hosts that it couldn't check
 	for _, e := range endpoints {
 		name, digits, _ := net.SplitHostPort(e.Address)
-		if port, err := strconv.Atoi(digits); err == nil && sh.written.in.World.Hosts[host].Is(name) {
+		if port, err := strconv.Atoi(digits); err == nil && sh.Written.In.World.Hosts[host].Is(name) {
 			ports = append(ports, port)
 		}
 	}
@@ -86,17 +86,17 @@ var oldHostCalled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // callsTo names the fields of declared workloads that have a host with one of its ports.
 func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects []plan.Effect) {
-	declared := h.next.written.in.World.Hosts[host]
+	declared := h.next.Written.In.World.Hosts[host]
 	for _, f := range q.Once("fields with ports", func() any { return fieldsWithPorts(q.Declared) }).([]field) {
 		has := func(names ...string) bool {
-			return f.hasAddress(func(name string, port int) bool {
+			return f.HasAddress(func(name string, port int) bool {
 				return slices.Contains(ports, port) && slices.Contains(names, name)
 			})
 		}
-		e := oldHostCalled.On(fmt.Sprintf("%s of %s", f.name, f.of),
+		e := oldHostCalled.On(fmt.Sprintf("%s of %s", f.Name, f.of),
 			"it has the address of this app on "+host+", which ends with the move",
 			"First call a declared port of the app, by its name in DNS or by a route with listen.")
-		switch stays := f.onMesos && f.of != h.next.written.in.Addr; {
+		switch stays := f.onMesos && f.of != h.next.Written.In.Addr; {
 		case has(declared.Names()...), stays && (has(hostVariables...) || has(bridgeNames...)):
 			effects = append(effects, e)
 		case stays && has(loopbackNames...):
@@ -109,20 +109,20 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 
 // field is a text of a workload.
 type field struct {
-	text
+	Text
 	of      plan.Addr
 	onMesos bool
 }
 
 func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 	for _, r := range rs {
-		d := writtenOf(r)
-		if d == nil || d.move != nil {
+		d := WrittenOf(r)
+		if d == nil || d.Move != nil {
 			continue
 		}
-		for _, t := range withAssignments(d.ownTexts()) {
-			if t.hasAddress(func(_ string, port int) bool { return port != 0 }) {
-				fields = append(fields, field{t, d.in.Addr, d.onMesos()})
+		for _, t := range withAssignments(d.OwnTexts()) {
+			if t.HasAddress(func(_ string, port int) bool { return port != 0 }) {
+				fields = append(fields, field{t, d.In.Addr, d.OnMesos()})
 			}
 		}
 	}
@@ -132,13 +132,13 @@ func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 var assignment = regexp.MustCompile(`\b(\w+_(?:HOST|HOSTNAME|ADDR|ADDRESS|SERVER|PORT))=["']?(?:\$\{?)?([\w.-]+)`)
 
 // withAssignments adds the hosts that a command line assigns to variables, as in DB_HOST=$HOST, with their ports.
-func withAssignments(texts []text) []text {
+func withAssignments(texts []Text) []Text {
 	for _, t := range texts {
-		for _, m := range assignment.FindAllStringSubmatch(t.value, -1) {
-			texts = append(texts, text{name: "env." + m[1], at: t.at, value: m[2]})
+		for _, m := range assignment.FindAllStringSubmatch(t.Value, -1) {
+			texts = append(texts, Text{Name: "env." + m[1], At: t.At, Value: m[2]})
 		}
 	}
-	return withPorts(texts)
+	return WithPorts(texts)
 }
 
 var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
@@ -148,15 +148,15 @@ var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
 func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
-	routes := q.Once("limited routes", func() any { return limitedRoutes(Callees(q.Declared)) }).([]limitedRoute)
+	routes := q.Once("limited routes", func() any { return LimitedRoutes(Callees(q.Declared)) }).([]LimitedRoute)
 	for _, r := range routes {
-		admits := func(host string) bool { return table.Admits(r.networks, c.in.World.Hosts[host].IP()) }
+		admits := func(host string) bool { return table.Admits(r.Networks, c.In.World.Hosts[host].IP()) }
 		refused := slices.DeleteFunc(slices.Clone(c.after), admits)
-		if r.app == c.in.Addr || len(refused) == 0 || !slices.ContainsFunc(c.before, admits) {
+		if r.App == c.In.Addr || len(refused) == 0 || !slices.ContainsFunc(c.before, admits) {
 			continue
 		}
-		for _, t := range providers.Filter(c.ownTexts(), r.isCalledIn) {
-			e := callRefused.On(fmt.Sprintf("its calls to %s in %s", r.app, t.name),
+		for _, t := range providers.Filter(c.OwnTexts(), r.IsCalledIn) {
+			e := callRefused.On(fmt.Sprintf("its calls to %s in %s", r.App, t.Name),
 				"that route doesn't admit "+diag.Listed(refused, 3),
 				"First add the new nodes to the networks of the route, and apply.")
 			if !slices.ContainsFunc(effects, e.Equal) {

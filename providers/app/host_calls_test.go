@@ -26,13 +26,13 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 	}}
 	declare := func(address plan.Addr, host, command string) Resource {
 		body := providers.Body{Attrs: map[string]providers.Value{"command": {Value: cty.StringVal(command)}}}
-		written := &declaration{in: providers.Instance{Addr: address, World: world, Body: body}}
+		written := &Declaration{In: providers.Instance{Addr: address, World: world, Body: body}}
 		return resourceOf(placedOn{newRelocation(), host}, "swarm.main:a", written)
 	}
 	var port providers.Body
 	port.Block("route", providers.Body{Attrs: map[string]providers.Value{
 		"listen": {Value: cty.NumberIntVal(81)}, "networks": {Value: cty.StringVal("10.0.0.0/24")}}})
-	old := origin{Resource: resourceOf(newRelocation(), "marathon.main:/web", nil)}
+	old := Origin{Resource: resourceOf(newRelocation(), "marathon.main:/web", nil)}
 	for _, c := range []struct{ node, calls, calledAt, want string }{
 		{"w1", "lb:81", "10.0.0.1:80", ""},
 		{"w2", "lb:82", "10.0.0.2:31080", ""},
@@ -44,10 +44,10 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 		{"a1", "", "a1:31080", ""},
 	} {
 		other := declare("app.other", "a1", c.calledAt)
-		other.written.in.Body.Block("port", port, "http")
+		other.Written.In.Body.Block("port", port, "http")
 		q := &plan.Inquiry{Declared: []*plan.Resource{{Addr: "app.other", Spec: other}},
 			Missing: map[string][]plan.Query{}}
-		effects := hostCalls{declare("app.web", c.node, c.calls), []origin{old}}.Effects(q, "")
+		effects := hostCalls{declare("app.web", c.node, c.calls), []Origin{old}}.Effects(q, "")
 		if got := strings.Join(providers.Map(effects, plan.Effect.Name), "; "); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}

@@ -23,8 +23,8 @@ func askContents(v Volume) steps.Output {
 [ -e "$p" ] || exit 0
 [ ! -d "$p" ] || [ -n "$(ls -A "$p" | head -n 1)" ] || { echo %s; exit 0; }
 echo files
-`, steps.Quote(v.place().Dir), emptyDirectory)
-	if v.Data.V != sharedData {
+`, steps.Quote(v.Place().Dir), emptyDirectory)
+	if v.Data.V != SharedData {
 		script += `[ "$(find -H "$p" | head -n 1001 | wc -l)" -gt 1000 ] ||
 find -H "$p" -type f -size -2048 -exec cksum {} + | LC_ALL=C sort | cksum
 `
@@ -35,13 +35,13 @@ find -H "$p" -type f -size -2048 -exec cksum {} + | LC_ALL=C sort | cksum
 // otherFiles finds the expected volumes whose files differ between the hosts of an app on Mesos and its new nodes.
 type otherFiles struct {
 	next    Resource
-	origins []origin
+	origins []Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (o otherFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	placer, tells := o.next.App.(Placer)
-	volumes := comparedVolumes(o.next.volumes)
+	volumes := comparedVolumes(o.next.Volumes)
 	if !tells || len(volumes) == 0 {
 		return nil
 	}
@@ -69,9 +69,9 @@ func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	if !tells {
 		return nil
 	}
-	for _, v := range comparedVolumes(providers.Map(o.next.volumes, JobVolume.AsVolume)) {
+	for _, v := range comparedVolumes(providers.Map(o.next.Volumes, JobVolume.AsVolume)) {
 		nodes := placer.Hosts(q, lane)
-		old := providers.Filter(slices.Sorted(maps.Keys(o.next.written.in.World.Hosts)), func(host string) bool {
+		old := providers.Filter(slices.Sorted(maps.Keys(o.next.Written.In.World.Hosts)), func(host string) bool {
 			return !slices.Contains(nodes, host) && contentsOn(q, host, v) != ""
 		})
 		effects = append(effects, compareFiles(q, v, old, nodes)...)
@@ -81,7 +81,7 @@ func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 
 func comparedVolumes(volumes []Volume) []Volume {
 	return providers.Filter(ExpectedVolumes(volumes), func(v Volume) bool {
-		return HoldsData(v.Host.V) && v.place().Dir != "/"
+		return HoldsData(v.Host.V) && v.Place().Dir != "/"
 	})
 }
 
@@ -114,7 +114,7 @@ func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect 
 	var empty, different []string
 	for _, host := range nodes {
 		switch text := contents(host); {
-		case text == "" || slices.Contains(known, text) || ChangesPath(q, host, v.place().Dir):
+		case text == "" || slices.Contains(known, text) || ChangesPath(q, host, v.Place().Dir):
 		case text == emptyDirectory:
 			empty = append(empty, host)
 		default:
@@ -122,7 +122,7 @@ func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect 
 		}
 	}
 	const remedy = "First put the same files on these nodes."
-	files := fmt.Sprintf("the files in %s on %s", v.place().Dir, diag.Listed(old, 5))
+	files := fmt.Sprintf("the files in %s on %s", v.Place().Dir, diag.Listed(old, 5))
 	switch {
 	case empty != nil:
 		return []plan.Effect{emptyOnNewNode.On(files, "that directory is empty on "+diag.Listed(empty, 5), remedy)}

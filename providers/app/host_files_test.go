@@ -35,8 +35,8 @@ func TestNewNodeHasOtherFiles(t *testing.T) {
 		{"", "deny", empty, "that directory is empty on w1data-loss"},
 		{"", "deny", missing, ""},
 		{"", empty, "allow", ""},
-		{sharedData, "order 1", "order 2", ""},
-		{sharedData, "order 1", empty, "that directory is empty on w1data-loss"},
+		{SharedData, "order 1", "order 2", ""},
+		{SharedData, "order 1", empty, "that directory is empty on w1data-loss"},
 	} {
 		v := Volume{Host: providers.Attr[string]{V: dir, Set: true}, Data: providers.Attr[string]{V: c.data}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"a1": contents(v, c.old), "w1": contents(v, c.next)}}

@@ -88,8 +88,8 @@ const AnyPort = "a port of the host"
 var everywhere = []string{"HOME", "HOSTNAME", "PATH"}
 
 // accept returns the app on its platform, with the corrections that its images need.
-func (d *declaration) accept(in *providers.Instance, s *Spec) (App, diag.List) {
-	p := d.platform.(AppPlatform)
+func (d *Declaration) accept(in *providers.Instance, s *Spec) (App, diag.List) {
+	p := d.Platform.(AppPlatform)
 	a, ds := p.Accept(in, s)
 	if ds.HasErrors() {
 		return nil, ds
@@ -115,8 +115,8 @@ func (s *Spec) fitImages(in *providers.Instance, w Definition) (*Spec, bool, dia
 }
 
 // acceptJob is like accept.
-func (d *declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.List) {
-	p := d.platform.(JobPlatform)
+func (d *Declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.List) {
+	p := d.Platform.(JobPlatform)
 	j, ds := p.AcceptJob(in, s)
 	if ds.HasErrors() {
 		return nil, ds
@@ -276,8 +276,8 @@ func (f *fitting) variables() {
 	}
 }
 
-// start returns what the platform gives the first container, as far as it tells.
-func (r Resource) start() Start {
+// Start returns what the platform gives the first container, as far as it tells.
+func (r Resource) Start() Start {
 	if s, tells := r.App.(Starter); tells {
 		return s.Starts("")
 	}

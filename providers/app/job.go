@@ -63,9 +63,9 @@ func (ks expander) expandJob(in *providers.Instance, s *JobSpec) (providers.Expa
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, written: d}
+	m := managed{kind: Jobs, ID: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, Written: d}
 	alone := s.Schedule != nil && !s.Schedule.Concurrent.Or(true)
-	r := resource(in, d.platform, JobResource{Job: j, managed: m, alone: alone, volumes: s.Volumes})
+	r := resource(in, d.Platform, JobResource{Job: j, managed: m, alone: alone, Volumes: s.Volumes})
 	s.guard(r)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
 }
@@ -75,7 +75,7 @@ type JobResource struct {
 	Job Job
 	managed
 	alone   bool // a run doesn't start while another is active
-	volumes []JobVolume
+	Volumes []JobVolume
 }
 
 var (

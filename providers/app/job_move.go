@@ -44,17 +44,17 @@ func active(s State, _ time.Time) string {
 // takeOver puts the end of the schedules on other platforms before the operations of a change.
 func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 	for _, claim := range in.Predecessors {
-		from := platformOf(claim.ID)
+		from := PlatformOf(claim.ID)
 		removal, isJob := claim.Removal.Spec.(JobResource)
-		if !isJob || from == platformOf(r.id) || !c.IsChange() || c.Refusal != nil {
+		if !isJob || from == PlatformOf(r.ID) || !c.IsChange() || c.Refusal != nil {
 			continue
 		}
 		old, lane := removal.Job, claim.Removal.Lane
 		switch s := old.Compare(plan.Input{Facts: in.Lanes[lane]}); {
 		case s.Unread != "" && !s.Abandoned:
 			return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The job could run twice unless "+
-				"its schedule on %s stops first, but %s doesn't answer: %s.", from, s.platform(), s.Unread)}
-		case !s.Exists || s.Declared || r.foreign(s):
+				"its schedule on %s stops first, but %s doesn't answer: %s.", from, s.PlatformName(), s.Unread)}
+		case !s.Exists || s.Declared || r.Foreign(s):
 			continue
 		case s.History.Lags:
 			c.Notes = append(c.Notes, "the move can miss one run: on "+from+", its runs start up to a minute late")
@@ -71,12 +71,12 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 		c.Ops = append([]plan.Operation{steps.Delegate{What: "stop the schedule on " + from, Lane: lane,
 			Ops: []plan.Operation{quiet, old.Pause()}}}, c.Ops...)
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s; the schedule changes sides between two runs",
-			from, platformOf(r.id)))
+			from, PlatformOf(r.ID)))
 		c.Effects = append(c.Effects, r.declaredData()...)
-		if r.written != nil {
-			c.Notes = append(c.Notes, r.written.differences(from)...)
+		if r.Written != nil {
+			c.Notes = append(c.Notes, r.Written.differences(from)...)
 			c.Notes = append(c.Notes, "apply starts no run there; try one with: clusterform job run "+r.Job.Name())
-			c.Finders = append(c.Finders, r.written.mover.JobArrival(r)...)
+			c.Finders = append(c.Finders, r.Written.mover.JobArrival(r)...)
 		}
 	}
 	return c
@@ -84,7 +84,7 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 
 // handOver completes the removal of a job that has moved to another platform.
 func (r JobResource) handOver(c plan.Change, next JobResource) plan.Change {
-	c.Why = []string{fmt.Sprintf("it has moved to %s; its active runs finish first", platformOf(next.id))}
+	c.Why = []string{fmt.Sprintf("it has moved to %s; its active runs finish first", PlatformOf(next.ID))}
 	c.Ops = append([]plan.Operation{r.Job.Pause(), await(r.Job, "the last runs of "+r.Job.Name(), active)}, c.Ops...)
 	c.Risk = plan.Risk{}
 	return c

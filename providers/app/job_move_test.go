@@ -20,8 +20,8 @@ func TestMovedJobNamesItsData(t *testing.T) {
 	volume := func(host string, readOnly bool) JobVolume {
 		return JobVolume{Host: providers.Attr[string]{V: host}, ReadOnly: providers.Attr[bool]{V: readOnly}}
 	}
-	job := JobResource{managed: managed{id: claimID("kubernetes.main", "report")},
-		volumes: []JobVolume{volume("/srv/in", true), volume("/srv/out", false), volume("/run/lock", false)}}
+	job := JobResource{managed: managed{ID: claimID("kubernetes.main", "report")},
+		Volumes: []JobVolume{volume("/srv/in", true), volume("/srv/out", false), volume("/run/lock", false)}}
 	old := plan.Claim{ID: claimID("metronome.main", "report")}
 	removal := &plan.Resource{Spec: JobResource{Job: idleJob{}}}
 	in := plan.Input{Predecessors: []plan.Orphan{{Claim: old, Removal: removal}}}
@@ -39,7 +39,7 @@ type silentJob struct{ idleJob }
 func (silentJob) Compare(plan.Input) State { return State{Asked: true, Unread: "connection refused"} }
 
 func TestMovedJobWaitsForItsOldPlatform(t *testing.T) {
-	job := JobResource{managed: managed{id: claimID("kubernetes.main", "report")}}
+	job := JobResource{managed: managed{ID: claimID("kubernetes.main", "report")}}
 	old := plan.Orphan{Claim: plan.Claim{ID: claimID("metronome.main", "report")},
 		Removal: &plan.Resource{Spec: JobResource{Job: silentJob{}}}}
 	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Orphan{old}})
@@ -55,7 +55,7 @@ func (lateJob) Compare(plan.Input) State {
 }
 
 func TestMovedJobNamesALateRun(t *testing.T) {
-	job := JobResource{managed: managed{id: claimID("kubernetes.main", "report")}}
+	job := JobResource{managed: managed{ID: claimID("kubernetes.main", "report")}}
 	old := plan.Orphan{Claim: plan.Claim{ID: claimID("metronome.main", "report")},
 		Removal: &plan.Resource{Spec: JobResource{Job: lateJob{}}}}
 	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Orphan{old}})

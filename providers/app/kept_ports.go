@@ -11,7 +11,7 @@ func keptPorts(rs []*plan.Resource) map[string]bool {
 	kept := map[string]bool{}
 	for _, c := range Callees(rs) {
 		for _, p := range c.Ports {
-			if writtenOf(c.Resources[0]).keepsPort(p.Service.V) {
+			if WrittenOf(c.Resources[0]).keepsPort(p.Service.V) {
 				kept[PortKey(p.Service.V)] = true
 			}
 			for _, r := range p.Routes {
@@ -23,12 +23,12 @@ func keptPorts(rs []*plan.Resource) map[string]bool {
 }
 
 // isKept reports whether a finding only mentions such ports. The report drops it too.
-func (d *declaration) isKept(f Finding, t translation) bool {
+func (d *Declaration) isKept(f Finding, t Translation) bool {
 	if !f.mention || d.keptPorts == nil {
 		return false
 	}
 	var keys []string
-	for _, k := range d.kinds {
+	for _, k := range d.Kinds {
 		for _, m := range k.Mentions {
 			if m.Keys != nil && m.Pattern.String() == f.Key {
 				keys = append(keys, d.keysIn(f.Name, m, t)...)
@@ -39,12 +39,12 @@ func (d *declaration) isKept(f Finding, t translation) bool {
 }
 
 // keysIn returns the keys of the addresses in a field.
-func (d *declaration) keysIn(field string, m Mention, t translation) (keys []string) {
-	for _, text := range d.texts(t) {
-		if text.name != field {
+func (d *Declaration) keysIn(field string, m Mention, t Translation) (keys []string) {
+	for _, text := range d.Texts(t) {
+		if text.Name != field {
 			continue
 		}
-		_, rest := d.lookUp(text)
+		_, rest := d.LookUp(text)
 		for _, match := range m.Pattern.FindAllStringSubmatch(rest, -1) {
 			keys = append(keys, m.Keys(match)...)
 		}

@@ -37,7 +37,7 @@ func DeployedBy(s plan.Spec) (d Deployed, ok bool) {
 }
 
 func (r Resource) deployed() Deployed {
-	d := Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
+	d := Deployed{Platform: PlatformOf(r.ID), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
 	if l, shows := r.App.(Labeller); shows {
 		d.App = l.Shown()
 	}
@@ -118,8 +118,8 @@ func (e declaredPort) unprotectedBy(server string, except ...string) diag.List {
 
 func (e declaredPort) read() table.Labels { return table.Settings{}.ReadLabels(e.labels, e.index, 0) }
 
-// labelFindings says what becomes of each label for a proxy, and of each service port, when an app moves.
-func labelFindings(whole providers.Body) (out []Finding) {
+// LabelFindings says what becomes of each label for a proxy, and of each service port, when an app moves.
+func LabelFindings(whole providers.Body) (out []Finding) {
 	s := new(Spec)
 	if providers.Decode(whole, s).HasErrors() {
 		return nil // translate reports it

@@ -26,7 +26,7 @@ var (
 
 // caller is a workload that moves from some hosts to others.
 type caller struct {
-	*declaration
+	*Declaration
 	start         Start
 	before, after []string
 	ports         []int // its own
@@ -35,11 +35,11 @@ type caller struct {
 // brokenCalls names its calls that don't arrive from the new hosts.
 func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
 	effects := c.refusedCalls(q)
-	for _, t := range withAssignments(c.ownTexts()) {
-		for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
+	for _, t := range withAssignments(c.OwnTexts()) {
+		for _, m := range AddressInText.FindAllStringSubmatch(t.Value, -1) {
 			port, _ := strconv.Atoi(m[2])
 			e, breaks := c.localCall(q, strings.ToLower(m[1]), port)
-			e.Object += " in " + t.name
+			e.Object += " in " + t.Name
 			if breaks && !slices.ContainsFunc(effects, e.Equal) {
 				effects = append(effects, e)
 			}
@@ -90,8 +90,8 @@ func (c caller) holdersOf(q *plan.Inquiry, port int) (staying, moved bool) {
 	for _, other := range q.Once("callees", func() any { return Callees(q.Declared) }).([]Callee) {
 		if slices.ContainsFunc(other.Ports, func(p Port) bool { return p.Host.V == port }) {
 			for _, r := range other.Resources {
-				staying = staying || writtenOf(r).onMesos()
-				moved = moved || writtenOf(r).address == c.address
+				staying = staying || WrittenOf(r).OnMesos()
+				moved = moved || WrittenOf(r).Address == c.Address
 			}
 		}
 	}
@@ -144,10 +144,10 @@ func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {
 			return !slices.ContainsFunc(kept, func(names map[string]bool) bool { return !names[name] })
 		})
 	}
-	for _, t := range c.ownTexts() {
-		passed := t.name == "command" || strings.HasPrefix(t.name, "env.")
-		if passed && t.hasAddress(func(name string, _ int) bool { return lost[name] }) {
-			effects = append(effects, hostsFileLost.On("a host name in "+t.name, "possibly: its agents have it in "+
+	for _, t := range c.OwnTexts() {
+		passed := t.Name == "command" || strings.HasPrefix(t.Name, "env.")
+		if passed && t.HasAddress(func(name string, _ int) bool { return lost[name] }) {
+			effects = append(effects, hostsFileLost.On("a host name in "+t.Name, "possibly: its agents have it in "+
 				"/etc/hosts, which doesn't move; make sure that a name server knows it", ""))
 		}
 	}

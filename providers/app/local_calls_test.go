@@ -37,9 +37,9 @@ func TestMoveBreaksCallsToItsOwnHost(t *testing.T) {
 		{onHost, "get http://mail/", ""},
 		{onHost, "get ledger:5432", "a host name in command"},
 	} {
-		d := new(declaration)
-		d.in.Body.Set("command", cty.StringVal(c.command), "")
-		moving := caller{declaration: d, start: c.start, before: []string{"a1"}, after: []string{"w1"}, ports: []int{82}}
+		d := new(Declaration)
+		d.In.Body.Set("command", cty.StringVal(c.command), "")
+		moving := caller{Declaration: d, start: c.start, before: []string{"a1"}, after: []string{"w1"}, ports: []int{82}}
 		effects := moving.brokenCalls(&plan.Inquiry{Known: known})
 		got := providers.Map(effects, func(e plan.Effect) string { return e.Object })
 		if strings.Join(got, "; ") != c.want {

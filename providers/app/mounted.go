@@ -16,7 +16,7 @@ func mountedPaths(declared []*plan.Resource) plan.JointEffects {
 	users := map[string][]string{}
 	for _, r := range declared {
 		a, _ := r.Spec.(Resource)
-		for _, v := range providers.Filter(a.volumes, func(v Volume) bool { return v.Host.Set }) {
+		for _, v := range providers.Filter(a.Volumes, func(v Volume) bool { return v.Host.Set }) {
 			source := path.Clean(v.Host.V)
 			users[source] = append(users[source], string(r.Addr))
 		}

@@ -25,7 +25,7 @@ type Mover interface {
 	// NoteAgents adds to the change of a declared app the notes about the hosts that it leaves.
 	NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change
 	// Arrival and JobArrival return the finders for a workload that starts on another platform.
-	Arrival(r Resource, origins []origin) []plan.EffectFinder
+	Arrival(r Resource, origins []Origin) []plan.EffectFinder
 	JobArrival(JobResource) []plan.EffectFinder
 	// Departure returns those for an app that is deleted in favour of another.
 	Departure(old, next Resource) []plan.EffectFinder
@@ -75,7 +75,7 @@ func (m *Move) share() int {
 }
 
 // check returns the kind of the second platform.
-func (m *Move) check(ks kinds, in *providers.Instance, s *Spec) (Kind, diag.List) {
+func (m *Move) check(ks Kinds, in *providers.Instance, s *Spec) (Kind, diag.List) {
 	_, kind, ds := ks.platform(in, m.To)
 	switch {
 	case m.To.V.ID == s.Platform.V.ID:
@@ -96,23 +96,23 @@ func (m *Move) checkShares(sides []*plan.Resource) diag.List {
 		if own.unproxied && !other.unproxied && own.share > 0 {
 			return diag.Errorf(m.Traffic.Place(m.Range), "Traffic can't be shared", "%s serves the routes of the app "+
 				"itself, so proxies send it nothing. Give the other platform all of their traffic, and move the "+
-				"clients by changing the address of the route's host name.", platformOf(own.id))
+				"clients by changing the address of the route's host name.", PlatformOf(own.ID))
 		}
 	}
 	return nil
 }
 
 // moved returns the resource of the app on its second platform.
-func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
-	in, at := d.in, nested(d.in.Body, moveBlock)
+func (d *Declaration) moved(m *Move) (*plan.Resource, diag.List) {
+	in, at := d.In, nested(d.In.Body, moveBlock)
 	own := in.Body.Blocks[at].Body
 	in.Body = overridden(in.Body, own)
 	in.Body.Attrs["platform"] = own.Attrs["to"]
 	in.Body.Blocks = slices.Delete(in.Body.Blocks, at, at+1)
-	side, _ := expander{d.kinds, d.mover}.declare(&in, m.To) // Move.check has found the platform
+	side, _ := expander{d.Kinds, d.mover}.declare(&in, m.To) // Move.check has found the platform
 	written := *m
 	written.body = own
-	side.other, side.move = d.kind, &written
+	side.Other, side.Move = d.Kind, &written
 	r, _, ds := side.app(in.Addr, m.share())
 	for _, p := range m.Ports {
 		for _, route := range p.Routes {
@@ -127,14 +127,14 @@ func (d *declaration) moved(m *Move) (*plan.Resource, diag.List) {
 	return r, ds
 }
 
-// firstSide returns the app that has the move block, if the resource is its second side.
-func (r Resource) firstSide(q *plan.Inquiry) (_ *plan.Resource, found bool) {
-	if r.written.move == nil {
+// FirstSide returns the app that has the move block, if the resource is its second side.
+func (r Resource) FirstSide(q *plan.Inquiry) (_ *plan.Resource, found bool) {
+	if r.Written.Move == nil {
 		return nil, false
 	}
 	return providers.First(q.Declared, func(other *plan.Resource) bool {
 		_, isApp := other.Spec.(Resource)
-		return isApp && other.Addr == r.written.in.Addr
+		return isApp && other.Addr == r.Written.In.Addr
 	})
 }
 
@@ -142,7 +142,7 @@ func (r Resource) firstSide(q *plan.Inquiry) (_ *plan.Resource, found bool) {
 func IsSecondSide(q *plan.Inquiry, id string) bool {
 	return slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
 		declared, isApp := r.Spec.(Resource)
-		return isApp && declared.id == id && declared.written.move != nil
+		return isApp && declared.ID == id && declared.Written.Move != nil
 	})
 }
 
@@ -155,7 +155,7 @@ func shareRoutes(first, second *plan.Resource) {
 		if e.declared == nil || r.unproxied || at >= 0 && r.ports[at].declared != nil {
 			continue
 		}
-		e.platform, e.claim, e.share = platformOf(r.id), r.id, r.share
+		e.platform, e.claim, e.share = PlatformOf(r.ID), r.ID, r.share
 		if at >= 0 {
 			r.ports[at] = e
 		} else {
@@ -174,21 +174,21 @@ type moving struct {
 	unproxied           bool     // its platform serves its routes; see SelfRouted
 	ownAddresses        []string // of these routes
 	overlaps            bool     // its block says that it may run twice
-	volumes             []Volume
-	node                *providers.Host // that has the volumes of a Keeper; nil for none
+	Volumes             []Volume
+	Node                *providers.Host // that has the volumes of a Keeper; nil for none
 }
 
 // awaitsRemoval reports whether its predecessor is removed before it starts. With a copy, its own step stops that one.
-func (m moving) awaitsRemoval() bool { return m.exclusive && (m.node == nil || !m.copies()) }
+func (m moving) awaitsRemoval() bool { return m.exclusive && (m.Node == nil || !m.Copies()) }
 
-// platformOf returns the address of the platform in the id of a claim.
-func platformOf(id string) string {
+// PlatformOf returns the address of the platform in the id of a claim.
+func PlatformOf(id string) string {
 	address, _, _ := strings.Cut(id, ":")
 	return address
 }
 
-// typeOf returns the type of the block with an address.
-func typeOf(address string) string {
+// TypeOf returns the type of the block with an address.
+func TypeOf(address string) string {
 	parts := plan.Addr(address).Parts()
 	return parts[max(0, len(parts)-2)]
 }
@@ -198,26 +198,26 @@ func typeOf(address string) string {
 func (m managed) yields(in plan.Input) bool {
 	switch next := in.Successor.(type) {
 	case Resource:
-		return next.exclusive || platformOf(next.id) != platformOf(m.id)
+		return next.exclusive || PlatformOf(next.ID) != PlatformOf(m.ID)
 	case JobResource:
-		return platformOf(next.id) != platformOf(m.id)
+		return PlatformOf(next.ID) != PlatformOf(m.ID)
 	}
 	return false
 }
 
 // arrival completes the creation of an app that comes from another platform.
 func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
-	if c.Action != plan.Create || r.written == nil {
+	if c.Action != plan.Create || r.Written == nil {
 		return c
 	}
-	here, from := platformOf(r.id), ""
+	here, from := PlatformOf(r.ID), ""
 	for _, old := range in.Predecessors {
-		if platformOf(old.ID) != here {
-			from = platformOf(old.ID)
+		if PlatformOf(old.ID) != here {
+			from = PlatformOf(old.ID)
 		}
 	}
 	switch {
-	case r.written.move != nil:
+	case r.Written.Move != nil:
 		c.Why = append(c.Why, fmt.Sprintf("the app also runs on %s now; once it is healthy there, it gets %d%% of "+
 			"the traffic", here, r.share))
 		c.Effects = append(c.Effects, r.declaredData()...)
@@ -233,23 +233,23 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 		c.Why = append(c.Why, fmt.Sprintf("it moves from %s to %s, and gets the traffic once it is healthy",
 			from, here))
 	}
-	if r.unscaled && (r.written.move != nil || typeOf(from) != typeOf(here) && r.needsInstances(in)) {
+	if r.unscaled && (r.Written.Move != nil || TypeOf(from) != TypeOf(here) && r.needsInstances(in)) {
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app doesn't set instances, so "+
 			"the move to %s could change its number of tasks. Set instances; clusterform app list shows the "+
 			"number.", here)}
 	}
-	c.Finders = append(c.Finders, r.written.mover.Arrival(r, originsOf(in))...)
-	c.Notes = slices.Concat(c.Notes, r.written.differences(from))
+	c.Finders = append(c.Finders, r.Written.mover.Arrival(r, OriginsOf(in))...)
+	c.Notes = slices.Concat(c.Notes, r.Written.differences(from))
 	return c
 }
 
 // needsInstances reports whether a move could change the number of tasks of an app that doesn't declare it.
 func (r Resource) needsInstances(in plan.Input) bool {
-	if r.copies() { // it scales the old app to 0, where that would stay if the move is given up
+	if r.Copies() { // it scales the old app to 0, where that would stay if the move is given up
 		return true
 	}
-	return slices.ContainsFunc(originsOf(in), func(o origin) bool {
-		s := o.state
+	return slices.ContainsFunc(OriginsOf(in), func(o Origin) bool {
+		s := o.State
 		return !s.Asked || s.Unread != "" || s.Exists && s.Instances != 1
 	})
 }
@@ -260,7 +260,7 @@ func (r Resource) unprotected(s State, next Resource) []plan.Effect {
 	if !next.unproxied || len(s.Restrictions) == 0 {
 		return nil
 	}
-	return []plan.Effect{SelfServed("the routes of "+r.App.Name(), platformOf(next.id), s.Restrictions)}
+	return []plan.Effect{SelfServed("the routes of "+r.App.Name(), PlatformOf(next.ID), s.Restrictions)}
 }
 
 var servedByIngress = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
@@ -275,28 +275,28 @@ func SelfServed(route, platform string, lost []string) plan.Effect {
 
 // departure completes the removal of an app that next replaces.
 func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
-	there := next.App.Name() + " on " + platformOf(next.id)
+	there := next.App.Name() + " on " + PlatformOf(next.ID)
 	// An adopted app isn't removed, so it keeps running beside its successor.
 	besideNext := c.Action == plan.Delete || c.Action == plan.Forget && !s.Declared
 	switch {
 	case next.exclusive && c.Action == plan.Unknown:
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app has overlap = false, so it "+
-			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.platform(), s.Unread)}
+			"must stop here before %s starts, but %s doesn't answer: %s.", there, s.PlatformName(), s.Unread)}
 	case besideNext && s.Alone && s.Running+s.Instances > 0 && !next.exclusive && !next.overlaps:
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app never runs twice on %s, "+
 			"but %s would start before it stops. Set overlap = false to stop it first, or overlap = true if both "+
-			"may run.", platformOf(r.id), there)}
+			"may run.", PlatformOf(r.ID), there)}
 	case c.Action != plan.Delete:
-	case next.copies():
+	case next.Copies():
 		c.Why = []string{"it stops for the copy, and is removed when " + there + " is healthy"}
 		c.Risk = plan.Risk{}
 	case next.exclusive:
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
 		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+
 			"if that fails, undo the change and apply again")
-	case next.unproxied && typeOf(platformOf(r.id)) != typeOf(platformOf(next.id)):
+	case next.unproxied && TypeOf(PlatformOf(r.ID)) != TypeOf(PlatformOf(next.ID)):
 		c.Why = []string{"it keeps running until " + there + " is healthy"}
-		c.Notes = append(c.Notes, "downtime for clients of the proxy: it sends no requests to "+platformOf(next.id)+
+		c.Notes = append(c.Notes, "downtime for clients of the proxy: it sends no requests to "+PlatformOf(next.ID)+
 			"; point the host names of the routes at that platform first")
 	default:
 		c.Why = []string{"it keeps running until " + there + " is healthy and has the traffic"}

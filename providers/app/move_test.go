@@ -24,12 +24,12 @@ func (a knownApp) Compare(plan.Input) State          { return a.state }
 // noHosts finds nothing on the hosts of a move.
 type noHosts struct{ Mover }
 
-func (noHosts) Arrival(Resource, []origin) []plan.EffectFinder { return nil }
+func (noHosts) Arrival(Resource, []Origin) []plan.EffectFinder { return nil }
 
 // leaving returns the removal of an app from Marathon, for one on Kubernetes.
 func leaving(s State, how moving) plan.Change {
-	old := Resource{App: knownApp{state: s}, managed: managed{id: claimID("marathon.main", "db"), gone: true}}
-	next := Resource{App: knownApp{}, managed: managed{id: claimID("kubernetes.main", "db")}, moving: how}
+	old := Resource{App: knownApp{state: s}, managed: managed{ID: claimID("marathon.main", "db"), gone: true}}
+	next := Resource{App: knownApp{}, managed: managed{ID: claimID("kubernetes.main", "db")}, moving: how}
 	return old.Diff(plan.Input{Successor: next, Owned: &plan.Claim{}})
 }
 
@@ -73,10 +73,10 @@ func TestMovedAppNeedsInstances(t *testing.T) {
 		"its platform is silent": {old: State{Asked: true, Unread: "timeout"}, isRefused: true},
 		"its host isn't read":    {isRefused: true},
 	} {
-		r := Resource{managed: managed{id: claimID("kubernetes.main", "db"), written: &declaration{mover: noHosts{}}}}
+		r := Resource{managed: managed{ID: claimID("kubernetes.main", "db"), Written: &Declaration{mover: noHosts{}}}}
 		r.unscaled = !c.set
 		if c.copies {
-			r.volumes = []Volume{{Data: providers.Attr[string]{V: copyData}}}
+			r.Volumes = []Volume{{Data: providers.Attr[string]{V: CopyData}}}
 		}
 		old := plan.Orphan{Claim: plan.Claim{ID: claimID("marathon.main", "db")},
 			Removal: &plan.Resource{Spec: Resource{App: knownApp{state: c.old}}}}
@@ -88,7 +88,7 @@ func TestMovedAppNeedsInstances(t *testing.T) {
 }
 
 func TestMoveNamesTheWaitForOtherApps(t *testing.T) {
-	r := Resource{managed: managed{id: claimID("kubernetes.main", "db"), written: &declaration{mover: noHosts{}}}}
+	r := Resource{managed: managed{ID: claimID("kubernetes.main", "db"), Written: &Declaration{mover: noHosts{}}}}
 	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{ID: claimID("marathon.main", "db")}}}}
 	for _, r.exclusive = range []bool{true, false} {
 		notes := strings.Join(r.arrival(plan.Change{Action: plan.Create}, in).Notes, "\n")

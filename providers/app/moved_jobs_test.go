@@ -32,7 +32,7 @@ func TestCopyNamesTheJobsThatKeepTheOldFiles(t *testing.T) {
 			body.Set("image", cty.StringVal(c.image), "")
 		}
 		var job JobResource
-		job.written = &declaration{in: providers.Instance{Body: body}}
+		job.Written = &Declaration{In: providers.Instance{Body: body}}
 		got := copies.Effects(&plan.Inquiry{Declared: []*plan.Resource{{Addr: "job.backup", Spec: job}}}, "")
 		if len(got) != c.want || c.want > 0 && got[0].Needs != plan.AllowInUse {
 			t.Errorf("%+v: got %v", c, got)
@@ -53,8 +53,8 @@ func TestMovedJobFindsAnEmptyDirectory(t *testing.T) {
 		world.Hosts[host] = &providers.Host{Name: host}
 		q.Known[host] = plan.Facts{askContents(v.AsVolume()).Key(): steps.OutputFact{Stdout: []byte(contents)}}
 	}
-	job := JobResource{Job: placedJob{}, volumes: []JobVolume{v}}
-	job.written = &declaration{in: providers.Instance{World: world}}
+	job := JobResource{Job: placedJob{}, Volumes: []JobVolume{v}}
+	job.Written = &Declaration{In: providers.Instance{World: world}}
 
 	got := otherJobFiles{job}.Effects(q, "")
 	if len(got) != 1 || got[0].Object != "the files in /srv/in on a1" || got[0].Needs != plan.AllowDataLoss {

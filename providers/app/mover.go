@@ -6,9 +6,9 @@ import "github.com/clusterform/clusterform/plan"
 type Hosts struct{}
 
 // Arrival implements app.Mover.
-func (Hosts) Arrival(r Resource, origins []origin) []plan.EffectFinder {
+func (Hosts) Arrival(r Resource, origins []Origin) []plan.EffectFinder {
 	finders := []plan.EffectFinder{bypassedVolumes{r, origins}, otherFiles{r, origins}}
-	if r.written.onMesos() { // on another Marathon, it keeps its network and may keep its agents
+	if r.Written.OnMesos() { // on another Marathon, it keeps its network and may keep its agents
 		return finders
 	}
 	return append(finders, undeclaredPorts{r, origins}, hostCalls{r, origins})
@@ -21,7 +21,7 @@ func (Hosts) JobArrival(r JobResource) []plan.EffectFinder {
 
 // Departure implements app.Mover.
 func (Hosts) Departure(old, next Resource) []plan.EffectFinder {
-	if next.copies() { // a copy ends the old task in its own step
+	if next.Copies() { // a copy ends the old task in its own step
 		return nil
 	}
 	return []plan.EffectFinder{unnamedVolumes{old, next}}

@@ -37,40 +37,40 @@ func Callees(rs []*plan.Resource) (out []Callee) {
 	index := map[plan.Addr]int{}
 	for _, r := range rs {
 		s, isApp := r.Spec.(Resource)
-		if !isApp || s.written == nil {
+		if !isApp || s.Written == nil {
 			continue
 		}
-		d := s.written
-		if _, seen := index[d.in.Addr]; !seen { // the second side of a move comes later
-			index[d.in.Addr] = len(out)
-			out = append(out, d.callee())
+		d := s.Written
+		if _, seen := index[d.In.Addr]; !seen { // the second side of a move comes later
+			index[d.In.Addr] = len(out)
+			out = append(out, d.Callee())
 		}
-		c := &out[index[d.in.Addr]]
-		c.Backends = append(c.Backends, table.Backend{Platform: d.address, App: s.App.Name(), Share: float64(s.share)})
+		c := &out[index[d.In.Addr]]
+		c.Backends = append(c.Backends, table.Backend{Platform: d.Address, App: s.App.Name(), Share: float64(s.share)})
 		c.Resources = append(c.Resources, r)
 	}
 	return out
 }
 
-// callee reads the block as other platforms would get it, so that the result is the same before and after a move. The
+// Callee reads the block as other platforms would get it, so that the result is the same before and after a move. The
 // block has been accepted, so there are no errors.
-func (d *declaration) callee() Callee {
+func (d *Declaration) Callee() Callee {
 	s := new(Spec)
-	_ = providers.Decode(d.neutral(), s)
-	c := Callee{App: d.in.Addr, At: d.in.Range, ID: s.DNSName.Or(s.Name.Or(DefaultName(&d.in))), Labels: s.Labels.V}
+	_ = providers.Decode(d.Neutral(), s)
+	c := Callee{App: d.In.Addr, At: d.In.Range, ID: s.DNSName.Or(s.Name.Or(DefaultName(&d.In))), Labels: s.Labels.V}
 	for _, g := range s.programs() {
 		c.Ports = append(c.Ports, g.Ports...)
 	}
 	return c
 }
 
-// neutral returns the body of an accepted block, with what the blocks of all platforms say of the common arguments.
-func (d *declaration) neutral() providers.Body {
-	t, _ := d.translate(d.from())
-	whole := t.in.Body
-	own, _ := d.kind.describe(&t.in)
+// Neutral returns the body of an accepted block, with what the blocks of all platforms say of the common arguments.
+func (d *Declaration) Neutral() providers.Body {
+	t, _ := d.Translate(d.from())
+	whole := t.In.Body
+	own, _ := d.Kind.Settings(&t.In)
 	for _, s := range own {
-		whole = joined(whole, placed(missing(whole, s.Common), cmp.Or(s.At, d.in.Range)))
+		whole = joined(whole, placed(missing(whole, s.Common), cmp.Or(s.At, d.In.Range)))
 	}
 	return whole
 }
@@ -90,12 +90,12 @@ func (c Callee) KeepsHostNetwork() bool {
 }
 
 func (r Resource) keepsHostNetwork() bool {
-	d := r.written
-	if !d.onMesos() {
-		return r.start().HostNetwork
+	d := r.Written
+	if !d.OnMesos() {
+		return r.Start().HostNetwork
 	}
-	settings, _ := d.kind.describe(&d.in) // the block has been accepted
-	defaultsMove := Sets(d.in.Body, d.kind.Block)
+	settings, _ := d.Kind.Settings(&d.In) // the block has been accepted
+	defaultsMove := Sets(d.In.Body, d.Kind.Block)
 	return defaultsMove && slices.ContainsFunc(settings, func(s Setting) bool { return s.Feature == HostNetwork })
 }
 
@@ -158,18 +158,18 @@ type Listing struct {
 // oldName matches a whole host name, and the port after it.
 var oldName = regexp.MustCompile(`([\w-]+(?:\.[\w-]+)+)\.?(?::(\d{1,5})\b)?`)
 
-// lookup is an address of the directory in a text.
-type lookup struct {
+// Lookup is an address of the directory in a text.
+type Lookup struct {
 	Listing
-	address string
+	Address string
 }
 
-// lookUp finds the addresses of the directory, and returns the text without them. Hosts resolve the names in images.
-func (d *declaration) lookUp(t text) (found []lookup, rest string) {
-	if d.directory == nil || strings.HasSuffix("."+t.name, ".image") {
-		return nil, t.value
+// LookUp finds the addresses of the directory, and returns the text without them. Hosts resolve the names in images.
+func (d *Declaration) LookUp(t Text) (found []Lookup, rest string) {
+	if d.directory == nil || strings.HasSuffix("."+t.Name, ".image") {
+		return nil, t.Value
 	}
-	rest = oldName.ReplaceAllStringFunc(t.value, func(address string) string {
+	rest = oldName.ReplaceAllStringFunc(t.Value, func(address string) string {
 		m := oldName.FindStringSubmatch(address)
 		port, _ := strconv.Atoi(m[2]) // 0 without one
 		l, known := d.directory.Find(strings.ToLower(m[1]), port)
@@ -179,7 +179,7 @@ func (d *declaration) lookUp(t text) (found []lookup, rest string) {
 		case l.Apps == nil:
 			return "host:" + m[2] // it may be a service port
 		}
-		found = append(found, lookup{l, strings.ToLower(address)})
+		found = append(found, Lookup{l, strings.ToLower(address)})
 		return ""
 	})
 	return found, rest
@@ -187,18 +187,18 @@ func (d *declaration) lookUp(t text) (found []lookup, rest string) {
 
 // Callers returns the declared workloads that have one of these names of their directory in a field.
 func Callers(rs []*plan.Resource, names []string) (callers []string) {
-	isWanted := func(l lookup) bool {
-		name, _, _ := strings.Cut(l.address, ":")
+	isWanted := func(l Lookup) bool {
+		name, _, _ := strings.Cut(l.Address, ":")
 		return slices.Contains(names, strings.TrimSuffix(name, "."))
 	}
 	for _, r := range rs {
-		d := writtenOf(r)
+		d := WrittenOf(r)
 		if d == nil {
 			continue
 		}
-		for _, text := range d.ownTexts() {
-			if found, _ := d.lookUp(text); slices.ContainsFunc(found, isWanted) {
-				callers = append(callers, string(d.in.Addr))
+		for _, text := range d.OwnTexts() {
+			if found, _ := d.LookUp(text); slices.ContainsFunc(found, isWanted) {
+				callers = append(callers, string(d.In.Addr))
 			}
 		}
 	}
@@ -206,33 +206,33 @@ func Callers(rs []*plan.Resource, names []string) (callers []string) {
 }
 
 // keeps reports whether a setting is a VIP or a service port that a proxy serves on all platforms.
-func (d *declaration) keeps(s Setting) bool {
+func (d *Declaration) keeps(s Setting) bool {
 	if s.Feature == ServicePort {
 		port, _ := s.Value.(float64)
 		return d.keepsPort(int(port))
 	}
 	shown, _ := s.Value.(string)
-	found, _ := d.lookUp(text{value: shown})
+	found, _ := d.LookUp(Text{Value: shown})
 	return s.Feature == Address && len(found) == 1 && found[0].Fit == Same
 }
 
 // withObstacle gives a VIP that the proxy knows the reason why it isn't served.
-func (d *declaration) withObstacle(s Setting) Setting {
+func (d *Declaration) withObstacle(s Setting) Setting {
 	shown, _ := s.Value.(string)
-	if found, _ := d.lookUp(text{value: shown}); s.Feature == Address && len(found) == 1 {
+	if found, _ := d.LookUp(Text{Value: shown}); s.Feature == Address && len(found) == 1 {
 		s.Says = found[0].Says
 	}
 	return s
 }
 
 // otherResolvers returns the name servers of a workload's own that keep it from the names that it uses.
-func (d *declaration) otherResolvers(t translation) (out []Finding) {
-	usesName := func(t text) bool {
-		_, rest := d.lookUp(t)
-		return rest != t.value
+func (d *Declaration) otherResolvers(t Translation) (out []Finding) {
+	usesName := func(t Text) bool {
+		_, rest := d.LookUp(t)
+		return rest != t.Value
 	}
-	for _, f := range t.findings {
-		if f.Feature != NameServer || !slices.ContainsFunc(d.texts(t), usesName) {
+	for _, f := range t.Findings {
+		if f.Feature != NameServer || !slices.ContainsFunc(d.Texts(t), usesName) {
 			continue
 		}
 		if servers := d.directory.Servers(); !slices.Contains(servers, fmt.Sprint(f.Value)) {
@@ -245,29 +245,29 @@ func (d *declaration) otherResolvers(t translation) (out []Finding) {
 	return out
 }
 
-func (d *declaration) keepsPort(port int) bool {
+func (d *Declaration) keepsPort(port int) bool {
 	if d.directory == nil {
 		return false
 	}
 	l, _ := d.directory.Find("", port)
-	return slices.Contains(l.Apps, d.in.Addr)
+	return slices.Contains(l.Apps, d.In.Addr)
 }
 
 // CheckNames gives each workload among the resources the directory of its platform, which may be nil. It
 // warns of the addresses that don't work where they run.
 func CheckNames(rs []*plan.Resource, of func(platform string, onMesos bool) AddressBook) (ds diag.List) {
-	var all []*declaration
+	var all []*Declaration
 	moved := map[plan.Addr]bool{}
 	for _, r := range rs {
-		if d := writtenOf(r); d != nil {
+		if d := WrittenOf(r); d != nil {
 			all = append(all, d)
-			moved[d.in.Addr] = moved[d.in.Addr] || !d.onMesos()
+			moved[d.In.Addr] = moved[d.In.Addr] || !d.OnMesos()
 		}
 	}
 	kept := sync.OnceValue(func() map[string]bool { return keptPorts(rs) })
 	for _, d := range all {
 		d.keptPorts = kept
-		d.directory = of(d.address, d.onMesos())
+		d.directory = of(d.Address, d.OnMesos())
 		findings := d.doubts
 		if d.directory != nil {
 			findings = d.brokenNames(moved)
@@ -278,21 +278,21 @@ func CheckNames(rs []*plan.Resource, of func(platform string, onMesos bool) Addr
 			}
 		}
 	}
-	return unique(ds)
+	return Unique(ds)
 }
 
-// onMesos reports whether the platform is one that workloads leave: it has no table for those that arrive.
-func (d *declaration) onMesos() bool { return d.kind.Takes == nil }
+// OnMesos reports whether the platform is one that workloads leave: it has no table for those that arrive.
+func (d *Declaration) OnMesos() bool { return d.Kind.Takes == nil }
 
 // brokenNames returns the names that the directory lacks, and those that don't reach an app that has moved.
-func (d *declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
-	t, _ := d.translate(d.from()) // the block has been accepted
-	out := providers.Filter(t.findings, func(f Finding) bool { return f.mention })
-	for _, text := range d.texts(t) {
-		found, _ := d.lookUp(text)
+func (d *Declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
+	t, _ := d.Translate(d.from()) // the block has been accepted
+	out := providers.Filter(t.Findings, func(f Finding) bool { return f.mention })
+	for _, text := range d.Texts(t) {
+		found, _ := d.LookUp(text)
 		for _, l := range found {
 			if slices.ContainsFunc(l.Apps, func(app plan.Addr) bool { return moved[app] }) {
-				out = append(out, Finding{Setting: l.finding(text)})
+				out = append(out, Finding{Setting: l.Finding(text)})
 			}
 		}
 	}
@@ -302,13 +302,13 @@ func (d *declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
 // hostLabel matches the labels that give a route its host names, for marathon-lb and Traefik.
 var hostLabel = regexp.MustCompile(`(^|\.)labels\.(HAPROXY_\d+_VHOST|traefik\..*\.rule)$`)
 
-// finding says what a move does to the use of the address in a text.
-func (l lookup) finding(t text) Setting {
-	if hostLabel.MatchString(t.name) {
-		return Setting{Name: t.name, At: t.at, Fit: l.Fit, Says: fmt.Sprintf("The host name of its route leads to "+
+// Finding says what a move does to the use of the address in a text.
+func (l Lookup) Finding(t Text) Setting {
+	if hostLabel.MatchString(t.Name) {
+		return Setting{Name: t.Name, At: t.At, Fit: l.Fit, Says: fmt.Sprintf("The host name of its route leads to "+
 			"the hosts of tasks, where no proxy may run after the move. Add record %q {} to the dns block, so that "+
-			"it leads to the proxy.", l.address)}
+			"it leads to the proxy.", l.Address)}
 	}
-	name := fmt.Sprintf("%s, for %s of %s", t.name, l.address, l.Apps[0])
-	return Setting{Name: name, At: t.at, Fit: l.Fit, Says: l.Says}
+	name := fmt.Sprintf("%s, for %s of %s", t.Name, l.Address, l.Apps[0])
+	return Setting{Name: name, At: t.At, Fit: l.Fit, Says: l.Says}
 }

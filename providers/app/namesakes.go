@@ -25,14 +25,14 @@ type namesakes struct{ managed }
 
 // mayHaveMoved reports whether a new workload replaces none, and is on a platform that workloads move to.
 func (m managed) mayHaveMoved(in plan.Input) bool {
-	return len(in.Predecessors) == 0 && m.written != nil && m.written.move == nil && !m.written.onMesos()
+	return len(in.Predecessors) == 0 && m.Written != nil && m.Written.Move == nil && !m.Written.OnMesos()
 }
 
 // Effects implements plan.EffectFinder.
 func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	d := n.written
-	for _, k := range d.kinds.of(n.kind) {
-		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.in.World) }).(map[string]Catalog)
+	d := n.Written
+	for _, k := range d.Kinds.Of(n.kind) {
+		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.In.World) }).(map[string]Catalog)
 		for _, address := range slices.Sorted(maps.Keys(catalogs)) {
 			old := catalogs[address].Named(d.name())
 			if removes(q, claimID(address, old.Name())) || !n.runs(q, k, catalogs[address], old) {
@@ -51,7 +51,7 @@ func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 }
 
 // likelyFrom reports whether a namesake on a kind of platform is probably the same workload.
-func (n namesakes) likelyFrom(k Kind) bool { return n.kind == Jobs || Sets(n.written.in.Body, k.Block) }
+func (n namesakes) likelyFrom(k Kind) bool { return n.kind == Jobs || Sets(n.Written.In.Body, k.Block) }
 
 // catalogs returns the declared platforms of a kind by their addresses.
 func (k Kind) catalogs(world *providers.World) map[string]Catalog {
@@ -65,12 +65,12 @@ func (k Kind) catalogs(world *providers.World) map[string]Catalog {
 }
 
 // name returns that of an accepted block, before its platform adapts it.
-func (d *declaration) name() string {
-	t, _ := d.translate(d.from())
-	if name, _ := t.in.Body.Attrs["name"].Value.Unmark(); !name.IsNull() && name.Type() == cty.String {
+func (d *Declaration) name() string {
+	t, _ := d.Translate(d.from())
+	if name, _ := t.In.Body.Attrs["name"].Value.Unmark(); !name.IsNull() && name.Type() == cty.String {
 		return name.AsString()
 	}
-	return DefaultName(&d.in)
+	return DefaultName(&d.In)
 }
 
 func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
@@ -82,7 +82,7 @@ func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
 	if s.Unread != "" && n.likelyFrom(k) {
 		q.Reject(lane, old.Queries()[0])
 	}
-	return s.Exists && !s.Declared && !n.foreign(s) && (n.kind == Jobs || s.Instances > 0)
+	return s.Exists && !s.Declared && !n.Foreign(s) && (n.kind == Jobs || s.Instances > 0)
 }
 
 // removes reports whether the plan deletes the workload with the id of a claim.

@@ -23,12 +23,12 @@ func TestNewAppHasANamesake(t *testing.T) {
 		want      string
 	}{{1, true, stays + " in-use"}, {1, false, stays}, {0, true, ""}} {
 		platform := catalog{knownApp{state: State{Exists: true, Instances: c.instances}}}
-		d := &declaration{kinds: kinds{old}}
-		d.in.World = &providers.World{Handles: map[string]any{"old.main": platform}}
+		d := &Declaration{Kinds: Kinds{old}}
+		d.In.World = &providers.World{Handles: map[string]any{"old.main": platform}}
 		if c.hasBlock {
-			d.in.Body.Block("old", providers.Body{})
+			d.In.Body.Block("old", providers.Body{})
 		}
-		if got := summary(namesakes{managed{kind: Apps, written: d}}.Effects(&plan.Inquiry{}, "")); got != c.want {
+		if got := summary(namesakes{managed{kind: Apps, Written: d}}.Effects(&plan.Inquiry{}, "")); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

@@ -28,7 +28,7 @@ func (Hosts) NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change {
 		return c
 	}
 	sh := &shipment{Resource: r, in: in, wants: map[string][]plan.Query{}}
-	for _, old := range originsOf(in) {
+	for _, old := range OriginsOf(in) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			if sh.notes == nil {
 				sh.checkSearchDomains(host)
@@ -49,7 +49,7 @@ type unnamedVolumes struct{ old, next Resource }
 // Effects implements plan.EffectFinder.
 func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	tasks := sh.tasksOf(origin{Resource: u.old, lane: lane})
+	tasks := sh.tasksOf(Origin{Resource: u.old, Lane: lane})
 	for _, host := range slices.Sorted(maps.Keys(tasks)) {
 		_ = sh.checkUnnamed(unnamedDeleted, tasks[host], host)
 	}
@@ -60,7 +60,7 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 // because the old platform doesn't answer. It asks all hosts, so that it needs no answer of that platform.
 type bypassedVolumes struct {
 	next    Resource
-	origins []origin
+	origins []Origin
 }
 
 // Effects implements plan.EffectFinder.
@@ -74,11 +74,11 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 		}
 	}
 	for _, old := range b.origins {
-		if old.state.Unread != "" {
+		if old.State.Unread != "" {
 			check(old.Resource)
 		}
 	}
-	if first, found := b.next.firstSide(q); found {
+	if first, found := b.next.FirstSide(q); found {
 		check(first.Spec.(Resource))
 	}
 	return sh.effects
@@ -88,7 +88,7 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 func (sh *shipment) checkSearchDomains(host string) {
 	f, _ := sh.ask(host)(askSearchDomains, askEngineSettings)
 	lost := slices.DeleteFunc(searchDomains(f), func(domain string) bool {
-		return !zoneOfMesos.MatchString(domain) || slices.Contains(sh.start().SearchDomains, domain)
+		return !zoneOfMesos.MatchString(domain) || slices.Contains(sh.Start().SearchDomains, domain)
 	})
 	if len(lost) > 0 {
 		sh.notes = append(sh.notes, fmt.Sprintf("%s searches %s for short names, and the new tasks don't inherit "+
@@ -111,20 +111,20 @@ func searchDomains(f plan.Facts) []string {
 }
 
 // oldSides returns the apps whose traffic a new one gets: its origins, or the first side of a move by shares.
-func oldSides(q *plan.Inquiry, r Resource, origins []origin) []origin {
-	if first, found := r.firstSide(q); found {
-		return []origin{{Resource: first.Spec.(Resource), lane: first.Lane}}
+func oldSides(q *plan.Inquiry, r Resource, origins []Origin) []Origin {
+	if first, found := r.FirstSide(q); found {
+		return []Origin{{Resource: first.Spec.(Resource), Lane: first.Lane}}
 	}
 	return origins
 }
 
 // leavingTasks returns one task of an old app by the name of each of its agents, if it leaves a platform of Mesos.
-func (sh *shipment) leavingTasks(old origin) map[string]Instance {
-	if _, isSource := old.App.(Source); !isSource || platformOf(old.id) == platformOf(sh.id) {
+func (sh *shipment) leavingTasks(old Origin) map[string]Instance {
+	if _, isSource := old.App.(Source); !isSource || PlatformOf(old.ID) == PlatformOf(sh.ID) {
 		return nil
 	}
 	byAgent := map[string]Instance{}
-	tasks, _ := old.App.Tasks(sh.ask(old.lane), false) // its removal reports an unreadable platform
+	tasks, _ := old.App.Tasks(sh.ask(old.Lane), false) // its removal reports an unreadable platform
 	for _, t := range slices.Backward(tasks) {
 		byAgent[strings.ToLower(t.Host)] = t
 	}
@@ -132,13 +132,13 @@ func (sh *shipment) leavingTasks(old origin) map[string]Instance {
 }
 
 // tasksOf is like leavingTasks, by the names of declared hosts.
-func (sh *shipment) tasksOf(old origin) map[string]Instance {
+func (sh *shipment) tasksOf(old Origin) map[string]Instance {
 	byAgent := sh.leavingTasks(old)
 	if len(byAgent) == 0 {
 		return nil
 	}
 	found := map[string]Instance{}
-	for name, host := range sh.written.in.World.Hosts {
+	for name, host := range sh.Written.In.World.Hosts {
 		for _, agent := range host.Names() {
 			if t, runsThere := byAgent[agent]; runsThere {
 				found[name] = t
@@ -149,7 +149,7 @@ func (sh *shipment) tasksOf(old origin) map[string]Instance {
 }
 
 // checkUndeclared notes the agents of an old app that the plan can't read.
-func (sh *shipment) checkUndeclared(old origin) {
+func (sh *shipment) checkUndeclared(old Origin) {
 	agents := sh.leavingTasks(old)
 	for _, t := range sh.tasksOf(old) {
 		delete(agents, strings.ToLower(t.Host))

@@ -8,33 +8,33 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// copies reports whether the app gets the data of its predecessor.
-func (m moving) copies() bool { return slices.ContainsFunc(m.volumes, Volume.Copied) }
+// Copies reports whether the app gets the data of its predecessor.
+func (m moving) Copies() bool { return slices.ContainsFunc(m.Volumes, Volume.Copied) }
 
 // fate returns the argument data of the volume that takes the place of a mount.
 func (m moving) fate(old Mount) string {
-	v, _ := providers.First(m.volumes, func(v Volume) bool { return v.is(old) })
+	v, _ := providers.First(m.Volumes, func(v Volume) bool { return v.Is(old) })
 	return v.Data.V
 }
 
 // settles reports whether the app says what becomes of each persistent volume of its predecessor.
 func (m moving) settles(old State) bool {
 	return len(old.Mounts) > 0 && !slices.ContainsFunc(old.Mounts, func(x Mount) bool {
-		return x.Host == "" && m.fate(x) != copyData && m.fate(x) != disposableData
+		return x.Host == "" && m.fate(x) != CopyData && m.fate(x) != DisposableData
 	})
 }
 
-// origin is an app that is being replaced.
-type origin struct {
+// Origin is an app that is being replaced.
+type Origin struct {
 	Resource
-	lane  string
-	state State
+	Lane  string
+	State State
 }
 
-func (o origin) String() string { return o.App.Name() + " on " + platformOf(o.id) }
+func (o Origin) String() string { return o.App.Name() + " on " + PlatformOf(o.ID) }
 
-// originsOf returns the apps that an app replaces, as their platforms have them.
-func originsOf(in plan.Input) (origins []origin) {
+// OriginsOf returns the apps that an app replaces, as their platforms have them.
+func OriginsOf(in plan.Input) (origins []Origin) {
 	for _, claim := range in.Predecessors {
 		if claim.Removal == nil {
 			continue
@@ -42,7 +42,7 @@ func originsOf(in plan.Input) (origins []origin) {
 		if old, isApp := claim.Removal.Spec.(Resource); isApp {
 			lane := claim.Removal.Lane
 			state := old.App.Compare(plan.Input{Facts: in.Lanes[lane], Lanes: in.Lanes})
-			origins = append(origins, origin{Resource: old, lane: lane, state: state})
+			origins = append(origins, Origin{Resource: old, Lane: lane, State: state})
 		}
 	}
 	return origins
@@ -62,13 +62,13 @@ func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app may have moved to %s with its data, and "+
 			"that platform doesn't answer. It would then run twice, here with its old data. Repair %[1]s first.", silent)}
 	}
-	if r.copies() {
-		c = r.written.mover.Copy(r, c, in, s)
+	if r.Copies() {
+		c = r.Written.mover.Copy(r, c, in, s)
 	}
-	if r.node == nil || !c.IsChange() || s.Exists && (s.Persistent || !s.Replaces) {
+	if r.Node == nil || !c.IsChange() || s.Exists && (s.Persistent || !s.Replaces) {
 		return c
 	}
-	for _, v := range r.volumes {
+	for _, v := range r.Volumes {
 		if v.Size.Set && v.Node.Set {
 			c.Ops = slices.Concat(r.App.(Keeper).Provide(v), c.Ops)
 		}
@@ -80,7 +80,7 @@ func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
 // node of that copy, or the ledger has forgotten it.
 func (r Resource) mayBeStale(in plan.Input, s State) bool {
 	_, isSource := r.App.(Source)
-	namesNode := slices.ContainsFunc(r.volumes, func(v Volume) bool { return v.Node.Set })
+	namesNode := slices.ContainsFunc(r.Volumes, func(v Volume) bool { return v.Node.Set })
 	return isSource && s.starts() && (namesNode || s.Exists && s.Persistent && in.Owned == nil)
 }
 
@@ -90,9 +90,9 @@ func (r Resource) silentSuccessor(in plan.Input, s State) string {
 	if _, isSource := r.App.(Source); !isSource || !s.Exists || !s.starts() {
 		return ""
 	}
-	for _, other := range originsOf(in) {
-		if other.state.Unread != "" && !other.state.Abandoned {
-			return platformOf(other.id)
+	for _, other := range OriginsOf(in) {
+		if other.State.Unread != "" && !other.State.Abandoned {
+			return PlatformOf(other.ID)
 		}
 	}
 	return ""
@@ -109,8 +109,8 @@ func HasSuccessorWithData(name string, rs []*plan.Resource) bool {
 
 // formerName returns the name on Marathon of an app whose data may be a copy from there; "" for other apps.
 func (r Resource) formerName() string {
-	if r.node == nil {
+	if r.Node == nil {
 		return ""
 	}
-	return path.Join("/", r.written.callee().ID)
+	return path.Join("/", r.Written.Callee().ID)
 }

@@ -19,7 +19,7 @@ func TestStoppedSourceWaitsForItsSuccessorsPlatform(t *testing.T) {
 	stopped := State{Asked: true, Exists: true, Wanted: 1}
 	for unread, want := range map[string]bool{"timeout": true, "": false} {
 		w := source{knownApp: knownApp{state: State{Asked: true, Exists: true, Unread: unread}}}
-		successor := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "swarm.main:db"}}}
+		successor := &plan.Resource{Spec: Resource{App: w, managed: managed{ID: "swarm.main:db"}}}
 		in := plan.Input{Predecessors: []plan.Orphan{{Removal: successor}}}
 		if c := (Resource{App: w}).withData(plan.Change{Action: plan.Update}, in, stopped); c.Unsafe() != want {
 			t.Errorf("the platform's error is %q: %+v", unread, c)
@@ -34,10 +34,10 @@ func TestOnlyDisposableVolumesGoWithTheirApp(t *testing.T) {
 		var next Resource
 		for i, fate := range strings.Fields(fates) {
 			v := Volume{Path: fmt.Sprint("/", i), Data: providers.Attr[string]{V: fate, Set: true}}
-			next.volumes = append(next.volumes, v)
+			next.Volumes = append(next.Volumes, v)
 		}
-		next.id = "swarm.main:db"
-		c := managed{id: "marathon.main:db"}.remove(knownApp{}, plan.Input{Successor: next}, old)
+		next.ID = "swarm.main:db"
+		c := managed{ID: "marathon.main:db"}.remove(knownApp{}, plan.Input{Successor: next}, old)
 		if c.Action != want || c.Unsafe() != (want == plan.None) {
 			t.Errorf("%s: %+v", fates, c)
 		}

@@ -43,40 +43,40 @@ const readersOfMesos = "Other programs that find tasks through Marathon, Mesos o
 // CheckMove judges all apps and jobs by the same translation as a plan does.
 func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 	var all []party
-	var ks kinds
+	var ks Kinds
 	names := map[string]plan.Addr{}
 	for i, r := range rs {
-		d := writtenOf(r)
-		if d == nil || d.move != nil {
+		d := WrittenOf(r)
+		if d == nil || d.Move != nil {
 			continue
 		}
-		ks = d.kinds
-		target, lacks, err := d.on(t)
+		ks = d.Kinds
+		target, lacks, err := d.On(t)
 		if err != nil {
 			return Report{}, err
 		}
 		// An app with a move block is judged as it runs on the platform that it moves to.
-		if second := writtenOf(rs[min(i+1, len(rs)-1)]); second != nil && second.move != nil && second.is(t.To) {
+		if second := WrittenOf(rs[min(i+1, len(rs)-1)]); second != nil && second.Move != nil && second.Is(t.To) {
 			target = second
 		}
-		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.in.Type, Name: workloadOf(r).Name(), Platform: d.address},
-			written: d, texts: textsOf(d.in.Body, "", nil)}
+		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.In.Type, Name: WorkloadOf(r).Name(), Platform: d.Address},
+			written: d, texts: TextsOf(d.In.Body, "", nil)}
 		switch {
-		case d.is(t.To) && target.move == nil:
-			own, _ := d.translate(Kind{})
-			p.There, p.texts, p.kept = true, d.texts(own), d.keptAddresses(own.in.Body)
-			p.routes = d.proxiedRoutes(own.in.Body, d)
-		case target.kind.Block == "":
-			p.add(Setting{Name: "platform", At: d.in.Range, Fit: Impossible,
+		case d.Is(t.To) && target.Move == nil:
+			own, _ := d.Translate(Kind{})
+			p.There, p.texts, p.kept = true, d.Texts(own), d.KeptAddresses(own.In.Body)
+			p.routes = d.ProxiedRoutes(own.In.Body, d)
+		case target.Kind.Block == "":
+			p.add(Setting{Name: "platform", At: d.In.Range, Fit: Impossible,
 				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
 		default:
-			report.Usual = append(report.Usual, target.kind.Usual, filesOfTasks)
-			if p.Kind == Apps && d.onMesos() && !target.onMesos() {
+			report.Usual = append(report.Usual, target.Kind.Usual, filesOfTasks)
+			if p.Kind == Apps && d.OnMesos() && !target.OnMesos() {
 				report.Usual = append(report.Usual, readersOfMesos)
 			}
 			name := p.judge(target, d)
 			if other := names[p.Kind+" "+name]; other != "" && name != "" {
-				p.add(Setting{Name: "name", At: d.in.Range, Fit: Impossible,
+				p.add(Setting{Name: "name", At: d.In.Range, Fit: Impossible,
 					Says: fmt.Sprintf("It would have the same name as %s. Change name in one of them.", other)})
 			}
 			names[p.Kind+" "+name] = p.Addr
@@ -95,34 +95,34 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 
 // judge fills in how a workload fits the platform of d. now is its present one. It returns the name that it would
 // have, "" if that isn't known.
-func (o *party) judge(d, now *declaration) (name string) {
-	from := now.kind
-	t, write, ds := d.asItRuns(from)
-	o.texts, o.kept = d.texts(t), d.keptAddresses(t.in.Body)
-	o.routes = d.proxiedRoutes(t.in.Body, now)
-	if settings, _ := from.describe(&now.in); from.Block != d.kind.Block { // asItRuns has the same errors
+func (o *party) judge(d, now *Declaration) (name string) {
+	from := now.Kind
+	t, write, ds := d.AsItRuns(from)
+	o.texts, o.kept = d.Texts(t), d.KeptAddresses(t.In.Body)
+	o.routes = d.ProxiedRoutes(t.In.Body, now)
+	if settings, _ := from.Settings(&now.In); from.Block != d.Kind.Block { // asItRuns has the same errors
 		o.addresses = providers.Filter(settings, func(s Setting) bool { return s.Feature == Address })
 		o.dependencies, _ = providers.First(settings, func(s Setting) bool { return s.Feature == Dependencies })
 	}
-	if o.Write = write; o.Kind == Apps && from.Block != d.kind.Block {
-		if !Sets(t.in.Body, "instances") {
-			o.add(Setting{Name: "instances", At: d.in.Range, Fit: Differs,
+	if o.Write = write; o.Kind == Apps && from.Block != d.Kind.Block {
+		if !Sets(t.In.Body, "instances") {
+			o.add(Setting{Name: "instances", At: d.In.Range, Fit: Differs,
 				Says: "Without instances, it starts with one task. If it has another number, a move block or data " +
 					"to copy, the plan asks you to set instances."})
 		}
-		t.findings = append(t.findings, labelFindings(t.in.Body)...)
+		t.Findings = append(t.Findings, LabelFindings(t.In.Body)...)
 	}
 	refused := false
-	for _, f := range t.findings {
+	for _, f := range t.Findings {
 		o.add(f.Setting)
 		refused = refused || f.Fit == Impossible && !f.Guess && f.Feature != LocalData
 	}
 	if !refused && !ds.HasErrors() { // the platform would say the same in other words
-		name, ds = d.try(&t.in)
+		name, ds = d.Try(&t.In)
 	}
 	for _, e := range ds {
 		if e.Severity == diag.Error {
-			o.add(Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.in.Range), Fit: Impossible, Says: e.Detail})
+			o.add(Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.In.Range), Fit: Impossible, Says: e.Detail})
 		}
 	}
 	return name

@@ -13,11 +13,11 @@ import (
 // nameHostCalls adds the calls that depend on the hosts of an app: those to its old hosts, and its own calls to routes
 // that admit only these.
 func nameHostCalls(all []party, callees []Callee) {
-	routes := limitedRoutes(callees)
+	routes := LimitedRoutes(callees)
 	moving := map[int][]plan.Addr{} // by their fixed host ports
 	for _, c := range callees {
 		for _, p := range c.Ports {
-			if p.Host.V != 0 && writtenOf(c.Resources[0]).onMesos() {
+			if p.Host.V != 0 && WrittenOf(c.Resources[0]).OnMesos() {
 				moving[p.Host.V] = append(moving[p.Host.V], c.App)
 			}
 		}
@@ -30,22 +30,22 @@ func nameHostCalls(all []party, callees []Callee) {
 	}
 }
 
-func (p party) nameLimitedRoute(t text, routes []limitedRoute) {
-	r, calls := providers.First(routes, func(r limitedRoute) bool { return r.app != p.Addr && r.isCalledIn(t) })
+func (p party) nameLimitedRoute(t Text, routes []LimitedRoute) {
+	r, calls := providers.First(routes, func(r LimitedRoute) bool { return r.App != p.Addr && r.IsCalledIn(t) })
 	if calls && !p.There {
-		p.add(Setting{Name: fmt.Sprintf("%s, for %s", t.name, r.app), At: t.at, Fit: Differs,
+		p.add(Setting{Name: fmt.Sprintf("%s, for %s", t.Name, r.App), At: t.At, Fit: Differs,
 			Says: "It calls a route that admits only some networks. Make sure that these include the new nodes, " +
 				"and on Kubernetes their pods."})
 	}
 }
 
-func (p party) nameHostPorts(t text, moving map[int][]plan.Addr) {
-	for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
+func (p party) nameHostPorts(t Text, moving map[int][]plan.Addr) {
+	for _, m := range AddressInText.FindAllStringSubmatch(t.Value, -1) {
 		port, _ := strconv.Atoi(m[2])
 		for _, callee := range moving[port] {
-			hosts := slices.Collect(maps.Values(p.written.in.World.Hosts))
+			hosts := slices.Collect(maps.Values(p.written.In.World.Hosts))
 			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
-				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.name, port, callee), At: t.at, Fit: Differs,
+				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.Name, port, callee), At: t.At, Fit: Differs,
 					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
 						"leaves the host. Use the app's name in DNS, or a route with listen."})
 			}

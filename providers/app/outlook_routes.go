@@ -20,7 +20,7 @@ func nameRefusedRoutes(all []party, routers []Router) {
 	refusals := make([]diag.List, len(routes))
 	for _, router := range routers {
 		for i, ds := range router.Refusals(routes) {
-			refusals[i] = unique(slices.Concat(refusals[i], ds))
+			refusals[i] = Unique(slices.Concat(refusals[i], ds))
 		}
 	}
 	for i, r := range routes {

@@ -23,7 +23,7 @@ type Part struct {
 // expandAll expands an instance. If the attribute json of a platform's block holds several
 // definitions, each becomes a resource such as app.shop.app["/shop/db"], as if the block were
 // written once for each.
-func (ks kinds) expandAll(in *providers.Instance,
+func (ks Kinds) expandAll(in *providers.Instance,
 	expand func(*providers.Instance) (providers.Expansion, diag.List)) (providers.Expansion, diag.List) {
 	for _, k := range ks {
 		i := nested(in.Body, k.Block)

@@ -24,23 +24,23 @@ type Target struct {
 	BaseImage string
 }
 
-// is reports whether the platform has a kind or an address.
-func (d *declaration) is(platform string) bool {
-	return d.address == platform || d.kind.Block == platform
+// Is reports whether the platform has a kind or an address.
+func (d *Declaration) Is(platform string) bool {
+	return d.Address == platform || d.Kind.Block == platform
 }
 
-// on returns the same block on another platform. It has no kind if that doesn't run such blocks; lacks then says why.
-func (d *declaration) on(t Target) (target *declaration, lacks string, _ error) {
+// On returns the same block on another platform. It has no kind if that doesn't run such blocks; lacks then says why.
+func (d *Declaration) On(t Target) (target *Declaration, lacks string, _ error) {
 	var known []string
 	found := false
-	target = &declaration{kinds: d.kinds, in: d.in, address: t.To, directory: d.directory}
-	for _, k := range d.kinds {
-		p := k.Of(d.in.World.Handles[t.To])
+	target = &Declaration{Kinds: d.Kinds, In: d.In, Address: t.To, directory: d.directory}
+	for _, k := range d.Kinds {
+		p := k.Of(d.In.World.Handles[t.To])
 		if known = append(known, k.Block); p == nil && k.Block != t.To {
 			continue
 		}
-		if found, lacks = true, k.Lacks; k.Runs == d.in.Type {
-			target.kind, target.platform, target.base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
+		if found, lacks = true, k.Lacks; k.Runs == d.In.Type {
+			target.Kind, target.Platform, target.Base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
 		}
 	}
 	if known = providers.SortedSet(known); !found {
@@ -50,27 +50,27 @@ func (d *declaration) on(t Target) (target *declaration, lacks string, _ error) 
 	return target, lacks, nil
 }
 
-// asItRuns is translate for a workload that is still on the kind of platform from. It assumes that the block has the
+// AsItRuns is translate for a workload that is still on the kind of platform from. It assumes that the block has the
 // nested block of that kind, without which its defaults aren't carried over. write is that block if it is missing.
-func (d *declaration) asItRuns(from Kind) (t translation, write []string, ds diag.List) {
-	if from.Block == d.kind.Block {
+func (d *Declaration) AsItRuns(from Kind) (t Translation, write []string, ds diag.List) {
+	if from.Block == d.Kind.Block {
 		from = Kind{}
 	}
-	if d.move != nil || from.Describe == nil || Sets(d.in.Body, from.Block) {
-		t, ds = d.translate(from)
+	if d.Move != nil || from.Describe == nil || Sets(d.In.Body, from.Block) {
+		t, ds = d.Translate(from)
 		return t, nil, ds
 	}
 	whole := *d
-	whole.in.Body.Blocks = slices.Clip(d.in.Body.Blocks)
-	whole.in.Body.Block(from.Block, providers.Body{Range: d.in.Range})
-	if t, ds = whole.translate(from); !isEmpty(t.carried) {
+	whole.In.Body.Blocks = slices.Clip(d.In.Body.Blocks)
+	whole.In.Body.Block(from.Block, providers.Body{Range: d.In.Range})
+	if t, ds = whole.Translate(from); !isEmpty(t.Carried) {
 		write = []string{from.Block + " {}"}
 	}
 	return t, write, ds
 }
 
-// try checks a translated block as a plan would.
-func (d *declaration) try(in *providers.Instance) (name string, ds diag.List) {
+// Try checks a translated block as a plan would.
+func (d *Declaration) Try(in *providers.Instance) (name string, ds diag.List) {
 	spec := newSpec(in.Type)
 	if ds = providers.Decode(in.Body, spec); ds.HasErrors() {
 		return "", ds
@@ -79,19 +79,19 @@ func (d *declaration) try(in *providers.Instance) (name string, ds diag.List) {
 	if isApp {
 		ds = s.check(in)
 	}
-	switch p, declared := d.platform.(AppPlatform); {
+	switch p, declared := d.Platform.(AppPlatform); {
 	case ds.HasErrors():
-	case d.kind.Check != nil:
-		return d.kind.Check(in, spec)
-	case isApp && declared && d.move == nil:
-		s.Platform.V = providers.Ref{ID: d.address}
+	case d.Kind.Check != nil:
+		return d.Kind.Check(in, spec)
+	case isApp && declared && d.Move == nil:
+		s.Platform.V = providers.Ref{ID: d.Address}
 		_, ds = p.Accept(in, s)
 	}
 	return "", ds
 }
 
-// keptAddresses returns those of the routes and service ports in a translated block.
-func (d *declaration) keptAddresses(b providers.Body) (out []Setting) {
+// KeptAddresses returns those of the routes and service ports in a translated block.
+func (d *Declaration) KeptAddresses(b providers.Body) (out []Setting) {
 	s := new(Spec)
 	_ = providers.Decode(b, s) // the report has named its errors
 	for _, g := range s.programs() {
@@ -114,12 +114,12 @@ func (d *declaration) keptAddresses(b providers.Body) (out []Setting) {
 	return out
 }
 
-// proxiedRoutes returns the routes that proxies get from a translated block. They also have a back end on the platform
+// ProxiedRoutes returns the routes that proxies get from a translated block. They also have a back end on the platform
 // of now, because no proxy has to follow the new platform yet.
-func (d *declaration) proxiedRoutes(b providers.Body, now *declaration) (out []Routed) {
+func (d *Declaration) ProxiedRoutes(b providers.Body, now *Declaration) (out []Routed) {
 	for _, nested := range b.Blocks {
-		own, _ := nested.Body.Attrs[d.kind.OwnRoutes].Value.Unmark()
-		if nested.Type == d.kind.Block && !own.IsNull() && own.RawEquals(cty.True) {
+		own, _ := nested.Body.Attrs[d.Kind.OwnRoutes].Value.Unmark()
+		if nested.Type == d.Kind.Block && !own.IsNull() && own.RawEquals(cty.True) {
 			return nil
 		}
 	}
@@ -129,8 +129,8 @@ func (d *declaration) proxiedRoutes(b providers.Body, now *declaration) (out []R
 		if e.declared == nil {
 			continue
 		}
-		r := Routed{Route: e.declared.inTable(), Declared: e.declared, App: now.in.Addr}
-		for _, platform := range []string{now.address, d.address} {
+		r := Routed{Route: e.declared.inTable(), Declared: e.declared, App: now.In.Addr}
+		for _, platform := range []string{now.Address, d.Address} {
 			r.Backends = append(r.Backends, table.Backend{Platform: platform, Port: e.name, Index: e.index,
 				Labels: table.Limiting(e.labels, e.index)})
 		}

@@ -159,7 +159,7 @@ func checkRoutes(rs []*plan.Resource) diag.List {
 			ds = append(ds, e.declared.checkPatterns()...)
 		}
 	}
-	return unique(ds)
+	return Unique(ds)
 }
 
 // clashes refuses routes of one proxy that it can't tell apart.
@@ -200,8 +200,8 @@ func clashes(served []declaredPort, follows bool) (ds diag.List) {
 	return ds
 }
 
-// unique drops what several proxies say alike.
-func unique(ds diag.List) diag.List {
+// Unique drops what several proxies say alike.
+func Unique(ds diag.List) diag.List {
 	said := map[string]bool{}
 	return slices.DeleteFunc(ds, func(d diag.Diagnostic) bool {
 		again := said[d.Error()]

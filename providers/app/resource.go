@@ -16,18 +16,18 @@ const Deadline = 10 * time.Minute
 // managed is what the resources of apps and jobs have in common.
 type managed struct {
 	kind  string // Apps or Jobs
-	id    string // of the claim
+	ID    string // of the claim
 	owner string // name of the configuration
 	// gone says that its block is gone, and adopted that it existed before that block.
 	gone, adopted bool
-	// written is its block, nil if that is gone.
-	written *declaration
+	// Written is its block, nil if that is gone.
+	Written *Declaration
 }
 
 func claimID(platform, name string) string { return platform + ":" + name }
 
 func (m managed) claim(w Workload) plan.Claim {
-	return plan.Claim{Kind: m.kind, ID: m.id, Shared: true, Data: w.Data(), Declared: plan.Declared{Coexists: true}}
+	return plan.Claim{Kind: m.kind, ID: m.ID, Shared: true, Data: w.Data(), Declared: plan.Declared{Coexists: true}}
 }
 
 func (m managed) inherits(w Workload, c plan.Claim, f plan.Facts) bool {
@@ -35,11 +35,11 @@ func (m managed) inherits(w Workload, c plan.Claim, f plan.Facts) bool {
 	return is && c.Kind == m.kind && heir.Inherits(c, f)
 }
 
-// foreign reports whether another configuration owns the workload.
-func (m managed) foreign(s State) bool { return s.Owner != "" && s.Owner != m.owner }
+// Foreign reports whether another configuration owns the workload.
+func (m managed) Foreign(s State) bool { return s.Owner != "" && s.Owner != m.owner }
 
-// platform returns what messages call the platform.
-func (s State) platform() string { return cmp.Or(s.Platform, "the platform") }
+// PlatformName returns what messages call the platform.
+func (s State) PlatformName() string { return cmp.Or(s.Platform, "the platform") }
 
 var workloadTakenOver = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 	When: "A block changes an app of Marathon or a job of Metronome that clusterform didn't make, and that no " +
@@ -65,14 +65,14 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}, true
 	case s.Unread != "":
-		c.Why = []string{s.platform() + " doesn't answer yet, so this is decided when it does: " + s.Unread}
+		c.Why = []string{s.PlatformName() + " doesn't answer yet, so this is decided when it does: " + s.Unread}
 		c.Blind = true
 		if in.Owned == nil {
 			c.Action = plan.Create
 		} else {
 			c.Deltas = nil // its present values are unknown, not missing
 		}
-	case m.foreign(s):
+	case m.Foreign(s):
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
 			"The %s %s belongs to the configuration %q. Use another name, or remove it there first.",
 			m.kind, w.Name(), s.Owner)}, true
@@ -114,12 +114,12 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 	case s.Unread != "":
 		return plan.Change{Action: plan.Unknown, Notes: []string{fmt.Sprintf(
 			"%s doesn't answer, so the %s keeps running until an apply that reaches it: %s",
-			s.platform(), m.kind, s.Unread)}}
+			s.PlatformName(), m.kind, s.Unread)}}
 	case !s.Exists:
 		return plan.NoChange()
-	case m.foreign(s):
+	case m.Foreign(s):
 		return leave(fmt.Sprintf("it now belongs to the configuration %q, and stays", s.Owner))
-	case losesVolumes && len(s.Mounts) > 0 && typeOf(platformOf(next.id)) != typeOf(platformOf(m.id)):
+	case losesVolumes && len(s.Mounts) > 0 && TypeOf(PlatformOf(next.ID)) != TypeOf(PlatformOf(m.ID)):
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef(
 			"The app %s has persistent volumes, whose data would be lost. %s", w.Name(), persistentRemedy)}
 	case losesVolumes:
@@ -127,10 +127,10 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 			"The app %s has persistent volumes, which can't move to another name or platform: their data would be "+
 				"lost. Declare the new app in a block with another label, move the data, then remove this block.",
 			w.Name())}
-	case s.Persistent && next.copies():
+	case s.Persistent && next.Copies():
 		c := leave("it stays with 0 instances, because its old data would be deleted with it; " +
 			"delete it on its platform when you no longer need that")
-		c.Ends = []plan.End{{Kind: m.kind, ID: m.id, Shared: true}}
+		c.Ends = []plan.End{{Kind: m.kind, ID: m.ID, Shared: true}}
 		return c
 	}
 	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s),
@@ -175,8 +175,8 @@ func (r Resource) Diff(in plan.Input) plan.Change {
 	}
 	s := r.State(in)
 	c := r.withData(r.decide(in, s), in, s)
-	if r.written != nil {
-		c = r.written.mover.NoteAgents(r, c, in)
+	if r.Written != nil {
+		c = r.Written.mover.NoteAgents(r, c, in)
 	}
 	return s.locate(r.withTransition(c, in, s))
 }
@@ -221,7 +221,7 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		c.Risk, c.Agreed = s.risk()
 		c.Starts = s.starts()
 		if r.idle && s.Running > 0 {
-			c.Finders = append(c.Finders, earlyStop{r.written.in.Addr, r.id})
+			c.Finders = append(c.Finders, earlyStop{r.Written.In.Addr, r.ID})
 		}
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
@@ -263,8 +263,8 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		if c.Action == plan.Forget && !s.Declared { // the app stays, but its routes lead to the successor
 			c.Effects = append(c.Effects, s.localData(next)...)
 		}
-		if c.Action == plan.Delete && next.written != nil {
-			c.Finders = append(c.Finders, next.written.mover.Departure(r, next)...)
+		if c.Action == plan.Delete && next.Written != nil {
+			c.Finders = append(c.Finders, next.Written.mover.Departure(r, next)...)
 		}
 		if c.Action == plan.Delete {
 			c.Effects = append(c.Effects, r.idleSuccessor(s, next)...)

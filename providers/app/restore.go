@@ -20,7 +20,7 @@ func Revived(declared *plan.Desired, platform string, names []string) (effects [
 		r, isApp := res.Spec.(Resource)
 		switch {
 		case !isApp:
-		case platformOf(r.id) == platform:
+		case PlatformOf(r.ID) == platform:
 			here[neutral(r.App.Name())] = true
 		case r.exclusive:
 			elsewhere[neutral(r.App.Name())] = r
@@ -29,7 +29,7 @@ func Revived(declared *plan.Desired, platform string, names []string) (effects [
 	for _, name := range names {
 		if r, moved := elsewhere[neutral(name)]; moved && !here[neutral(name)] {
 			effects = append(effects, movedAppRevived.On("a second "+name,
-				"it must not run twice, and is declared on "+platformOf(r.id)+" now",
+				"it must not run twice, and is declared on "+PlatformOf(r.ID)+" now",
 				"Use a backup from after the move, or stop the old app right after the restore."))
 		}
 	}

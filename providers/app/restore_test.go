@@ -8,7 +8,7 @@ import (
 
 func TestRevivedApps(t *testing.T) {
 	on := func(platform string, exclusive bool) *plan.Resource {
-		return &plan.Resource{Spec: Resource{App: knownApp{}, managed: managed{id: claimID(platform, "db")},
+		return &plan.Resource{Spec: Resource{App: knownApp{}, managed: managed{ID: claimID(platform, "db")},
 			moving: moving{exclusive: exclusive}}}
 	}
 	for name, c := range map[string]struct {

@@ -25,23 +25,23 @@ type Rewrite struct {
 // Rewrites returns one for each block that has the block of another kind of platform, unless it has a move block.
 func Rewrites(rs []*plan.Resource) (out []Rewrite) {
 	for _, r := range rs {
-		d := writtenOf(r)
-		if d == nil || d.other.Block != "" {
+		d := WrittenOf(r)
+		if d == nil || d.Other.Block != "" {
 			continue
 		}
-		one := Rewrite{Block: d.in.Block, Type: d.in.Type, At: d.in.Range}
-		for _, k := range d.kinds.of(d.in.Type) {
-			if k.Block != d.kind.Block && Sets(d.in.Body, k.Block) {
+		one := Rewrite{Block: d.In.Block, Type: d.In.Type, At: d.In.Range}
+		for _, k := range d.Kinds.Of(d.In.Type) {
+			if k.Block != d.Kind.Block && Sets(d.In.Body, k.Block) {
 				one.Remove = append(one.Remove, k.Block)
 			}
 		}
-		t, _ := d.translate(Kind{}) // the block has been accepted
-		one.Add = t.carried
+		t, _ := d.Translate(Kind{}) // the block has been accepted
+		one.Add = t.Carried
 		at := slices.IndexFunc(out, func(other Rewrite) bool { return other.Block == one.Block })
 		if at < 0 {
 			out = append(out, one)
 		} else if first := &out[at]; !slices.Equal(first.Remove, one.Remove) || !isSame(first.Add, one.Add) {
-			first.Problem = "It declares several " + d.in.Type + "s with different settings. Give each its own block."
+			first.Problem = "It declares several " + d.In.Type + "s with different settings. Give each its own block."
 			first.Remove = append(first.Remove, one.Remove...)
 		}
 	}
@@ -60,7 +60,7 @@ func isSame(a, b providers.Body) bool {
 func Meanings(rs []*plan.Resource) map[plan.Addr]string {
 	out := map[plan.Addr]string{}
 	for _, r := range rs {
-		if writtenOf(r) != nil {
+		if WrittenOf(r) != nil {
 			out[r.Addr] = r.Spec.(plan.Digester).Digest()
 		}
 	}

@@ -25,8 +25,8 @@ const (
 // another one, its removal deletes data, or it must not run beside its successor.
 func (r Resource) Note(in plan.Input) map[string]string {
 	s := stateOf(r.App, in)
-	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.id
-	if r.copies() && !s.Exists && replaces {
+	replaces := s.Replacing || in.Owned != nil && in.Owned.ID != r.ID
+	if r.Copies() && !s.Exists && replaces {
 		// The old app may remain without tasks, so routes and names that went back would lead nowhere.
 		return map[string]string{plan.NoWayBack: "The last rollout moved this app with its data, or began to. " +
 			"A rollback doesn't undo that. Change the configuration instead: see Copying in docs/apps/moving.md."}
@@ -36,7 +36,7 @@ func (r Resource) Note(in plan.Input) map[string]string {
 		r.gone && (s.Persistent || next.exclusive) {
 		return nil
 	}
-	noted := map[string]string{notedID: r.id, notedVersion: s.Healthy}
+	noted := map[string]string{notedID: r.ID, notedVersion: s.Healthy}
 	if s.ExternallyScaled {
 		noted[notedFree] = "true"
 	}
@@ -86,7 +86,7 @@ func (r returned) Diff(in plan.Input) plan.Change {
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case r.noted[notedID] != r.id:
+	case r.noted[notedID] != r.ID:
 		return stays("the rollout changed %s, and the block declares another app now", r.noted[notedID])
 	case s.Unread != "" && r.gone:
 		return stays("the platform doesn't answer (%s); declare the app again, and apply", s.Unread)
@@ -139,7 +139,7 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 		out.problem = err.Error() + "."
 		return out
 	case now.Unread != "":
-		out.problem = now.platform() + " doesn't answer: " + now.Unread + "."
+		out.problem = now.PlatformName() + " doesn't answer: " + now.Unread + "."
 		return out
 	case !now.Submitted: // the request had no effect, or somebody else has changed the app
 		return out

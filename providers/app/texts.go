@@ -19,18 +19,18 @@ import (
 
 // This file finds the strings of a block, and the addresses in them.
 
-// text is a string in a block.
-type text struct {
-	name  string
-	at    diag.Range
-	value string
+// Text is a string in a block.
+type Text struct {
+	Name  string
+	At    diag.Range
+	Value string
 }
 
 // silent are the arguments and blocks that call nobody.
 var silent = []string{"platform", "after", "name", "dns_name", "vips", "description", "route", moveBlock}
 
-// textsOf returns all strings of a block, also those in an attribute json, without the nested blocks of some types.
-func textsOf(b providers.Body, prefix string, without []string) (out []text) {
+// TextsOf returns all strings of a block, also those in an attribute json, without the nested blocks of some types.
+func TextsOf(b providers.Body, prefix string, without []string) (out []Text) {
 	for _, name := range slices.Sorted(maps.Keys(b.Attrs)) {
 		a := b.Attrs[name]
 		if slices.Contains(silent, name) {
@@ -38,16 +38,16 @@ func textsOf(b providers.Body, prefix string, without []string) (out []text) {
 		}
 		walk(prefix+name, a.Value, func(path, value string) {
 			key := strings.TrimPrefix(path, prefix+name+".")
-			out = append(out, text{path, cmp.Or(a.Items[key], a.At), value})
+			out = append(out, Text{path, cmp.Or(a.Items[key], a.At), value})
 		})
 	}
 	for _, n := range b.Blocks {
 		if !slices.Contains(silent, n.Type) && !slices.Contains(without, n.Type) {
 			name := strings.Join(append([]string{n.Type}, n.Labels...), ".")
-			out = append(out, textsOf(n.Body, prefix+name+".", nil)...)
+			out = append(out, TextsOf(n.Body, prefix+name+".", nil)...)
 		}
 	}
-	return withPorts(out)
+	return WithPorts(out)
 }
 
 var (
@@ -55,16 +55,16 @@ var (
 	hostAndPort  = regexp.MustCompile(`^[\w.-]+:\d{1,5}$`)
 )
 
-// withPorts adds the port in a variable such as DB_PORT to the host in DB_HOST.
-func withPorts(texts []text) []text {
+// WithPorts adds the port in a variable such as DB_PORT to the host in DB_HOST.
+func WithPorts(texts []Text) []Text {
 	for i, t := range texts {
-		m := hostVariable.FindStringSubmatch(t.name)
-		if m == nil || t.value == "0.0.0.0" {
+		m := hostVariable.FindStringSubmatch(t.Name)
+		if m == nil || t.Value == "0.0.0.0" {
 			continue
 		}
-		port, _ := providers.First(texts, func(other text) bool { return strings.EqualFold(other.name, m[1]+"PORT") })
-		if address := t.value + ":" + port.value; hostAndPort.MatchString(address) {
-			texts[i].value = address
+		port, _ := providers.First(texts, func(other Text) bool { return strings.EqualFold(other.Name, m[1]+"PORT") })
+		if address := t.Value + ":" + port.Value; hostAndPort.MatchString(address) {
+			texts[i].Value = address
 		}
 	}
 	return texts
@@ -99,16 +99,16 @@ func walk(path string, v cty.Value, found func(path, value string)) {
 }
 
 // mentions finds the names of other kinds of platforms. It never quotes a text, which may be sensitive.
-func (d *declaration) mentions(texts []text) (out []Finding) {
+func (d *Declaration) mentions(texts []Text) (out []Finding) {
 	texts = slices.Clone(texts)
 	for i, t := range texts {
-		_, texts[i].value = d.lookUp(t)
+		_, texts[i].Value = d.LookUp(t)
 	}
-	for _, k := range d.kinds {
+	for _, k := range d.Kinds {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
-				if k.Block != d.kind.Block && m.Fit != Same && m.isIn(t) {
-					s := Setting{Name: t.name, At: t.at, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
+				if k.Block != d.Kind.Block && m.Fit != Same && m.isIn(t) {
+					s := Setting{Name: t.Name, At: t.At, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
 						Framework: m.Framework}
 					out = append(out, Finding{Setting: s, mention: true})
 				}
@@ -118,12 +118,12 @@ func (d *declaration) mentions(texts []text) (out []Finding) {
 	return out
 }
 
-func (m Mention) isIn(t text) bool {
-	return m.Field != nil && m.Field.MatchString(t.name) || len(m.matches(t.value)) > 0
+func (m Mention) isIn(t Text) bool {
+	return m.Field != nil && m.Field.MatchString(t.Name) || len(m.Matches(t.Value)) > 0
 }
 
-// matches returns those of its pattern that count.
-func (m Mention) matches(text string) [][]string {
+// Matches returns those of its pattern that count.
+func (m Mention) Matches(text string) [][]string {
 	return slices.DeleteFunc(m.Pattern.FindAllStringSubmatch(text, -1), func(match []string) bool {
 		return m.Except != nil && m.Except.MatchString(match[0])
 	})
@@ -132,19 +132,19 @@ func (m Mention) matches(text string) [][]string {
 // PortKey is the key of a port on the proxies.
 func PortKey(port any) string { return fmt.Sprint("port ", port) }
 
-// addressInText matches a host, and the port after it.
-var addressInText = regexp.MustCompile(`([\w.-]*[\w}])(?::(\d{1,5})\b)?`)
+// AddressInText matches a host, and the port after it.
+var AddressInText = regexp.MustCompile(`([\w.-]*[\w}])(?::(\d{1,5})\b)?`)
 
-// hasAddress reports whether a text has a host and a port that meet a condition. A missing port is 0.
-func (t text) hasAddress(is func(host string, port int) bool) bool {
-	return slices.ContainsFunc(addressInText.FindAllStringSubmatch(t.value, -1), func(m []string) bool {
+// HasAddress reports whether a text has a host and a port that meet a condition. A missing port is 0.
+func (t Text) HasAddress(is func(host string, port int) bool) bool {
+	return slices.ContainsFunc(AddressInText.FindAllStringSubmatch(t.Value, -1), func(m []string) bool {
 		port, _ := strconv.Atoi(m[2])
 		return is(strings.ToLower(m[1]), port)
 	})
 }
 
-// ownTexts returns the texts of an accepted block.
-func (d *declaration) ownTexts() []text {
-	t, _ := d.translate(d.from())
-	return d.texts(t)
+// OwnTexts returns the texts of an accepted block.
+func (d *Declaration) OwnTexts() []Text {
+	t, _ := d.Translate(d.from())
+	return d.Texts(t)
 }

@@ -20,12 +20,12 @@ var undeclaredPortCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
 // has them. Nobody reaches them once the app has a network of its own.
 type undeclaredPorts struct {
 	next    Resource
-	origins []origin
+	origins []Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	if u.next.start().HostNetwork {
+	if u.next.Start().HostNetwork {
 		return nil
 	}
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
@@ -54,10 +54,10 @@ func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 }
 
 // undeclaredOn leaves errors to the plan, which names the hosts that it couldn't check.
-func (sh *shipment) undeclaredOn(host string, old origin) []transfer.Listener {
+func (sh *shipment) undeclaredOn(host string, old Origin) []transfer.Listener {
 	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
-	endpoints, _ := old.App.Endpoints(sh.ask(old.lane))
-	declared := sh.written.callee().Ports
+	endpoints, _ := old.App.Endpoints(sh.ask(old.Lane))
+	declared := sh.Written.Callee().Ports
 	return slices.DeleteFunc(listening, func(l transfer.Listener) bool {
 		assigned := slices.ContainsFunc(endpoints, func(e Endpoint) bool {
 			return strings.HasSuffix(e.Address, fmt.Sprint(":", l.Port))

@@ -17,12 +17,12 @@ func TestMoveClosesUndeclaredPorts(t *testing.T) {
 	for keepsNetwork, want := range map[bool]string{false: closed, true: ""} {
 		w := newRelocation()
 		w.start.HostNetwork = keepsNetwork
-		next := resourceOf(w, "swarm.main:web", &declaration{})
+		next := resourceOf(w, "swarm.main:web", &Declaration{})
 		port := providers.Body{Attrs: map[string]providers.Value{"host": {Value: cty.NumberIntVal(443)}}}
-		next.written.in.Body.Block("port", port, "https")
-		next.written.in.World = &providers.World{Hosts: map[string]*providers.Host{"a1": {Name: "a1"}}}
-		old := origin{Resource: resourceOf(w, "marathon.main:/web", nil)}
-		finder := undeclaredPorts{next, []origin{old}}
+		next.Written.In.Body.Block("port", port, "https")
+		next.Written.In.World = &providers.World{Hosts: map[string]*providers.Host{"a1": {Name: "a1"}}}
+		old := Origin{Resource: resourceOf(w, "marathon.main:/web", nil)}
+		finder := undeclaredPorts{next, []Origin{old}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
 		finder.Effects(q, "")
 		for _, query := range q.Missing["a1"] {

@@ -19,7 +19,7 @@ type Usage struct {
 // ends is what the removal of the app ends. Its tasks know it by its name alone.
 func (r Resource) ends() []plan.End {
 	return []plan.End{
-		{Kind: Apps, ID: r.id, Shared: true},
+		{Kind: Apps, ID: r.ID, Shared: true},
 		{Kind: Apps, ID: r.App.Name(), Shared: true, Users: r},
 	}
 }
@@ -29,7 +29,7 @@ func (r Resource) ends() []plan.End {
 func (r Resource) Find(q *plan.Inquiry, lane string) (out []plan.User, unknown string) {
 	facts, _ := q.Facts(lane, r.Queries()...)
 	usage := r.App.Usage(facts)
-	platform := strings.TrimSuffix(r.id, ":"+r.App.Name())
+	platform := strings.TrimSuffix(r.ID, ":"+r.App.Name())
 	for name, owner := range usage.Dependents {
 		out = append(out, plan.User{Name: q.Owned("the app "+name, owner),
 			Is: []plan.Ident{{Kind: Apps, ID: claimID(platform, name)}}})
@@ -39,7 +39,7 @@ func (r Resource) Find(q *plan.Inquiry, lane string) (out []plan.User, unknown s
 		for _, route := range p.Spec.(proxy).routes {
 			taken := slices.ContainsFunc(g.ports, func(e declaredPort) bool {
 				// The rollout that added the app also added its routes, which go back with it.
-				undone := q.Rollback && e.claim == r.id && e.route == route.route
+				undone := q.Rollback && e.claim == r.ID && e.route == route.route
 				return e.port == route.port && (undone || !q.Ends(plan.Ident{Kind: Apps, ID: e.claim}))
 			})
 			if !taken && slices.Contains(usage.Ports, route.port) && !q.Destroys(p) {

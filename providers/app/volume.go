@@ -13,9 +13,9 @@ import (
 
 // The values of a volume's argument data.
 const (
-	copyData       = "copy"
-	sharedData     = "shared"
-	disposableData = "disposable"
+	CopyData       = "copy"
+	SharedData     = "shared"
+	DisposableData = "disposable"
 )
 
 // Mount is a persistent volume or a directory of the host, as a platform reports it.
@@ -46,15 +46,15 @@ func (v Volume) Unmatched() diag.List {
 }
 
 // Copied reports whether a move takes the files along.
-func (v Volume) Copied() bool { return v.Data.V == copyData }
+func (v Volume) Copied() bool { return v.Data.V == CopyData }
 
 // Paths returns the absolute paths of the volume in a task. That of its label is the first.
 func (v Volume) Paths() []string {
 	return providers.Map(append([]string{v.Path}, v.Aliases.V...), InTask)
 }
 
-// is reports whether a mount has one of its paths.
-func (v Volume) is(m Mount) bool { return slices.Contains(v.Paths(), m.Path) }
+// Is reports whether a mount has one of its paths.
+func (v Volume) Is(m Mount) bool { return slices.Contains(v.Paths(), m.Path) }
 
 // Node returns the host that has the app's volumes, "" if the platform chooses.
 func (s *Spec) Node() string {
@@ -80,9 +80,9 @@ func (s *Spec) checkVolume(v Volume) diag.List {
 	case v.Host.Set && v.Size.Set, !v.Host.Set && !v.Size.Set && v.Annotates() == (len(s.Containers) > 0):
 		return diag.Errorf(v.Range, "Unclear volume",
 			"Set either host, a directory of the host, or size, the space to set aside.")
-	case v.Data.Set && !slices.Contains([]string{copyData, sharedData, disposableData}, v.Data.V):
+	case v.Data.Set && !slices.Contains([]string{CopyData, SharedData, DisposableData}, v.Data.V):
 		return diag.Errorf(v.Data.At, "Invalid value", `data must be "copy", "shared" or "disposable".`)
-	case v.Data.V == sharedData && v.Size.Set:
+	case v.Data.V == SharedData && v.Size.Set:
 		return diag.Errorf(v.Data.At, "Invalid value", `Only one host has a persistent volume, so it can't be shared. `+
 			`Set data to "copy" or "disposable".`)
 	case v.Node.Set && v.Node.V != s.Node():
@@ -137,14 +137,14 @@ func (s *Spec) checkNodes(hosts map[string]*providers.Host) (ds diag.List) {
 func ExpectedVolumes(volumes []Volume) []Volume {
 	return providers.Filter(volumes, func(v Volume) bool {
 		copied := slices.ContainsFunc(volumes, func(other Volume) bool {
-			return other.Copied() && other.Host.Set && other.place().Overlaps(v.place())
+			return other.Copied() && other.Host.Set && other.Place().Overlaps(v.Place())
 		})
-		return v.Host.Set && !copied && (v.Data.V == sharedData || v.ReadOnly.V && !v.Data.Set)
+		return v.Host.Set && !copied && (v.Data.V == SharedData || v.ReadOnly.V && !v.Data.Set)
 	})
 }
 
-// place returns its directory, on no particular host.
-func (v Volume) place() transfer.Place { return transfer.Place{Dir: path.Clean(v.Host.V)} }
+// Place returns its directory, on no particular host.
+func (v Volume) Place() transfer.Place { return transfer.Place{Dir: path.Clean(v.Host.V)} }
 
 // ChangesPath reports whether the plan changes a path of a host, a part of it or a parent.
 func ChangesPath(q *plan.Inquiry, host, source string) bool {

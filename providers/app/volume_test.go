@@ -13,7 +13,7 @@ func TestVolumesThatWouldSplitTheirData(t *testing.T) {
 		want string
 		edit func(*Spec, *Volume)
 	}{
-		{"can't be shared", func(_ *Spec, v *Volume) { v.Data = text(sharedData) }},
+		{"can't be shared", func(_ *Spec, v *Volume) { v.Data = text(SharedData) }},
 		{"data must be", func(_ *Spec, v *Volume) { v.Data = text("cpoy") }},
 		{"runs on one host", func(_ *Spec, v *Volume) { v.Node = text("w2") }},
 		{"only one task", func(s *Spec, _ *Volume) { s.Overlap.V = true }},
