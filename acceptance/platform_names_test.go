@@ -24,7 +24,7 @@ const listsPlatforms = "providers/all providers/onhost/program providers/onhost/
 var seenOnHosts = map[string]string{
 	"providers/source/recognise.go":          "adopt finds where their programs came from",
 	"providers/app/variables.go":             "apps keep the variables of Marathon on other platforms",
-	"providers/app/old_hosts.go":             "the resolver of an agent may search the zone of Marathon",
+	"providers/app/move/old_hosts.go":        "the resolver of an agent may search the zone of Marathon",
 	"providers/kit/minimum/minimum.go":       "the table of versions has a row for each block",
 	"providers/linux/users.go":               "a task names its app in its environment",
 	"providers/onhost/wire/table/traefik.go": "a label of Traefik has the name of Marathon",

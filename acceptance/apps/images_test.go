@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/translate"
 	"github.com/clusterform/clusterform/providers/image"
 )
 
@@ -301,7 +302,7 @@ func TestExportsHaveTheCorrections(t *testing.T) {
 	}
 	port := regexp.MustCompile(`\bPORT(\s+value)?: "80"`)
 	for _, format := range []string{"kubernetes", "compose"} {
-		text, ds := app.ExportAll(res.Desired.Resources, app.Target{To: format},
+		text, ds := translate.ExportAll(res.Desired.Resources, app.Target{To: format},
 			func(*plan.Resource) bool { return true })
 		if !port.MatchString(text) || !strings.Contains(text, "/.clusterform/entrypoint --") {
 			t.Errorf("%s: want PORT = 80 and the renderer, got %s %v", format, text, ds)

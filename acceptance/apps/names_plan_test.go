@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -103,9 +104,9 @@ func TestReportKnowsKeptAddresses(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		report, err := app.CheckMove(res.Desired.Resources, app.Target{To: "swarm"})
+		judged, err := report.CheckMove(res.Desired.Resources, app.Target{To: "swarm"})
 		work, calls := "", 0
-		for _, o := range report.Outlooks {
+		for _, o := range judged.Outlooks {
 			calls += len(o.Calls)
 			for _, f := range o.Findings {
 				if f.Fit == app.Impossible {

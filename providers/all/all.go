@@ -5,6 +5,7 @@ package all
 import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/chronos"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/image"
@@ -44,7 +45,7 @@ func Providers() []providers.Provider {
 		source.Provider(),
 		zookeeper.Provider(),
 		image.Provider(),
-		app.Provider(app.Hosts{}, platforms...),
+		app.Provider(move.Hosts{}, platforms...),
 		proxy.Provider(platforms...),
 	}
 }

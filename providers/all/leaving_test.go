@@ -7,7 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/translate"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -69,7 +69,7 @@ func TestClusterNamesTheImageThatFetches(t *testing.T) {
 		block := appOn("kubernetes", `{"cmd": "serve", "fetch": [{"uri": "http://files/a"}]}`, more)
 		rs := mustEvaluate(t, cluster+strings.Replace(block, ".main", ".own", 1))
 		exported, _ := export(rs, "kubernetes")
-		if sent := app.Meanings(rs)["app.a"]; !strings.Contains(sent, want) || !strings.Contains(exported, want) {
+		if sent := translate.Meanings(rs)["app.a"]; !strings.Contains(sent, want) || !strings.Contains(exported, want) {
 			t.Errorf("want %s in\n%s\nand in\n%s", want, sent, exported)
 		}
 	}

@@ -8,10 +8,11 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 	"github.com/clusterform/clusterform/steps"
 )
 
-func says(o app.Outlook, text string) bool { return strings.Contains(fmt.Sprint(o.Findings), text) }
+func says(o report.Outlook, text string) bool { return strings.Contains(fmt.Sprint(o.Findings), text) }
 
 func TestNameWithoutItsDomain(t *testing.T) {
 	for address, want := range map[string]bool{
@@ -112,9 +113,9 @@ func TestSettingThatNamesMarathonsAddress(t *testing.T) {
 
 func TestOtherProgramsLoseAppsThatLeaveMesos(t *testing.T) {
 	for from, want := range map[string]bool{"marathon": true, "swarm": false} {
-		report, err := app.CheckMove(mustEvaluate(t, appOn(from, `{"cmd": "serve"}`, "")), app.Target{To: "kubernetes"})
-		if err != nil || strings.Contains(fmt.Sprint(report.Usual), "your own load balancers") != want {
-			t.Errorf("from %s: %v, %v", from, report.Usual, err)
+		judged, err := report.CheckMove(mustEvaluate(t, appOn(from, `{"cmd": "serve"}`, "")), app.Target{To: "kubernetes"})
+		if err != nil || strings.Contains(fmt.Sprint(judged.Usual), "your own load balancers") != want {
+			t.Errorf("from %s: %v, %v", from, judged.Usual, err)
 		}
 	}
 }
@@ -240,9 +241,9 @@ func TestAdvertisedHostMayBecomeAName(t *testing.T) {
 func TestVariableThatAParameterAlsoSets(t *testing.T) {
 	const def = `{"container": {"docker": {"image": "a", "parameters": [{"key": "env", "value": "MODE=a"}]}}}`
 	for blocks, want := range map[string]bool{`env = { MODE = "b" }`: true, `env = { MODE = "a" }`: false, "": false} {
-		report, err := app.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
-		if err != nil || strings.Contains(fmt.Sprint(report), "It sets MODE") != want {
-			t.Errorf("%s: %v, %v", blocks, report, err)
+		judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
+		if err != nil || strings.Contains(fmt.Sprint(judged), "It sets MODE") != want {
+			t.Errorf("%s: %v, %v", blocks, judged, err)
 		}
 	}
 }
@@ -258,11 +259,11 @@ func TestPortBlocksInPlaceOfThoseOfTheDefinition(t *testing.T) {
 		first + second: "",
 	} {
 		blocks += `image = "a"`
-		report, err := app.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
+		judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if o := report.Outlooks[0]; says(o, "definition, and lack "+want) != (want != "") {
+		if o := judged.Outlooks[0]; says(o, "definition, and lack "+want) != (want != "") {
 			t.Errorf("%s has the findings %v", blocks, o.Findings)
 		}
 	}
@@ -276,11 +277,11 @@ func TestChecksThatAreEscapedForAnOldMesos(t *testing.T) {
 			command)
 		inBlock := fmt.Sprintf("health { command = %q }", command)
 		for _, block := range []string{appOn("marathon", inJSON, ""), appOn("marathon", `{"cmd": "up"}`, inBlock)} {
-			report, err := app.CheckMove(mustEvaluate(t, block), app.Target{To: "swarm.main"})
+			judged, err := report.CheckMove(mustEvaluate(t, block), app.Target{To: "swarm.main"})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if o := report.Outlooks[0]; says(o, "has backslashes") != want {
+			if o := judged.Outlooks[0]; says(o, "has backslashes") != want {
 				t.Errorf("%s has the findings %v", block, o.Findings)
 			}
 		}

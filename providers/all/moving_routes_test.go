@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 )
 
 const externalProxy = `
@@ -46,11 +47,11 @@ func TestReportNamesTheRoutesThatAPlanRefuses(t *testing.T) {
 			}
 			for apps := range min(2, len(c.labels)) {
 				rs := mustEvaluate(t, moved(apps))
-				report, err := app.CheckMove(rs, app.Target{To: "swarm", BaseImage: "base:1"})
+				judged, err := report.CheckMove(rs, app.Target{To: "swarm", BaseImage: "base:1"})
 				if err != nil {
 					t.Fatal(err)
 				}
-				for _, o := range report.Outlooks {
+				for _, o := range judged.Outlooks {
 					refused := ds.HasErrors() && !o.There
 					if (o.Fit == app.Impossible) != refused || refused && !says(o, c.want) {
 						t.Errorf("after %d moves, %s has the findings %v", apps, o.Addr, o.Findings)
@@ -66,9 +67,9 @@ func TestIngressTakesNoAddressOfAProxy(t *testing.T) {
 	for _, ingress := range []bool{true, false} {
 		there := appOn("kubernetes", def, fmt.Sprintf("kubernetes { ingress = %t }", ingress))
 		rs := mustEvaluate(t, externalProxy+appOn("marathon", def, "")+strings.Replace(there, `"a"`, `"b"`, 1))
-		report, err := app.CheckMove(rs, app.Target{To: "kubernetes.main"})
-		if err != nil || says(report.Outlooks[0], "serve shop.example.com/") == ingress {
-			t.Errorf("ingress = %t: %v, %v", ingress, report.Outlooks, err)
+		judged, err := report.CheckMove(rs, app.Target{To: "kubernetes.main"})
+		if err != nil || says(judged.Outlooks[0], "serve shop.example.com/") == ingress {
+			t.Errorf("ingress = %t: %v, %v", ingress, judged.Outlooks, err)
 		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
+	"github.com/clusterform/clusterform/providers/app/translate"
 )
 
 const platformsHCL = `
@@ -80,11 +82,11 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 			t.Run(c.Name+"/"+to, func(t *testing.T) {
 				t.Parallel()
 				rs := mustEvaluate(t, appOn("marathon", def, ""))
-				report, err := app.CheckMove(rs, app.Target{To: to + ".main"})
+				judged, err := report.CheckMove(rs, app.Target{To: to + ".main"})
 				if err != nil {
 					t.Fatal(err)
 				}
-				o := report.Outlooks[0]
+				o := judged.Outlooks[0]
 				exported, failed := export(rs, format)
 				seen := strings.Join(strings.Fields(exported), " ")
 				for _, f := range o.Findings {
@@ -154,7 +156,7 @@ container "web" {
 }
 
 func export(rs []*plan.Resource, format string) (string, diag.List) {
-	return app.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"}, func(*plan.Resource) bool { return true })
+	return translate.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"}, func(*plan.Resource) bool { return true })
 }
 
 const labelled = `{"container": {"docker": {"image": "a", "network": "BRIDGE",
@@ -162,8 +164,8 @@ const labelled = `{"container": {"docker": {"image": "a", "network": "BRIDGE",
 	"labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "a.example.com"}, "env": {"OLD": "1"}}`
 
 func TestEndOfAMoveChangesNothing(t *testing.T) {
-	during := app.Meanings(mustEvaluate(t, appOn("marathon", labelled, "move { to = swarm.main }")))["app.a.move"]
-	if after := app.Meanings(mustEvaluate(t, appOn("swarm", labelled, "")))["app.a"]; during == "" ||
+	during := translate.Meanings(mustEvaluate(t, appOn("marathon", labelled, "move { to = swarm.main }")))["app.a.move"]
+	if after := translate.Meanings(mustEvaluate(t, appOn("swarm", labelled, "")))["app.a"]; during == "" ||
 		!strings.HasPrefix(after, during) { // the routes follow
 		t.Errorf("during the move: %s\nafter it: %s", during, after)
 	}
@@ -180,7 +182,7 @@ func TestRouteFromLabelsLeadsToBothSides(t *testing.T) {
 	if want := "[a.example.com]marathon.main /a 90,[a.example.com]swarm.main a 10"; strings.Join(got, ",") != want {
 		t.Errorf("the back ends are %q", got)
 	}
-	if second := app.Meanings(rs)["app.a.move"]; strings.Contains(second, "OLD") {
+	if second := translate.Meanings(rs)["app.a.move"]; strings.Contains(second, "OLD") {
 		t.Errorf("null hasn't removed the variable: %s", second)
 	}
 }
@@ -198,9 +200,9 @@ func TestMoveBlockKeepsASingleInstanceFromRunningTwice(t *testing.T) {
 func TestDefaultsOnlyMoveWithTheirBlock(t *testing.T) {
 	const block = "app \"a\" {\nplatform = marathon.main\nimage = \"a\"\ninstances = 1\n%s\n}"
 	rs := mustEvaluate(t, fmt.Sprintf(block, "move { to = kubernetes.main }"))
-	report, _ := app.CheckMove(rs, app.Target{To: "kubernetes"})
-	if findings := fmt.Sprint(report.Outlooks[0].Findings); !strings.Contains(findings, `implies memory = "128MB"`) ||
-		strings.Contains(app.Meanings(rs)["app.a.move"], "128Mi") {
+	judged, _ := report.CheckMove(rs, app.Target{To: "kubernetes"})
+	if findings := fmt.Sprint(judged.Outlooks[0].Findings); !strings.Contains(findings, `implies memory = "128MB"`) ||
+		strings.Contains(translate.Meanings(rs)["app.a.move"], "128Mi") {
 		t.Errorf("the findings are %s", findings)
 	}
 	_, ds := evaluate(t, fmt.Sprintf(block, "command = \"a $PORT0\"\nmove { to = kubernetes.main }"))
@@ -239,11 +241,11 @@ func TestReportBehindANameServer(t *testing.T) {
 	for name, c := range cases {
 		blocks += strings.Replace(appOn("marathon", "{"+c.fields+"}", ""), `"a"`, `"`+name+`"`, 1)
 	}
-	report, err := app.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
-	if err != nil || len(report.Outlooks) != len(cases) {
-		t.Fatal(report, err)
+	judged, err := report.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
+	if err != nil || len(judged.Outlooks) != len(cases) {
+		t.Fatal(judged, err)
 	}
-	for _, o := range report.Outlooks {
+	for _, o := range judged.Outlooks {
 		want := cases[strings.TrimPrefix(o.Name, "/")]
 		if o.Fit != want.fit || !strings.Contains(fmt.Sprint(o.Findings), want.says) {
 			t.Errorf("%s has the findings %v", o.Addr, o.Findings)
@@ -252,18 +254,18 @@ func TestReportBehindANameServer(t *testing.T) {
 }
 
 // outlooks judges definitions by their names.
-func outlooks(t *testing.T, defs map[string]string) map[string]app.Outlook {
+func outlooks(t *testing.T, defs map[string]string) map[string]report.Outlook {
 	t.Helper()
 	blocks := ""
 	for name, def := range defs {
 		blocks += strings.Replace(appOn("marathon", def, ""), `"a"`, `"`+name+`"`, 1)
 	}
-	report, err := app.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
-	if err != nil || len(report.Outlooks) != len(defs) {
-		t.Fatal(report, err)
+	judged, err := report.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
+	if err != nil || len(judged.Outlooks) != len(defs) {
+		t.Fatal(judged, err)
 	}
-	out := map[string]app.Outlook{}
-	for _, o := range report.Outlooks {
+	out := map[string]report.Outlook{}
+	for _, o := range judged.Outlooks {
 		out[strings.TrimPrefix(o.Name, "/")] = o
 	}
 	return out
@@ -315,9 +317,9 @@ func TestReportNamesTheFilesOfAJob(t *testing.T) {
 	for mode, want := range map[string]bool{"RW": true, "RO": false} {
 		def := `{"name": "sum", "command": "sum", "schedule": "R/2020-03-01T02:30:00Z/P1D", "container": {
 			"image": "a", "volumes": [{"hostPath": "/srv/sums", "containerPath": "/out", "mode": "` + mode + `"}]}}`
-		report, err := app.CheckMove(mustEvaluate(t, fmt.Sprintf(blocks, def)), app.Target{To: "kubernetes"})
-		if err != nil || strings.Contains(fmt.Sprint(report), "Its files don't move") != want {
-			t.Errorf("%s: %v, %v", mode, report, err)
+		judged, err := report.CheckMove(mustEvaluate(t, fmt.Sprintf(blocks, def)), app.Target{To: "kubernetes"})
+		if err != nil || strings.Contains(fmt.Sprint(judged), "Its files don't move") != want {
+			t.Errorf("%s: %v, %v", mode, judged, err)
 		}
 	}
 }
@@ -339,9 +341,9 @@ func TestJobKeepsItsSandbox(t *testing.T) {
 
 func TestLoginThatIsNotAnArchive(t *testing.T) {
 	const def = `{"container": {"docker": {"image": "a"}}, "uris": ["file:///root/.dockercfg"]}`
-	report, err := app.CheckMove(mustEvaluate(t, appOn("marathon", def, "")), app.Target{To: "kubernetes"})
-	if err != nil || !says(report.Outlooks[0], "generic dockercfg-login --type=kubernetes.io/dockercfg") {
-		t.Error(report, err)
+	judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, "")), app.Target{To: "kubernetes"})
+	if err != nil || !says(judged.Outlooks[0], "generic dockercfg-login --type=kubernetes.io/dockercfg") {
+		t.Error(judged, err)
 	}
 }
 

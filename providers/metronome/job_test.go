@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
@@ -114,7 +115,7 @@ type emptyBlock struct{}
 
 // standing is a provider whose metronome block is a service.
 func standing() providers.Provider {
-	p := app.Provider(app.Hosts{}, Kind())
+	p := app.Provider(move.Hosts{}, Kind())
 	p.Blocks = append(p.Blocks, providers.Define("metronome", "", false,
 		func(in *providers.Instance, _ *emptyBlock) (providers.Expansion, diag.List) {
 			h := handle()

@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	provider "github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/marathon/apps"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
@@ -78,7 +79,7 @@ func (c *cluster) desired(blocks map[string]providers.Body) *plan.Desired {
 	c.t.Helper()
 	h := &provider.Handle{Name: "marathon.main", API: host.API{Servers: []host.Server{{URL: "http://127.0.0.1:8280"}}}, Hosts: []string{"m1"}, Version: version.Must(version.NewVersion("1.10.26"))}
 	d := &plan.Desired{Name: "shop", Digest: "x", Members: map[string]plan.MemberRef{"m1": {}}, HostSource: map[string]diag.Range{}}
-	p := app.Provider(app.Hosts{}, (&apps.Marathons{}).Kind())
+	p := app.Provider(move.Hosts{}, (&apps.Marathons{}).Kind())
 	world := &providers.World{Name: "shop", Handles: map[string]any{"marathon.main": h}}
 	for name, b := range blocks {
 		b.Attrs["platform"] = providers.Value{Value: cty.ObjectVal(attrs{"id": cty.StringVal("marathon.main")})}

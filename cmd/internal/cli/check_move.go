@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	apps "github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 )
 
 const baseImageUsage = "the `IMAGE` for apps and jobs that have none; default: base_image of the platform"
@@ -35,15 +36,15 @@ or the address of a platform's block. It contacts no host.`,
 		if a.err.PrintDiagnostics(ds, sourcesOf(res)); ds.HasErrors() {
 			return exitCode(ds)
 		}
-		report, err := apps.CheckMove(res.Desired.Resources, apps.Target{To: to, BaseImage: base})
+		judged, err := report.CheckMove(res.Desired.Resources, apps.Target{To: to, BaseImage: base})
 		if err != nil {
 			return a.fail(problem("Unknown platform", "%v", err))
 		}
-		if len(report.Outlooks) == 0 {
+		if len(judged.Outlooks) == 0 {
 			return a.fail(problem("Nothing to move", "The configuration in this directory declares no app or job. "+
 				"clusterform adopt writes them for a running cluster."))
 		}
-		m := view.Move{Name: res.Name, To: to, Report: report}
+		m := view.Move{Name: res.Name, To: to, Report: judged}
 		if a.out.PrintMove(m, asJSON); page == "" {
 			return exitOK
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/all"
-	apps "github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/translate"
 )
 
 func (a *app) appRewrite() *cobra.Command {
@@ -76,7 +76,7 @@ func rewrites(res *eval.Result, addresses []string) (edits []write.Edit, ds diag
 		}
 	}
 	unused := slices.Clone(addresses)
-	for _, r := range apps.Rewrites(res.Desired.Resources) {
+	for _, r := range translate.Rewrites(res.Desired.Resources) {
 		if len(addresses) > 0 && !slices.Contains(addresses, string(r.Block)) {
 			continue
 		}
@@ -140,8 +140,8 @@ func (a *app) sameMeaning(ctx context.Context, f loadFlags, before *eval.Result,
 			return problem("Blocks can't be rewritten", "The result would be invalid: %s\n\n%s", d.Detail, remedy)
 		}
 	}
-	now := apps.Meanings(after.Desired.Resources)
-	for addr, meaning := range apps.Meanings(before.Desired.Resources) {
+	now := translate.Meanings(after.Desired.Resources)
+	for addr, meaning := range translate.Meanings(before.Desired.Resources) {
 		if now[addr] != meaning {
 			return problem("Blocks can't be rewritten", "%s would run differently. %s", addr, remedy)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/translate"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
@@ -65,7 +66,7 @@ func (s *Session) Export(to app.Target, addresses []string) (string, diag.List) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unused := slices.Clone(addresses)
-	text, ds := app.ExportAll(s.config.Desired.Resources, to, func(r *plan.Resource) bool {
+	text, ds := translate.ExportAll(s.config.Desired.Resources, to, func(r *plan.Resource) bool {
 		names := func(a string) bool { return a == string(r.Addr) || a == r.Addr.Block() }
 		unused = slices.DeleteFunc(unused, names)
 		return len(addresses) == 0 || slices.ContainsFunc(addresses, names)

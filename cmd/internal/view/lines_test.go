@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view/linestest"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
@@ -41,9 +42,9 @@ func TestLinesFitTheirSchema(t *testing.T) {
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.Verified{}, view.LogLevel{},
 		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
-	moved := app.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}},
-		Calls: []app.Call{{}}}
-	out.PrintMove(view.Move{Report: app.Report{Outlooks: []app.Outlook{moved}}}, true)
+	moved := report.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}},
+		Calls: []report.Call{{}}}
+	out.PrintMove(view.Move{Report: report.Report{Outlooks: []report.Outlook{moved}}}, true)
 	out.PrintBackup("", "", backupfile.Manifest{Entries: []backupfile.Entry{{Kind: backupfile.Data}}}, true)
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}}, true)

@@ -8,12 +8,13 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 )
 
 // Move is the report of app check-move.
 type Move struct {
 	Name, To string // of the configuration, and the platform
-	app.Report
+	report.Report
 }
 
 // verdict is one of the outcomes of a move: its word in JSON, its words for people, and its class on a page.
@@ -28,7 +29,7 @@ var (
 	alreadyThere = verdict{"there", "is already there", "none"}
 )
 
-func verdictOf(o app.Outlook) verdict {
+func verdictOf(o report.Outlook) verdict {
 	if o.There {
 		return alreadyThere
 	}
@@ -36,8 +37,8 @@ func verdictOf(o app.Outlook) verdict {
 }
 
 // with returns the outlooks that have a verdict.
-func (m Move) with(v verdict) []app.Outlook {
-	return slices.DeleteFunc(slices.Clone(m.Outlooks), func(o app.Outlook) bool { return verdictOf(o) != v })
+func (m Move) with(v verdict) []report.Outlook {
+	return slices.DeleteFunc(slices.Clone(m.Outlooks), func(o report.Outlook) bool { return verdictOf(o) != v })
 }
 
 // shownVerdicts has alreadyThere only if it occurs.
@@ -184,7 +185,7 @@ func MovePage(m Move, secrets *secret.Set) ([]byte, error) {
 		return el("div", class(v.class), el("dt", shown(v.text)), el("dd", number(len(m.with(v)))))
 	})
 	cards := each(m.shownVerdicts(), func(v verdict) part {
-		names := each(m.with(v), func(o app.Outlook) part { return el("li", g.text(string(o.Addr))) })
+		names := each(m.with(v), func(o report.Outlook) part { return el("li", g.text(string(o.Addr))) })
 		return el("div", class("card "+v.class), el("h3", shown(diag.Capitalize(v.text))), el("ul", names))
 	})
 	body := parts{chapter("apps", "Apps and jobs", el("div", class("cards"), cards))}

@@ -6,11 +6,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/report"
 )
 
 // connected returns the apps and jobs that call another one or are called, by wave.
-func (m Move) connected() (waves [][]app.Outlook) {
+func (m Move) connected() (waves [][]report.Outlook) {
 	called := map[plan.Addr]bool{}
 	for _, o := range m.Outlooks {
 		for _, c := range o.Calls {
@@ -19,7 +19,7 @@ func (m Move) connected() (waves [][]app.Outlook) {
 	}
 	for _, o := range m.Outlooks {
 		if o.Calls != nil || called[o.Addr] {
-			waves = append(waves, make([][]app.Outlook, max(0, o.Wave-len(waves)))...)
+			waves = append(waves, make([][]report.Outlook, max(0, o.Wave-len(waves)))...)
 			waves[o.Wave-1] = append(waves[o.Wave-1], o)
 		}
 	}

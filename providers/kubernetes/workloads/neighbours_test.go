@@ -22,6 +22,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/kubernetes"
 	"github.com/clusterform/clusterform/providers/kubernetes/workloads"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -96,7 +97,7 @@ func planEffects(t *testing.T, lane *recorded, hcl []byte) string {
 	dir, clusters := t.TempDir(), new(kubernetes.Clusters)
 	write(t, filepath.Join(dir, "main.cf.hcl"), hcl)
 	res, ds := eval.Load(eval.Options{Dir: dir,
-		Providers: []providers.Provider{clusters.Provider(), app.Provider(app.Hosts{}, workloads.Kinds(clusters)...)}})
+		Providers: []providers.Provider{clusters.Provider(), app.Provider(move.Hosts{}, workloads.Kinds(clusters)...)}})
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -38,7 +39,7 @@ func declare(t *testing.T, v string, b providers.Body) (*plan.Resource, diag.Lis
 // declareAll is declare for a block that may hold several apps.
 func declareAll(t *testing.T, v string, b providers.Body) ([]*plan.Resource, diag.List) {
 	t.Helper()
-	p := app.Provider(app.Hosts{}, (&Marathons{}).Kind())
+	p := app.Provider(move.Hosts{}, (&Marathons{}).Kind())
 	b.Set("platform", providers.RefTo("marathon.main"), "")
 	in := &providers.Instance{Addr: "app.web", Block: "app.web", Type: "app", Label: "web", Range: diag.Range{File: "x.cf.hcl"}, Body: b,
 		World: &providers.World{Name: "shop", Handles: map[string]any{"marathon.main": handle(v)}}}
@@ -394,7 +395,7 @@ func TestRemovalWithoutAnswer(t *testing.T) {
 	silent := plan.Facts{Platform{Handle: handle("1.10.26")}.all().Key(): steps.HTTPFact{Error: "connection refused"}}
 	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web",
 		Data: map[string]string{"name": "/web", "servers": "http://m1:8080"}}
-	orphan := app.Provider(app.Hosts{}, seen.Kind()).Orphans["app"]
+	orphan := app.Provider(move.Hosts{}, seen.Kind()).Orphans["app"]
 	for _, want := range []plan.Action{plan.Forget, plan.Unknown} {
 		if c := orphan(plan.Orphan{Claim: claim}).Diff(plan.Input{Facts: silent, Owned: &claim}); c.Action != want || !strings.Contains(strings.Join(append(c.Why, c.Notes...), ""), "connection refused") {
 			t.Errorf("%+v, want %s", c, want)

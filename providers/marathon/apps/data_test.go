@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -24,7 +25,7 @@ func removeDB(t *testing.T, seen *Marathons, fields string, in plan.Input) plan.
 	in.Facts = listed(running(def))
 	in.Owned = &plan.Claim{Kind: "app", ID: "marathon.main:/db", Adopted: in.Owned != nil && in.Owned.Adopted,
 		Data: map[string]string{"name": "/db", "servers": "http://m1:8080"}}
-	return app.Provider(app.Hosts{}, seen.Kind()).Orphans["app"](plan.Orphan{Claim: *in.Owned}).Diff(in)
+	return app.Provider(move.Hosts{}, seen.Kind()).Orphans["app"](plan.Orphan{Claim: *in.Owned}).Diff(in)
 }
 
 // successor declares the app that replaces /db.

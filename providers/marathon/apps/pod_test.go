@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -23,7 +24,7 @@ func written(t *testing.T, content string, digest func(string) (string, error)) 
 		providers.Define("marathon", "", false, func(*providers.Instance, *marathonBlock) (providers.Expansion, diag.List) {
 			return providers.Expansion{Handle: handle("1.10.26")}, nil
 		})}}
-	apps := app.Provider(app.Hosts{}, (&Marathons{}).Kind())
+	apps := app.Provider(move.Hosts{}, (&Marathons{}).Kind())
 	expand := apps.Blocks[0].Expand
 	apps.Blocks[0].Expand = func(in *providers.Instance, v any) (providers.Expansion, diag.List) {
 		in.World.Digest = digest

@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/marathon"
 	"github.com/clusterform/clusterform/providers/mesos"
@@ -61,7 +62,7 @@ func TestQuota(t *testing.T) {
 		{"free", 8, 0, "", ""},
 	} {
 		m := &Marathons{}
-		ps := []providers.Provider{linux.Provider(), mesos.Provider(), m.Of(marathon.Provider()), app.Provider(app.Hosts{}, m.Kind())}
+		ps := []providers.Provider{linux.Provider(), mesos.Provider(), m.Of(marathon.Provider()), app.Provider(move.Hosts{}, m.Kind())}
 		hosts := map[string]string{"m1": "10.0.0.11"}
 		res, ds := conformance.Evaluate(t, t.TempDir(), ps, hosts, fmt.Sprintf(withQuota, c.role, c.instances))
 		if ds.HasErrors() {

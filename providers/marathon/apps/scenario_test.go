@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
@@ -119,6 +120,6 @@ func TestScenarios(t *testing.T) {
 			h.API.Authorization = login
 			return providers.Expansion{Handle: h, Resources: []*plan.Resource{in.Resource("service", "m1", linux.Service{Name: "marathon", Enabled: linux.On(), Running: linux.On()})}}, nil
 		})}}
-	conformance.RunOn(t, []providers.Provider{seen.Of(platform), app.Provider(app.Hosts{}, seen.Kind()), linux.Provider()},
+	conformance.RunOn(t, []providers.Provider{seen.Of(platform), app.Provider(move.Hosts{}, seen.Kind()), linux.Provider()},
 		"testdata/*.txtar", serve)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -81,7 +82,7 @@ func dataProviders() []providers.Provider {
 				return withData(workload{query: query{address, c.Kind, "x"}, def: definition{Owner: c.Configuration}})
 			}})
 	}
-	return []providers.Provider{{Blocks: blocks}, app.Provider(app.Hosts{}, kinds...)}
+	return []providers.Provider{{Blocks: blocks}, app.Provider(move.Hosts{}, kinds...)}
 }
 
 // disk runs the commands of package transfer. The content of a directory is its number of orders.

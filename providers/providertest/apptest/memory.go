@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -57,7 +58,7 @@ func memoryProviders() []providers.Provider {
 				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
 			}}
 	}
-	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(app.Hosts{}, kind(app.Apps), kind(app.Jobs))}
+	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(move.Hosts{}, kind(app.Apps), kind(app.Jobs))}
 }
 
 // query asks for the record of a workload.

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/providers/swarm"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -34,7 +35,7 @@ func load(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(cluster+text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	both := []providers.Provider{m.Of(swarm.Provider()), app.Provider(app.Hosts{}, m.Kind())}
+	both := []providers.Provider{m.Of(swarm.Provider()), app.Provider(move.Hosts{}, m.Kind())}
 	return eval.Load(eval.Options{Dir: dir, Providers: both})
 }
 

@@ -1,4 +1,4 @@
-package app
+package translate
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Rewrite is how the block of a workload that has moved does without the blocks of its earlier platforms.
@@ -25,17 +26,17 @@ type Rewrite struct {
 // Rewrites returns one for each block that has the block of another kind of platform, unless it has a move block.
 func Rewrites(rs []*plan.Resource) (out []Rewrite) {
 	for _, r := range rs {
-		d := WrittenOf(r)
+		d := app.WrittenOf(r)
 		if d == nil || d.Other.Block != "" {
 			continue
 		}
 		one := Rewrite{Block: d.In.Block, Type: d.In.Type, At: d.In.Range}
 		for _, k := range d.Kinds.Of(d.In.Type) {
-			if k.Block != d.Kind.Block && Sets(d.In.Body, k.Block) {
+			if k.Block != d.Kind.Block && app.Sets(d.In.Body, k.Block) {
 				one.Remove = append(one.Remove, k.Block)
 			}
 		}
-		t, _ := d.Translate(Kind{}) // the block has been accepted
+		t, _ := d.Translate(app.Kind{}) // the block has been accepted
 		one.Add = t.Carried
 		at := slices.IndexFunc(out, func(other Rewrite) bool { return other.Block == one.Block })
 		if at < 0 {
@@ -60,11 +61,11 @@ func isSame(a, b providers.Body) bool {
 func Meanings(rs []*plan.Resource) map[plan.Addr]string {
 	out := map[plan.Addr]string{}
 	for _, r := range rs {
-		if WrittenOf(r) != nil {
+		if app.WrittenOf(r) != nil {
 			out[r.Addr] = r.Spec.(plan.Digester).Digest()
 		}
 	}
-	for _, r := range Routes(rs) {
+	for _, r := range app.Routes(rs) {
 		text, _ := json.Marshal(r.Route) // it is stored as JSON
 		out[r.App] += string(text)
 	}

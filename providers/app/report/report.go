@@ -1,4 +1,8 @@
-package app
+// Package report says how the declared apps and jobs would move to a platform, for clusterform app check-move. It
+// contacts no host, and judges by the same translation as a plan.
+//
+// Start reading at CheckMove. calls.go finds who calls whom, and the waves that follow from that.
+package report
 
 import (
 	"cmp"
@@ -9,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Outlook says how an app or a job would move to a platform.
@@ -19,8 +24,8 @@ type Outlook struct {
 	// There says that it doesn't have to move.
 	There bool
 	// Fit is the worst of the findings, which are its differences and obstacles, the worst first.
-	Fit      Fit
-	Findings []Finding
+	Fit      app.Fit
+	Findings []app.Finding
 	// Write are the lines that its block needs, so that the defaults of its platform move too.
 	Write []string
 	// Calls are those to other apps. Wave is from 1, and higher than that of these apps unless they call it back.
@@ -41,12 +46,12 @@ const readersOfMesos = "Other programs that find tasks through Marathon, Mesos o
 	"that has moved. Check your own load balancers, service registries and monitoring."
 
 // CheckMove judges all apps and jobs by the same translation as a plan does.
-func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
+func CheckMove(rs []*plan.Resource, t app.Target) (report Report, _ error) {
 	var all []party
-	var ks Kinds
+	var ks app.Kinds
 	names := map[string]plan.Addr{}
 	for i, r := range rs {
-		d := WrittenOf(r)
+		d := app.WrittenOf(r)
 		if d == nil || d.Move != nil {
 			continue
 		}
@@ -56,36 +61,36 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 			return Report{}, err
 		}
 		// An app with a move block is judged as it runs on the platform that it moves to.
-		if second := WrittenOf(rs[min(i+1, len(rs)-1)]); second != nil && second.Move != nil && second.Is(t.To) {
+		if second := app.WrittenOf(rs[min(i+1, len(rs)-1)]); second != nil && second.Move != nil && second.Is(t.To) {
 			target = second
 		}
-		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.In.Type, Name: WorkloadOf(r).Name(), Platform: d.Address},
-			written: d, texts: TextsOf(d.In.Body, "", nil)}
+		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.In.Type, Name: app.WorkloadOf(r).Name(), Platform: d.Address},
+			written: d, texts: app.TextsOf(d.In.Body, "", nil)}
 		switch {
 		case d.Is(t.To) && target.Move == nil:
-			own, _ := d.Translate(Kind{})
+			own, _ := d.Translate(app.Kind{})
 			p.There, p.texts, p.kept = true, d.Texts(own), d.KeptAddresses(own.In.Body)
 			p.routes = d.ProxiedRoutes(own.In.Body, d)
 		case target.Kind.Block == "":
-			p.add(Setting{Name: "platform", At: d.In.Range, Fit: Impossible,
+			p.add(app.Setting{Name: "platform", At: d.In.Range, Fit: app.Impossible,
 				Says: strings.TrimSpace(fmt.Sprintf("%s doesn't run %ss. %s", t.To, p.Kind, lacks))})
 		default:
 			report.Usual = append(report.Usual, target.Kind.Usual, filesOfTasks)
-			if p.Kind == Apps && d.OnMesos() && !target.OnMesos() {
+			if p.Kind == app.Apps && d.OnMesos() && !target.OnMesos() {
 				report.Usual = append(report.Usual, readersOfMesos)
 			}
 			name := p.judge(target, d)
 			if other := names[p.Kind+" "+name]; other != "" && name != "" {
-				p.add(Setting{Name: "name", At: d.In.Range, Fit: Impossible,
+				p.add(app.Setting{Name: "name", At: d.In.Range, Fit: app.Impossible,
 					Says: fmt.Sprintf("It would have the same name as %s. Change name in one of them.", other)})
 			}
 			names[p.Kind+" "+name] = p.Addr
 		}
 		all = append(all, p)
 	}
-	nameHostCalls(all, Callees(rs))
+	nameHostCalls(all, app.Callees(rs))
 	connect(all, ks)
-	nameRefusedRoutes(all, Routers(rs))
+	nameRefusedRoutes(all, app.Routers(rs))
 	for _, p := range all {
 		report.Outlooks = append(report.Outlooks, *p.Outlook)
 	}
@@ -95,43 +100,43 @@ func CheckMove(rs []*plan.Resource, t Target) (report Report, _ error) {
 
 // judge fills in how a workload fits the platform of d. now is its present one. It returns the name that it would
 // have, "" if that isn't known.
-func (o *party) judge(d, now *Declaration) (name string) {
+func (o *party) judge(d, now *app.Declaration) (name string) {
 	from := now.Kind
 	t, write, ds := d.AsItRuns(from)
 	o.texts, o.kept = d.Texts(t), d.KeptAddresses(t.In.Body)
 	o.routes = d.ProxiedRoutes(t.In.Body, now)
 	if settings, _ := from.Settings(&now.In); from.Block != d.Kind.Block { // asItRuns has the same errors
-		o.addresses = providers.Filter(settings, func(s Setting) bool { return s.Feature == Address })
-		o.dependencies, _ = providers.First(settings, func(s Setting) bool { return s.Feature == Dependencies })
+		o.addresses = providers.Filter(settings, func(s app.Setting) bool { return s.Feature == app.Address })
+		o.dependencies, _ = providers.First(settings, func(s app.Setting) bool { return s.Feature == app.Dependencies })
 	}
-	if o.Write = write; o.Kind == Apps && from.Block != d.Kind.Block {
-		if !Sets(t.In.Body, "instances") {
-			o.add(Setting{Name: "instances", At: d.In.Range, Fit: Differs,
+	if o.Write = write; o.Kind == app.Apps && from.Block != d.Kind.Block {
+		if !app.Sets(t.In.Body, "instances") {
+			o.add(app.Setting{Name: "instances", At: d.In.Range, Fit: app.Differs,
 				Says: "Without instances, it starts with one task. If it has another number, a move block or data " +
 					"to copy, the plan asks you to set instances."})
 		}
-		t.Findings = append(t.Findings, LabelFindings(t.In.Body)...)
+		t.Findings = append(t.Findings, app.LabelFindings(t.In.Body)...)
 	}
 	refused := false
 	for _, f := range t.Findings {
 		o.add(f.Setting)
-		refused = refused || f.Fit == Impossible && !f.Guess && f.Feature != LocalData
+		refused = refused || f.Fit == app.Impossible && !f.Guess && f.Feature != app.LocalData
 	}
 	if !refused && !ds.HasErrors() { // the platform would say the same in other words
 		name, ds = d.Try(&t.In)
 	}
 	for _, e := range ds {
 		if e.Severity == diag.Error {
-			o.add(Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.In.Range), Fit: Impossible, Says: e.Detail})
+			o.add(app.Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.In.Range), Fit: app.Impossible, Says: e.Detail})
 		}
 	}
 	return name
 }
 
 // add keeps the findings in their order.
-func (o *Outlook) add(s Setting) {
-	if s.Fit != Same {
-		o.Fit, o.Findings = max(o.Fit, s.Fit), append(o.Findings, Finding{Setting: s})
-		slices.SortStableFunc(o.Findings, func(a, b Finding) int { return int(b.Fit - a.Fit) })
+func (o *Outlook) add(s app.Setting) {
+	if s.Fit != app.Same {
+		o.Fit, o.Findings = max(o.Fit, s.Fit), append(o.Findings, app.Finding{Setting: s})
+		slices.SortStableFunc(o.Findings, func(a, b app.Finding) int { return int(b.Fit - a.Fit) })
 	}
 }

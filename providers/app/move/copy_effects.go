@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"cmp"
@@ -12,13 +12,14 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 )
 
 // An exact copy of a directory still lacks what surrounds it on its host. This file finds those losses.
 
 // checkEmpty names a volume without files, which suggests that the app's data is somewhere else.
-func (sh *shipment) checkEmpty(v Volume, from transfer.Place) error {
+func (sh *shipment) checkEmpty(v app.Volume, from transfer.Place) error {
 	empty, err := from.Empty(sh.ask(from.Host))
 	if empty {
 		sh.notes = append(sh.notes, fmt.Sprintf("the volume %s has no files. If the app has data, save it there first",
@@ -46,12 +47,12 @@ var linkedData = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		"`/var/log` don't count."}
 
 // checkLinks adds the effect of links to data that no volume block accounts for.
-func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
+func (sh *shipment) checkLinks(v app.Volume, from transfer.Place) error {
 	targets, err := from.Links(sh.ask(from.Host))
 	targets = slices.DeleteFunc(targets, func(target string) bool {
 		within := func(dir string) bool { return strings.HasPrefix(target+"/", path.Clean(dir)+"/") }
 		return providers.UseOf(target) != providers.DataPath ||
-			slices.ContainsFunc(sh.Volumes, func(other Volume) bool {
+			slices.ContainsFunc(sh.Volumes, func(other app.Volume) bool {
 				return slices.ContainsFunc(other.Paths(), within) || within(other.Host.V)
 			})
 	})
@@ -64,13 +65,13 @@ func (sh *shipment) checkLinks(v Volume, from transfer.Place) error {
 }
 
 // checkTask checks the task whose data is copied. Unlike unnamedVolumes, it fails if that can't be read.
-func (sh *shipment) checkTask(v Volume, from transfer.Place) error {
+func (sh *shipment) checkTask(v app.Volume, from transfer.Place) error {
 	tasks, err := sh.from.App.Tasks(sh.ask(sh.from.Lane), false)
 	if err != nil {
 		return err
 	}
 	if len(tasks) == 0 { // an interrupted move has stopped it
-		return sh.checkHostname(v, from, Instance{})
+		return sh.checkHostname(v, from, app.Instance{})
 	}
 	return cmp.Or(sh.checkHostname(v, from, tasks[0]), sh.checkUnnamed(unnamedDeleted, tasks[0], from.Host))
 }
@@ -81,7 +82,7 @@ var namedAfterHost = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLos
 	Unchecked: "names inside files, and entries more than four levels deep"}
 
 // checkHostname adds the effect of files that the app may find by its host name, as RabbitMQ does.
-func (sh *shipment) checkHostname(v Volume, from transfer.Place, task Instance) error {
+func (sh *shipment) checkHostname(v app.Volume, from transfer.Place, task app.Instance) error {
 	name, entries, err := from.Namesakes(sh.ask(from.Host), task.ID)
 	if len(entries) > 0 && sh.Start().Hostname == "" {
 		sh.effects = append(sh.effects, namedAfterHost.On("the host name "+name,
@@ -108,7 +109,7 @@ var (
 )
 
 // checkUnnamed adds the effect of the volumes that a task's image declares. Mesos deletes them with its container.
-func (sh *shipment) checkUnnamed(loss plan.Rule, task Instance, host string) error {
+func (sh *shipment) checkUnnamed(loss plan.Rule, task app.Instance, host string) error {
 	paths, err := transfer.Place{Host: host, Dir: "/"}.UnnamedVolumes(sh.ask(host), task.ID)
 	for _, inside := range paths {
 		e := loss.On("the unnamed volume at "+inside,
@@ -129,7 +130,7 @@ var openParent = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 		"the new host."}
 
 // checkParents adds the effect of copying files that only a parent directory protects to an open place.
-func (sh *shipment) checkParents(v Volume, from, to transfer.Place) error {
+func (sh *shipment) checkParents(v app.Volume, from, to transfer.Place) error {
 	if !v.Host.Set { // the platform's directory is private
 		return nil
 	}
@@ -154,8 +155,8 @@ var sharedWithApp = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // checkNeighbours adds an effect for each other app that mounts the old directory, a part of it or a parent.
 func (sh *shipment) checkNeighbours(from transfer.Place) error {
-	neighbours, err := sh.from.App.(Source).Neighbours(sh.ask(sh.from.Lane), sh.host)
-	shares := func(m Mount) bool { return shows(m.Host, from) }
+	neighbours, err := sh.from.App.(app.Source).Neighbours(sh.ask(sh.from.Lane), sh.host)
+	shares := func(m app.Mount) bool { return shows(m.Host, from) }
 	for _, name := range slices.Sorted(maps.Keys(neighbours)) {
 		if slices.ContainsFunc(neighbours[name], shares) {
 			sh.effects = append(sh.effects, sharedWithApp.On(fmt.Sprintf("the sharing of %s with %s", from, name),
@@ -181,7 +182,7 @@ type strandedJobs []transfer.Copy
 // Effects implements plan.EffectFinder.
 func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, r := range q.Declared {
-		job, isJob := r.Spec.(JobResource)
+		job, isJob := r.Spec.(app.JobResource)
 		if !isJob || job.Written == nil || !job.Written.OnMesos() {
 			continue
 		}
@@ -196,12 +197,12 @@ func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Ef
 }
 
 // usesFiles reports whether a job mounts a place, or has no image and names its path.
-func usesFiles(d *Declaration, place transfer.Place) bool {
-	s := new(JobSpec)
+func usesFiles(d *app.Declaration, place transfer.Place) bool {
+	s := new(app.JobSpec)
 	_ = providers.Decode(d.Neutral(), s) // the block has been accepted
-	if slices.ContainsFunc(s.Volumes, func(v JobVolume) bool { return shows(v.Host.V, place) }) {
+	if slices.ContainsFunc(s.Volumes, func(v app.JobVolume) bool { return shows(v.Host.V, place) }) {
 		return true
 	}
 	named := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(place.Dir) + `($|[^\w.-])`)
-	return !s.Image.Set && slices.ContainsFunc(d.OwnTexts(), func(t Text) bool { return named.MatchString(t.Value) })
+	return !s.Image.Set && slices.ContainsFunc(d.OwnTexts(), func(t app.Text) bool { return named.MatchString(t.Value) })
 }

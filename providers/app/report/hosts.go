@@ -1,4 +1,4 @@
-package app
+package report
 
 import (
 	"fmt"
@@ -8,16 +8,17 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // nameHostCalls adds the calls that depend on the hosts of an app: those to its old hosts, and its own calls to routes
 // that admit only these.
-func nameHostCalls(all []party, callees []Callee) {
-	routes := LimitedRoutes(callees)
+func nameHostCalls(all []party, callees []app.Callee) {
+	routes := app.LimitedRoutes(callees)
 	moving := map[int][]plan.Addr{} // by their fixed host ports
 	for _, c := range callees {
 		for _, p := range c.Ports {
-			if p.Host.V != 0 && WrittenOf(c.Resources[0]).OnMesos() {
+			if p.Host.V != 0 && app.WrittenOf(c.Resources[0]).OnMesos() {
 				moving[p.Host.V] = append(moving[p.Host.V], c.App)
 			}
 		}
@@ -30,22 +31,22 @@ func nameHostCalls(all []party, callees []Callee) {
 	}
 }
 
-func (p party) nameLimitedRoute(t Text, routes []LimitedRoute) {
-	r, calls := providers.First(routes, func(r LimitedRoute) bool { return r.App != p.Addr && r.IsCalledIn(t) })
+func (p party) nameLimitedRoute(t app.Text, routes []app.LimitedRoute) {
+	r, calls := providers.First(routes, func(r app.LimitedRoute) bool { return r.App != p.Addr && r.IsCalledIn(t) })
 	if calls && !p.There {
-		p.add(Setting{Name: fmt.Sprintf("%s, for %s", t.Name, r.App), At: t.At, Fit: Differs,
+		p.add(app.Setting{Name: fmt.Sprintf("%s, for %s", t.Name, r.App), At: t.At, Fit: app.Differs,
 			Says: "It calls a route that admits only some networks. Make sure that these include the new nodes, " +
 				"and on Kubernetes their pods."})
 	}
 }
 
-func (p party) nameHostPorts(t Text, moving map[int][]plan.Addr) {
-	for _, m := range AddressInText.FindAllStringSubmatch(t.Value, -1) {
+func (p party) nameHostPorts(t app.Text, moving map[int][]plan.Addr) {
+	for _, m := range app.AddressInText.FindAllStringSubmatch(t.Value, -1) {
 		port, _ := strconv.Atoi(m[2])
 		for _, callee := range moving[port] {
 			hosts := slices.Collect(maps.Values(p.written.In.World.Hosts))
 			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
-				p.add(Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.Name, port, callee), At: t.At, Fit: Differs,
+				p.add(app.Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.Name, port, callee), At: t.At, Fit: app.Differs,
 					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
 						"leaves the host. Use the app's name in DNS, or a route with listen."})
 			}

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -18,13 +19,13 @@ const emptyDirectory = "empty"
 
 // askContents prints nothing for a missing path. It has the checksum of the files below 1 MB, unless there are more
 // than 1,000 entries, or others write there.
-func askContents(v Volume) steps.Output {
+func askContents(v app.Volume) steps.Output {
 	script := fmt.Sprintf(`p=%s
 [ -e "$p" ] || exit 0
 [ ! -d "$p" ] || [ -n "$(ls -A "$p" | head -n 1)" ] || { echo %s; exit 0; }
 echo files
 `, steps.Quote(v.Place().Dir), emptyDirectory)
-	if v.Data.V != SharedData {
+	if v.Data.V != app.SharedData {
 		script += `[ "$(find -H "$p" | head -n 1001 | wc -l)" -gt 1000 ] ||
 find -H "$p" -type f -size -2048 -exec cksum {} + | LC_ALL=C sort | cksum
 `
@@ -34,13 +35,13 @@ find -H "$p" -type f -size -2048 -exec cksum {} + | LC_ALL=C sort | cksum
 
 // otherFiles finds the expected volumes whose files differ between the hosts of an app on Mesos and its new nodes.
 type otherFiles struct {
-	next    Resource
-	origins []Origin
+	next    app.Resource
+	origins []app.Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (o otherFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	placer, tells := o.next.App.(Placer)
+	placer, tells := o.next.App.(app.Placer)
 	volumes := comparedVolumes(o.next.Volumes)
 	if !tells || len(volumes) == 0 {
 		return nil
@@ -61,15 +62,15 @@ func (o otherFiles) oldHosts(q *plan.Inquiry) (hosts []string) {
 }
 
 // otherJobFiles is otherFiles for a job. Any host that isn't one of its new nodes may have run it.
-type otherJobFiles struct{ next JobResource }
+type otherJobFiles struct{ next app.JobResource }
 
 // Effects implements plan.EffectFinder.
 func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	placer, tells := o.next.Job.(Placer)
+	placer, tells := o.next.Job.(app.Placer)
 	if !tells {
 		return nil
 	}
-	for _, v := range comparedVolumes(providers.Map(o.next.Volumes, JobVolume.AsVolume)) {
+	for _, v := range comparedVolumes(providers.Map(o.next.Volumes, app.JobVolume.AsVolume)) {
 		nodes := placer.Hosts(q, lane)
 		old := providers.Filter(slices.Sorted(maps.Keys(o.next.Written.In.World.Hosts)), func(host string) bool {
 			return !slices.Contains(nodes, host) && contentsOn(q, host, v) != ""
@@ -79,13 +80,13 @@ func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 	return effects
 }
 
-func comparedVolumes(volumes []Volume) []Volume {
-	return providers.Filter(ExpectedVolumes(volumes), func(v Volume) bool {
-		return HoldsData(v.Host.V) && v.Place().Dir != "/"
+func comparedVolumes(volumes []app.Volume) []app.Volume {
+	return providers.Filter(app.ExpectedVolumes(volumes), func(v app.Volume) bool {
+		return app.HoldsData(v.Host.V) && v.Place().Dir != "/"
 	})
 }
 
-func contentsOn(q *plan.Inquiry, host string, v Volume) string {
+func contentsOn(q *plan.Inquiry, host string, v app.Volume) string {
 	f, _ := q.FactsBeyond(host, askContents(v))
 	answer, _ := askContents(v).In(f)
 	return answer.String()
@@ -105,7 +106,7 @@ var (
 
 // compareFiles names the nodes whose files none of the old hosts has. Only an empty directory needs consent, because
 // files such as certificates differ on purpose. Platforms deal with a missing path themselves.
-func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect {
+func compareFiles(q *plan.Inquiry, v app.Volume, old, nodes []string) []plan.Effect {
 	contents := func(host string) string { return contentsOn(q, host, v) }
 	known := providers.Map(old, contents)
 	if !slices.ContainsFunc(known, func(text string) bool { return text != "" && text != emptyDirectory }) {
@@ -114,7 +115,7 @@ func compareFiles(q *plan.Inquiry, v Volume, old, nodes []string) []plan.Effect 
 	var empty, different []string
 	for _, host := range nodes {
 		switch text := contents(host); {
-		case text == "" || slices.Contains(known, text) || ChangesPath(q, host, v.Place().Dir):
+		case text == "" || slices.Contains(known, text) || app.ChangesPath(q, host, v.Place().Dir):
 		case text == emptyDirectory:
 			empty = append(empty, host)
 		default:

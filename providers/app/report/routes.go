@@ -1,4 +1,4 @@
-package app
+package report
 
 import (
 	"cmp"
@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // nameRefusedRoutes adds work for the routes that a proxy refuses after the move. It only warns while they are labels.
-func nameRefusedRoutes(all []party, routers []Router) {
-	var routes []Routed
+func nameRefusedRoutes(all []party, routers []app.Router) {
+	var routes []app.Routed
 	var owners []party
 	for _, p := range all {
 		for _, r := range p.routes {
@@ -20,7 +21,7 @@ func nameRefusedRoutes(all []party, routers []Router) {
 	refusals := make([]diag.List, len(routes))
 	for _, router := range routers {
 		for i, ds := range router.Refusals(routes) {
-			refusals[i] = Unique(slices.Concat(refusals[i], ds))
+			refusals[i] = app.Unique(slices.Concat(refusals[i], ds))
 		}
 	}
 	for i, r := range routes {
@@ -28,8 +29,8 @@ func nameRefusedRoutes(all []party, routers []Router) {
 			continue
 		}
 		for _, e := range refusals[i] {
-			owners[i].add(Setting{Name: fmt.Sprintf("route of port %q", r.Backends[0].Port),
-				At: *cmp.Or(e.Subject, &r.Declared.Range), Fit: Impossible, Says: e.Detail})
+			owners[i].add(app.Setting{Name: fmt.Sprintf("route of port %q", r.Backends[0].Port),
+				At: *cmp.Or(e.Subject, &r.Declared.Range), Fit: app.Impossible, Says: e.Detail})
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package app
+package report
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/graph"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // A report knows who calls whom from two sides. A workload has settings with the feature Address, and the texts of
@@ -28,31 +29,31 @@ type Call struct {
 }
 
 // ofRoutes finds the host names of routes, which outlive a move.
-var ofRoutes = Mention{Pattern: regexp.MustCompile(`[\w-]+(\.[\w-]+)+`),
+var ofRoutes = app.Mention{Pattern: regexp.MustCompile(`[\w-]+(\.[\w-]+)+`),
 	Keys: func(match []string) []string { return []string{"host " + strings.ToLower(match[0])} }}
 
 // party is an app or a job of a report.
 type party struct {
 	*Outlook
-	written *Declaration
-	texts   []Text
+	written *app.Declaration
+	texts   []app.Text
 	// addresses have a key, and as their value a text for people. Those that are kept outlive the move.
-	addresses, kept []Setting
+	addresses, kept []app.Setting
 	// dependencies has as its value the ids of the apps and groups that it needs.
-	dependencies Setting
+	dependencies app.Setting
 	// routes are those that proxies get after the move.
-	routes []Routed
+	routes []app.Routed
 }
 
 // answer is an address with its owner.
 type answer struct {
-	Setting
+	app.Setting
 	owner int
 	ends  bool
 }
 
 // connect finds the calls, and names an address that ends as work on both sides.
-func connect(all []party, ks Kinds) {
+func connect(all []party, ks app.Kinds) {
 	connectByDirectory(all)
 	answers := map[string][]answer{}
 	for i, p := range all {
@@ -60,14 +61,14 @@ func connect(all []party, ks Kinds) {
 			answers[s.Key] = append(answers[s.Key], answer{s, i, false})
 		}
 		for _, s := range p.addresses {
-			if !slices.ContainsFunc(p.kept, func(kept Setting) bool { return kept.Key == s.Key }) {
+			if !slices.ContainsFunc(p.kept, func(kept app.Setting) bool { return kept.Key == s.Key }) {
 				answers[s.Key] = append(answers[s.Key], answer{s, i, true})
 			}
 		}
 	}
-	mentions := []Mention{ofRoutes}
+	mentions := []app.Mention{ofRoutes}
 	for _, k := range ks {
-		mentions = append(mentions, providers.Filter(k.Mentions, func(m Mention) bool { return m.Keys != nil })...)
+		mentions = append(mentions, providers.Filter(k.Mentions, func(m app.Mention) bool { return m.Keys != nil })...)
 	}
 	callers := map[[2]string][]string{} // by the callee and the key
 	remedies := map[[2]string]string{}
@@ -89,9 +90,9 @@ func connect(all []party, ks Kinds) {
 		for _, s := range p.addresses {
 			key := [2]string{string(p.Addr), s.Key}
 			if names := callers[key]; names != nil {
-				p.drop(func(f Finding) bool { return f.Feature == Address && f.Key == s.Key && f.Fit == Differs })
+				p.drop(func(f app.Finding) bool { return f.Feature == app.Address && f.Key == s.Key && f.Fit == app.Differs })
 				name := fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", "))
-				p.add(Setting{Name: name, At: s.At, Fit: Impossible, Says: "Others use an address of it that ends " +
+				p.add(app.Setting{Name: name, At: s.At, Fit: app.Impossible, Says: "Others use an address of it that ends " +
 					"with the move. " + cmp.Or(remedies[key], "Give it a route, and let them use that first.")})
 			}
 		}
@@ -122,13 +123,13 @@ func (p party) addDependencies(all []party) {
 func nameFrameworkCallers(all []party) {
 	frameworks := map[plan.Addr]bool{}
 	for _, p := range all {
-		frameworks[p.Addr] = slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Framework })
+		frameworks[p.Addr] = slices.ContainsFunc(p.Findings, func(f app.Finding) bool { return f.Framework })
 	}
 	for _, p := range all {
 		for _, c := range p.Calls {
 			if frameworks[c.To] && !c.Ends {
-				p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", c.Setting, c.Address, c.To),
-					At: p.written.In.Range, Fit: Impossible, Says: "It calls a framework, which ends with Mesos. " +
+				p.add(app.Setting{Name: fmt.Sprintf("%s, for %s of %s", c.Setting, c.Address, c.To),
+					At: p.written.In.Range, Fit: app.Impossible, Says: "It calls a framework, which ends with Mesos. " +
 						"Let it call the replacement, or give that the same address."})
 			}
 		}
@@ -136,7 +137,7 @@ func nameFrameworkCallers(all []party) {
 }
 
 // answersTo returns the addresses that a text has. If other apps explain all matches, the finding of the mention goes.
-func (p party) answersTo(m Mention, t Text, answers map[string][]answer) (out []answer) {
+func (p party) answersTo(m app.Mention, t app.Text, answers map[string][]answer) (out []answer) {
 	matches := m.Matches(t.Value)
 	explained := len(matches) > 0
 	for _, match := range matches {
@@ -149,20 +150,20 @@ func (p party) answersTo(m Mention, t Text, answers map[string][]answer) (out []
 	}
 	others := !slices.ContainsFunc(out, func(a answer) bool { return slices.ContainsFunc(p.addresses, a.is) })
 	if explained && others {
-		p.drop(func(f Finding) bool { return f.Name == t.Name && f.Key == m.Pattern.String() })
+		p.drop(func(f app.Finding) bool { return f.Name == t.Name && f.Key == m.Pattern.String() })
 	}
 	return out
 }
 
 // call records one, and reports whether it is new and its address ends.
-func (p party) call(t Text, to plan.Addr, a answer) bool {
+func (p party) call(t app.Text, to plan.Addr, a answer) bool {
 	c := Call{To: to, Address: fmt.Sprint(a.Value), Setting: t.Name, Ends: a.ends}
 	if slices.Contains(p.Calls, c) || p.shares(t, a) {
 		return false
 	}
 	p.Calls = append(p.Calls, c)
 	if a.ends {
-		p.add(Setting{Name: fmt.Sprintf("%s, for %s of %s", t.Name, a.Value, to), At: t.At, Fit: Impossible,
+		p.add(app.Setting{Name: fmt.Sprintf("%s, for %s of %s", t.Name, a.Value, to), At: t.At, Fit: app.Impossible,
 			Says: "It uses an address that ends when one of the two moves. " +
 				cmp.Or(a.Keep, "Use a route of the other app instead.")})
 	}
@@ -171,15 +172,15 @@ func (p party) call(t Text, to plan.Addr, a answer) bool {
 
 // shares reports whether a text has the address of another app because it is also the workload's own. The host of a
 // route counts only in labels: in a variable, it may lead to the path of the other app.
-func (p party) shares(t Text, a answer) bool {
+func (p party) shares(t app.Text, a answer) bool {
 	return slices.ContainsFunc(p.addresses, a.is) ||
 		strings.Contains("."+t.Name, ".labels.") && slices.ContainsFunc(p.kept, a.is)
 }
 
-func (a answer) is(s Setting) bool { return s.Key == a.Key }
+func (a answer) is(s app.Setting) bool { return s.Key == a.Key }
 
-func (o *Outlook) drop(is func(Finding) bool) {
-	o.Findings, o.Fit = slices.DeleteFunc(o.Findings, is), Same
+func (o *Outlook) drop(is func(app.Finding) bool) {
+	o.Findings, o.Fit = slices.DeleteFunc(o.Findings, is), app.Same
 	if len(o.Findings) > 0 {
 		o.Fit = o.Findings[0].Fit
 	}
@@ -236,15 +237,15 @@ func connectByDirectory(all []party) {
 	}
 }
 
-func (p party) callKept(t Text, l Lookup, callee party) {
-	c := Call{To: callee.Addr, Address: l.Address, Setting: t.Name, Ends: l.Fit == Impossible}
+func (p party) callKept(t app.Text, l app.Lookup, callee party) {
+	c := Call{To: callee.Addr, Address: l.Address, Setting: t.Name, Ends: l.Fit == app.Impossible}
 	if slices.Contains(p.Calls, c) {
 		return
 	}
 	p.add(l.Finding(t))
 	if callee.Addr != p.Addr {
 		p.Calls = append(p.Calls, c)
-		callee.add(Setting{Name: fmt.Sprintf("%s, called by %s", l.Address, p.Addr), At: callee.written.In.Range,
+		callee.add(app.Setting{Name: fmt.Sprintf("%s, called by %s", l.Address, p.Addr), At: callee.written.In.Range,
 			Fit: l.Fit, Says: l.Says})
 	}
 }

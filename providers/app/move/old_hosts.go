@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -23,12 +24,12 @@ var (
 
 // NoteAgents implements app.Mover. It notes the search domains that an app leaves on its agents, and the agents that
 // aren't declared. It skips unreadable hosts.
-func (Hosts) NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change {
+func (Hosts) NoteAgents(r app.Resource, c plan.Change, in plan.Input) plan.Change {
 	if c.Action != plan.Create || len(c.Wants) > 0 {
 		return c
 	}
 	sh := &shipment{Resource: r, in: in, wants: map[string][]plan.Query{}}
-	for _, old := range OriginsOf(in) {
+	for _, old := range app.OriginsOf(in) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			if sh.notes == nil {
 				sh.checkSearchDomains(host)
@@ -44,12 +45,12 @@ func (Hosts) NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change {
 }
 
 // unnamedVolumes finds the volumes of its image that end with an app that has moved. It skips unreadable hosts.
-type unnamedVolumes struct{ old, next Resource }
+type unnamedVolumes struct{ old, next app.Resource }
 
 // Effects implements plan.EffectFinder.
 func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	tasks := sh.tasksOf(Origin{Resource: u.old, Lane: lane})
+	tasks := sh.tasksOf(app.Origin{Resource: u.old, Lane: lane})
 	for _, host := range slices.Sorted(maps.Keys(tasks)) {
 		_ = sh.checkUnnamed(unnamedDeleted, tasks[host], host)
 	}
@@ -59,17 +60,17 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 // bypassedVolumes finds such volumes when a new app gets the traffic while the old one stays: in a move by shares, or
 // because the old platform doesn't answer. It asks all hosts, so that it needs no answer of that platform.
 type bypassedVolumes struct {
-	next    Resource
-	origins []Origin
+	next    app.Resource
+	origins []app.Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	sh := &shipment{Resource: b.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	check := func(old Resource) {
-		if _, isSource := old.App.(Source); isSource {
+	check := func(old app.Resource) {
+		if _, isSource := old.App.(app.Source); isSource {
 			for _, host := range q.Hosts {
-				_ = sh.checkUnnamed(unnamedBypassed, Instance{ID: old.App.Name()}, host)
+				_ = sh.checkUnnamed(unnamedBypassed, app.Instance{ID: old.App.Name()}, host)
 			}
 		}
 	}
@@ -79,7 +80,7 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 		}
 	}
 	if first, found := b.next.FirstSide(q); found {
-		check(first.Spec.(Resource))
+		check(first.Spec.(app.Resource))
 	}
 	return sh.effects
 }
@@ -111,19 +112,19 @@ func searchDomains(f plan.Facts) []string {
 }
 
 // oldSides returns the apps whose traffic a new one gets: its origins, or the first side of a move by shares.
-func oldSides(q *plan.Inquiry, r Resource, origins []Origin) []Origin {
+func oldSides(q *plan.Inquiry, r app.Resource, origins []app.Origin) []app.Origin {
 	if first, found := r.FirstSide(q); found {
-		return []Origin{{Resource: first.Spec.(Resource), Lane: first.Lane}}
+		return []app.Origin{{Resource: first.Spec.(app.Resource), Lane: first.Lane}}
 	}
 	return origins
 }
 
 // leavingTasks returns one task of an old app by the name of each of its agents, if it leaves a platform of Mesos.
-func (sh *shipment) leavingTasks(old Origin) map[string]Instance {
-	if _, isSource := old.App.(Source); !isSource || PlatformOf(old.ID) == PlatformOf(sh.ID) {
+func (sh *shipment) leavingTasks(old app.Origin) map[string]app.Instance {
+	if _, isSource := old.App.(app.Source); !isSource || app.PlatformOf(old.ID) == app.PlatformOf(sh.ID) {
 		return nil
 	}
-	byAgent := map[string]Instance{}
+	byAgent := map[string]app.Instance{}
 	tasks, _ := old.App.Tasks(sh.ask(old.Lane), false) // its removal reports an unreadable platform
 	for _, t := range slices.Backward(tasks) {
 		byAgent[strings.ToLower(t.Host)] = t
@@ -132,12 +133,12 @@ func (sh *shipment) leavingTasks(old Origin) map[string]Instance {
 }
 
 // tasksOf is like leavingTasks, by the names of declared hosts.
-func (sh *shipment) tasksOf(old Origin) map[string]Instance {
+func (sh *shipment) tasksOf(old app.Origin) map[string]app.Instance {
 	byAgent := sh.leavingTasks(old)
 	if len(byAgent) == 0 {
 		return nil
 	}
-	found := map[string]Instance{}
+	found := map[string]app.Instance{}
 	for name, host := range sh.Written.In.World.Hosts {
 		for _, agent := range host.Names() {
 			if t, runsThere := byAgent[agent]; runsThere {
@@ -149,7 +150,7 @@ func (sh *shipment) tasksOf(old Origin) map[string]Instance {
 }
 
 // checkUndeclared notes the agents of an old app that the plan can't read.
-func (sh *shipment) checkUndeclared(old Origin) {
+func (sh *shipment) checkUndeclared(old app.Origin) {
 	agents := sh.leavingTasks(old)
 	for _, t := range sh.tasksOf(old) {
 		delete(agents, strings.ToLower(t.Host))

@@ -1,4 +1,6 @@
-package app
+// Package translate writes the blocks of apps and jobs in other forms: as the files of other tools (export.go), and
+// without the blocks of their earlier platforms (rewrite.go). Both use app.Declaration.Translate, as a plan does.
+package translate
 
 import (
 	"cmp"
@@ -9,16 +11,17 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // ExportAll writes the chosen apps and jobs in a format. Settings of other platforms are translated
 // as in a move. A workload that would lose a setting is an error, and is left out.
-func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) (text string, ds diag.List) {
+func ExportAll(rs []*plan.Resource, t app.Target, chosen func(*plan.Resource) bool) (text string, ds diag.List) {
 	format := t.To
-	var all []*Declaration
+	var all []*app.Declaration
 	var addrs []plan.Addr
 	for _, r := range rs {
-		switch d := WrittenOf(r); {
+		switch d := app.WrittenOf(r); {
 		case d == nil:
 		case d.Move == nil && chosen(r):
 			all, addrs = append(all, d), append(addrs, r.Addr)
@@ -30,14 +33,14 @@ func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) 
 	var shared []string
 	var sharedHead string
 	for i, d := range all {
-		ks := providers.Filter(d.Kinds, func(k Kind) bool { return k.Export.Format == format && format != "" })
+		ks := providers.Filter(d.Kinds, func(k app.Kind) bool { return k.Export.Format == format && format != "" })
 		if ks == nil {
-			known := providers.SortedSet(providers.Map(d.Kinds, func(k Kind) string { return k.Export.Format }))
+			known := providers.SortedSet(providers.Map(d.Kinds, func(k app.Kind) string { return k.Export.Format }))
 			return "", diag.List{{Summary: "Unknown format",
 				Detail: fmt.Sprintf("clusterform can't export to %q. Use %s.",
 					format, strings.Join(slices.DeleteFunc(known, func(s string) bool { return s == "" }), " or "))}}
 		}
-		own := Kinds(ks).Of(d.In.Type)
+		own := app.Kinds(ks).Of(d.In.Type)
 		if len(own) == 0 {
 			ds = append(ds, diag.Warnf(d.In.Range, "Left out", "The format %s has no %ss, so %s isn't exported.",
 				format, d.In.Type, addrs[i])...)
@@ -59,8 +62,8 @@ func ExportAll(rs []*plan.Resource, t Target, chosen func(*plan.Resource) bool) 
 	return text, ds
 }
 
-func export(d *Declaration, to Kind, base string, addr plan.Addr) (Exported, diag.List) {
-	target, from := Declaration{Kinds: d.Kinds, In: d.In, Address: to.Export.Format, Kind: to}, d.Kind
+func export(d *app.Declaration, to app.Kind, base string, addr plan.Addr) (app.Exported, diag.List) {
+	target, from := app.Declaration{Kinds: d.Kinds, In: d.In, Address: to.Export.Format, Kind: to}, d.Kind
 	if d.Move != nil {
 		target, from = *d, d.Other
 	}
@@ -68,8 +71,8 @@ func export(d *Declaration, to Kind, base string, addr plan.Addr) (Exported, dia
 	t, _, ds := target.AsItRuns(from)
 	for _, f := range t.Findings {
 		switch {
-		case f.Fit != Impossible:
-		case f.Guess, f.Feature == LocalData, f.Feature == Persistent && to.Takes[Persistent].Fit != Impossible:
+		case f.Fit != app.Impossible:
+		case f.Guess, f.Feature == app.LocalData, f.Feature == app.Persistent && to.Takes[app.Persistent].Fit != app.Impossible:
 			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Says)...)
 		default:
 			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.In.Range), "Setting can't be exported", "%s of %s: %s",
@@ -77,10 +80,10 @@ func export(d *Declaration, to Kind, base string, addr plan.Addr) (Exported, dia
 		}
 	}
 	in := t.In
-	spec, more := DecodePinned(&in)
+	spec, more := app.DecodePinned(&in)
 	ds = append(ds, more...)
 	if ds.HasErrors() {
-		return Exported{}, ds
+		return app.Exported{}, ds
 	}
 	out, more := write(d, to, &in, spec)
 	for i := range more {
@@ -90,12 +93,12 @@ func export(d *Declaration, to Kind, base string, addr plan.Addr) (Exported, dia
 }
 
 // write exports a *Spec or a *JobSpec with the corrections that its images need.
-func write(d *Declaration, to Kind, in *providers.Instance, spec any) (Exported, diag.List) {
+func write(d *app.Declaration, to app.Kind, in *providers.Instance, spec any) (app.Exported, diag.List) {
 	out, ds := to.Export.Write(d.Platform, in, spec)
 	if ds.HasErrors() {
 		return out, ds
 	}
-	spec, corrected, notes := FitImages(in, spec, out.Definition)
+	spec, corrected, notes := app.FitImages(in, spec, out.Definition)
 	if corrected {
 		out, ds = to.Export.Write(d.Platform, in, spec)
 	}

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -22,22 +23,22 @@ func TestMoveBreaksCallsToItsOwnHost(t *testing.T) {
 		"a1": host("0:0050 0:0051 0:0052", "0:0053", "127.0.0.1 localhost\n\n10.0.0.9 ledger mail"),
 		"w1": host("0:0051", "", "10.0.0.9 mail"),
 	}
-	onHost, inPod := Start{HostNetwork: true}, Start{Env: map[string]string{"HOST": TaskAddress}}
+	onHost, inPod := app.Start{HostNetwork: true}, app.Start{Env: map[string]string{"HOST": app.TaskAddress}}
 	for _, c := range []struct {
-		start         Start
+		start         app.Start
 		command, want string
 	}{
-		{Start{}, "get $HOST:80 ${HOST}:80", "its calls to port 80 of its own host in command"},
-		{Start{}, "LOG_HOST=$HOST LOG_PORT=83 send", "its calls to port 83 of its own host in env.LOG_HOST"},
-		{Start{}, "get $HOST:81 $HOST:82 $HOST:84 localhost:82", ""},
-		{Start{}, "get localhost:81", "its calls to port 81 of its own host in command"},
+		{app.Start{}, "get $HOST:80 ${HOST}:80", "its calls to port 80 of its own host in command"},
+		{app.Start{}, "LOG_HOST=$HOST LOG_PORT=83 send", "its calls to port 83 of its own host in env.LOG_HOST"},
+		{app.Start{}, "get $HOST:81 $HOST:82 $HOST:84 localhost:82", ""},
+		{app.Start{}, "get localhost:81", "its calls to port 81 of its own host in command"},
 		{onHost, "get localhost:80", "its calls to port 80 of its own host in command"},
 		{inPod, "get $HOST:81", "its calls to port 81 of its own host in command"},
-		{Start{}, "get http://mail/", "a host name in command"},
+		{app.Start{}, "get http://mail/", "a host name in command"},
 		{onHost, "get http://mail/", ""},
 		{onHost, "get ledger:5432", "a host name in command"},
 	} {
-		d := new(Declaration)
+		d := new(app.Declaration)
 		d.In.Body.Set("command", cty.StringVal(c.command), "")
 		moving := caller{Declaration: d, start: c.start, before: []string{"a1"}, after: []string{"w1"}, ports: []int{82}}
 		effects := moving.brokenCalls(&plan.Inquiry{Known: known})

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -26,8 +27,8 @@ var (
 
 // caller is a workload that moves from some hosts to others.
 type caller struct {
-	*Declaration
-	start         Start
+	*app.Declaration
+	start         app.Start
 	before, after []string
 	ports         []int // its own
 }
@@ -36,7 +37,7 @@ type caller struct {
 func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
 	effects := c.refusedCalls(q)
 	for _, t := range withAssignments(c.OwnTexts()) {
-		for _, m := range AddressInText.FindAllStringSubmatch(t.Value, -1) {
+		for _, m := range app.AddressInText.FindAllStringSubmatch(t.Value, -1) {
 			port, _ := strconv.Atoi(m[2])
 			e, breaks := c.localCall(q, strings.ToLower(m[1]), port)
 			e.Object += " in " + t.Name
@@ -74,7 +75,7 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 	case byLoopback:
 		e.Detail = "a program of its agent has that port, and " + name + " leads to the new task itself"
 		return e, true
-	case byVariable && c.start.Env["HOST"] == TaskAddress:
+	case byVariable && c.start.Env["HOST"] == app.TaskAddress:
 		e.Detail = "HOST becomes the address of the task itself"
 		return e, true
 	}
@@ -87,11 +88,11 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 // holdersOf reports whether an app on Mesos, and one on the caller's new platform, has a fixed host port. Such a port
 // may be a rule of the firewall, without a socket.
 func (c caller) holdersOf(q *plan.Inquiry, port int) (staying, moved bool) {
-	for _, other := range q.Once("callees", func() any { return Callees(q.Declared) }).([]Callee) {
-		if slices.ContainsFunc(other.Ports, func(p Port) bool { return p.Host.V == port }) {
+	for _, other := range q.Once("callees", func() any { return app.Callees(q.Declared) }).([]app.Callee) {
+		if slices.ContainsFunc(other.Ports, func(p app.Port) bool { return p.Host.V == port }) {
 			for _, r := range other.Resources {
-				staying = staying || WrittenOf(r).OnMesos()
-				moved = moved || WrittenOf(r).Address == c.Address
+				staying = staying || app.WrittenOf(r).OnMesos()
+				moved = moved || app.WrittenOf(r).Address == c.Address
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
@@ -20,15 +21,15 @@ import (
 
 // hostCalls finds both kinds of calls for an app that leaves Mesos.
 type hostCalls struct {
-	next    Resource
-	origins []Origin
+	next    app.Resource
+	origins []app.Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	sh := &shipment{Resource: h.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
 	c := caller{Declaration: h.next.Written, start: h.next.Start()}
-	if placer, tells := h.next.App.(Placer); tells {
+	if placer, tells := h.next.App.(app.Placer); tells {
 		c.after = placer.Hosts(q, lane)
 	}
 	for _, p := range c.Callee().Ports {
@@ -48,24 +49,24 @@ func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 }
 
 // jobCalls finds the broken calls of a job that moves. Any host may have run it.
-type jobCalls struct{ next JobResource }
+type jobCalls struct{ next app.JobResource }
 
 // Effects implements plan.EffectFinder.
 func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	placer, tells := j.next.Job.(Placer)
+	placer, tells := j.next.Job.(app.Placer)
 	if !tells {
 		return nil
 	}
 	c := caller{Declaration: j.next.Written, after: placer.Hosts(q, lane)}
 	c.before = slices.Sorted(maps.Keys(c.In.World.Hosts))
-	if starter, tells := j.next.Job.(Starter); tells {
+	if starter, tells := j.next.Job.(app.Starter); tells {
 		c.start = starter.Starts("")
 	}
 	return c.brokenCalls(q)
 }
 
 // portsOn returns the ports that an old app has on a host, with or without declaring them.
-func (sh *shipment) portsOn(host string, old Origin) []int {
+func (sh *shipment) portsOn(host string, old app.Origin) []int {
 	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
 	ports := providers.Map(listening, func(l transfer.Listener) int { return l.Port })
 	endpoints, _ := old.App.Endpoints(sh.ask(old.Lane)) // the plan names the hosts that it couldn't check
@@ -109,14 +110,14 @@ func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects [
 
 // field is a text of a workload.
 type field struct {
-	Text
+	app.Text
 	of      plan.Addr
 	onMesos bool
 }
 
 func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 	for _, r := range rs {
-		d := WrittenOf(r)
+		d := app.WrittenOf(r)
 		if d == nil || d.Move != nil {
 			continue
 		}
@@ -132,13 +133,13 @@ func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 var assignment = regexp.MustCompile(`\b(\w+_(?:HOST|HOSTNAME|ADDR|ADDRESS|SERVER|PORT))=["']?(?:\$\{?)?([\w.-]+)`)
 
 // withAssignments adds the hosts that a command line assigns to variables, as in DB_HOST=$HOST, with their ports.
-func withAssignments(texts []Text) []Text {
+func withAssignments(texts []app.Text) []app.Text {
 	for _, t := range texts {
 		for _, m := range assignment.FindAllStringSubmatch(t.Value, -1) {
-			texts = append(texts, Text{Name: "env." + m[1], At: t.At, Value: m[2]})
+			texts = append(texts, app.Text{Name: "env." + m[1], At: t.At, Value: m[2]})
 		}
 	}
-	return WithPorts(texts)
+	return app.WithPorts(texts)
 }
 
 var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
@@ -148,7 +149,7 @@ var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
 func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
-	routes := q.Once("limited routes", func() any { return LimitedRoutes(Callees(q.Declared)) }).([]LimitedRoute)
+	routes := q.Once("limited routes", func() any { return app.LimitedRoutes(app.Callees(q.Declared)) }).([]app.LimitedRoute)
 	for _, r := range routes {
 		admits := func(host string) bool { return table.Admits(r.Networks, c.In.World.Hosts[host].IP()) }
 		refused := slices.DeleteFunc(slices.Clone(c.after), admits)

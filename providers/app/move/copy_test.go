@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -9,65 +9,68 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // relocation is both apps of a move and their hosts, in memory. Data is the number of orders that it has.
 type relocation struct {
-	App
-	old                    State
+	app.App
+	old                    app.State
 	owned, started         bool // the new app
 	source, staged, target int
 	stage, record          string
 	free                   int
 	copiesNothing          bool
-	start                  Start
-	neighbour              Mount
+	start                  app.Start
+	neighbour              app.Mount
 	agent                  string            // the name of a1 in Mesos
 	prints                 map[string]string // by host and command of package transfer
 }
 
-func resourceOf(a App, id string, written *Declaration) Resource {
-	r := Resource{App: a}
+func resourceOf(a app.App, id string, written *app.Declaration) app.Resource {
+	r := app.Resource{App: a}
 	r.ID, r.Written = id, written
 	return r
 }
 
 func newRelocation() *relocation {
-	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, agent: "a1", old: State{Asked: true,
-		Exists: true, Instances: 1, Running: 1, Mounts: []Mount{{Path: "/data", Host: "/srv/db"}}}}
+	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, agent: "a1", old: app.State{Asked: true,
+		Exists: true, Instances: 1, Running: 1, Mounts: []app.Mount{{Path: "/data", Host: "/srv/db"}}}}
 }
 
-func (w *relocation) Compare(plan.Input) State           { return w.old }
-func (*relocation) Reach() ([]string, string)            { return []string{"m1"}, "" }
-func (*relocation) Suspend([]string) plan.Operation      { return steps.Call{} }
-func (*relocation) CheckNode(Ask, *providers.Host) error { return nil }
+func (w *relocation) Compare(plan.Input) app.State           { return w.old }
+func (*relocation) Reach() ([]string, string)                { return []string{"m1"}, "" }
+func (*relocation) Suspend([]string) plan.Operation          { return steps.Call{} }
+func (*relocation) CheckNode(app.Ask, *providers.Host) error { return nil }
 
-func (*relocation) Name() string                          { return "db" }
-func (*relocation) Provide(Volume) []plan.Operation       { return nil }
-func (*relocation) Directory(Ask, Volume) (string, error) { return "", nil }
+func (*relocation) Name() string                                  { return "db" }
+func (*relocation) Provide(app.Volume) []plan.Operation           { return nil }
+func (*relocation) Directory(app.Ask, app.Volume) (string, error) { return "", nil }
 
-func (*relocation) Locate(_ Ask, m Mount) ([]string, string, error) {
+func (*relocation) Locate(_ app.Ask, m app.Mount) ([]string, string, error) {
 	return []string{"a1"}, m.Host, nil
 }
 
-func (w *relocation) Neighbours(Ask, []string) (map[string][]Mount, error) {
-	return map[string][]Mount{"/backup": {w.neighbour}}, nil
+func (w *relocation) Neighbours(app.Ask, []string) (map[string][]app.Mount, error) {
+	return map[string][]app.Mount{"/backup": {w.neighbour}}, nil
 }
 
-func (w *relocation) Starts(string) Start                 { return w.start }
-func (w *relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{Host: w.agent}}, nil }
+func (w *relocation) Starts(string) app.Start { return w.start }
+func (w *relocation) Tasks(app.Ask, bool) ([]app.Instance, error) {
+	return []app.Instance{{Host: w.agent}}, nil
+}
 
 // plan returns the change of the new app.
 func (w *relocation) plan() plan.Change {
 	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
 	hosts := map[string]*providers.Host{"a1": {Name: "a1", Aliases: []string{"agent.lan"}}, "w1": {Name: "w1"}}
-	next := resourceOf(w, "swarm.main:db", &Declaration{Platform: w})
+	next := resourceOf(w, "swarm.main:db", &app.Declaration{Platform: w})
 	next.Written.In.World = &providers.World{Hosts: hosts}
 	next.Node = hosts["w1"]
-	next.Volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(CopyData), Node: set("w1")}}
+	next.Volumes = []app.Volume{{Path: "/data", Host: set("/srv/db"), Data: set(app.CopyData), Node: set("w1")}}
 	if w.copiesNothing {
-		next.Volumes[0].Data = set(DisposableData)
+		next.Volumes[0].Data = set(app.DisposableData)
 	}
 	old := resourceOf(w, "marathon.main:db", nil)
 	removal := &plan.Resource{Spec: old}
@@ -82,7 +85,7 @@ func (w *relocation) plan() plan.Change {
 	for {
 		c := deploy
 		if next.Copies() {
-			c = Hosts{}.Copy(next, c, in, State{Asked: true, Exists: w.started})
+			c = Hosts{}.Copy(next, c, in, app.State{Asked: true, Exists: w.started})
 		}
 		c = Hosts{}.NoteAgents(next, c, in)
 		if w.copiesNothing && len(c.Wants) == 0 {
@@ -270,14 +273,14 @@ func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 	w := newRelocation()
 	old := resourceOf(w, "marathon.main:db", nil)
 	for name, c := range map[string]struct {
-		move   *Move
+		move   *app.Move
 		unread string
 		want   int
-	}{"by shares": {&Move{}, "", 1}, "its platform is down": {nil, "timeout", 1}, "it is removed": {nil, "", 0}} {
-		next := resourceOf(nil, "swarm.main:db", &Declaration{Move: c.move})
+	}{"by shares": {&app.Move{}, "", 1}, "its platform is down": {nil, "timeout", 1}, "it is removed": {nil, "", 0}} {
+		next := resourceOf(nil, "swarm.main:db", &app.Declaration{Move: c.move})
 		q := &plan.Inquiry{Hosts: []string{"a1"}, Declared: []*plan.Resource{{Spec: old}, {Addr: "move", Spec: next}},
 			Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
-		finder := bypassedVolumes{next, []Origin{{Resource: old, State: State{Unread: c.unread}}}}
+		finder := bypassedVolumes{next, []app.Origin{{Resource: old, State: app.State{Unread: c.unread}}}}
 		finder.Effects(q, "")
 		for _, asked := range q.Missing["a1"] {
 			q.Known["a1"][asked.Key()] = steps.OutputFact{Stdout: []byte("/data\n")}
@@ -285,7 +288,7 @@ func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 		if got := plan.Unannounced(nil, finder.Effects(q, "")); len(got) != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
-		if IsSecondSide(q, next.ID) != (c.move != nil) {
+		if app.IsSecondSide(q, next.ID) != (c.move != nil) {
 			t.Errorf("%s: the second side isn't recognised", name)
 		}
 	}

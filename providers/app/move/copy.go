@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -23,10 +24,10 @@ const headroom = 10
 
 // shipment works out how the volumes of an app get to their node.
 type shipment struct {
-	Resource
+	app.Resource
 	in     plan.Input
-	exists bool    // the new app
-	from   *Origin // nil for none
+	exists bool        // the new app
+	from   *app.Origin // nil for none
 	wants  map[string][]plan.Query
 
 	pending  []transfer.Copy
@@ -38,7 +39,7 @@ type shipment struct {
 }
 
 // Copy implements app.Mover.
-func (Hosts) Copy(r Resource, c plan.Change, in plan.Input, s State) plan.Change {
+func (Hosts) Copy(r app.Resource, c plan.Change, in plan.Input, s app.State) plan.Change {
 	sh := &shipment{Resource: r, in: in, exists: s.Exists, wants: map[string][]plan.Query{},
 		needed: map[string]transfer.Size{}}
 	err := sh.findOrigin()
@@ -71,10 +72,10 @@ func (Hosts) Copy(r Resource, c plan.Change, in plan.Input, s State) plan.Change
 }
 
 // ask answers from the facts of the first reachable lane, and collects the queries that the plan must still read.
-func (sh *shipment) ask(lanes ...string) Ask {
+func (sh *shipment) ask(lanes ...string) app.Ask {
 	lane := lanes[max(0, slices.IndexFunc(lanes, func(name string) bool { return sh.in.Lanes[name] != nil }))]
 	return func(queries ...plan.Query) (plan.Facts, error) {
-		replay := Replay{Facts: sh.in.Lanes[lane]}
+		replay := app.Replay{Facts: sh.in.Lanes[lane]}
 		f, err := replay.Ask(queries...)
 		if err != nil {
 			sh.wants[lane] = append(sh.wants[lane], replay.Missing...)
@@ -85,8 +86,8 @@ func (sh *shipment) ask(lanes ...string) Ask {
 }
 
 func (sh *shipment) findOrigin() error {
-	for _, o := range OriginsOf(sh.in) {
-		_, isSource := o.App.(Source)
+	for _, o := range app.OriginsOf(sh.in) {
+		_, isSource := o.App.(app.Source)
 		switch s := o.State; {
 		case s.Declared && sh.exists: // only the block of its platform has a new name
 		case s.Abandoned && s.Unread != "" && sh.exists:
@@ -97,7 +98,7 @@ func (sh *shipment) findOrigin() error {
 			return fmt.Errorf("another block or configuration declares %s now", o)
 		case !isSource || sh.Node == nil:
 			return fmt.Errorf(`a copy from %s to %s isn't supported. Remove data = "copy", and copy the files yourself`,
-				TypeOf(PlatformOf(o.ID)), TypeOf(PlatformOf(sh.ID)))
+				app.TypeOf(app.PlatformOf(o.ID)), app.TypeOf(app.PlatformOf(sh.ID)))
 		case sh.from != nil:
 			return fmt.Errorf("it replaces both %s and %s. Finish the earlier move first", sh.from, o)
 		case s.Instances > 1:
@@ -111,13 +112,13 @@ func (sh *shipment) findOrigin() error {
 
 // survey reads the sources and the targets of all volumes.
 func (sh *shipment) survey() error {
-	keeper := sh.App.(Keeper)
+	keeper := sh.App.(app.Keeper)
 	lanes, _ := sh.Written.Platform.Reach()
 	if err := keeper.CheckNode(sh.ask(lanes...), sh.Node); err != nil {
 		return err
 	}
 	var targets []transfer.Place
-	for _, v := range providers.Filter(sh.Volumes, Volume.Copied) {
+	for _, v := range providers.Filter(sh.Volumes, app.Volume.Copied) {
 		to := transfer.Place{Host: sh.Node.Name, Dir: path.Clean(v.Host.V)}
 		if v.Size.Set {
 			var err error
@@ -145,7 +146,7 @@ var (
 )
 
 // add plans the copy of a volume, unless an earlier run has finished it.
-func (sh *shipment) add(v Volume, to transfer.Place) error {
+func (sh *shipment) add(v app.Volume, to transfer.Place) error {
 	target, err := to.Inspect(sh.ask(to.Host))
 	// The ledger has the app before its copy begins. A copy without that entry is from a move that was given up.
 	delivered := target.Stage == transfer.Delivered && sh.in.Owned != nil && sh.in.Owned.ID == sh.ID
@@ -167,7 +168,7 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 			`app's present files, set data = "shared"`, to)
 	case sh.exists:
 		return fmt.Errorf("%s exists on %s already, and may write to %s. Remove it there first", sh.App.Name(),
-			PlatformOf(sh.ID), to)
+			app.PlatformOf(sh.ID), to)
 	}
 	from, err := sh.locate(v, target.Source)
 	if err != nil {
@@ -194,7 +195,7 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 }
 
 // locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.
-func (sh *shipment) locate(v Volume, recorded transfer.Place) (transfer.Place, error) {
+func (sh *shipment) locate(v app.Volume, recorded transfer.Place) (transfer.Place, error) {
 	hosts := sh.Written.In.World.Hosts
 	mount, found := providers.First(sh.from.State.Mounts, v.Is)
 	switch {
@@ -206,7 +207,7 @@ func (sh *shipment) locate(v Volume, recorded transfer.Place) (transfer.Place, e
 	case sh.from.State.Running == 0:
 		return transfer.Place{}, fmt.Errorf("only a running task tells where the data is. Start %s first", sh.from)
 	}
-	names, dir, err := sh.from.App.(Source).Locate(sh.ask(sh.from.Lane), mount)
+	names, dir, err := sh.from.App.(app.Source).Locate(sh.ask(sh.from.Lane), mount)
 	if err != nil {
 		return transfer.Place{}, err
 	}
@@ -228,7 +229,7 @@ func (sh *shipment) operations() (ops []plan.Operation) {
 			ops = append(ops, providers.Map(sh.pending, phase)...)
 		}
 	}
-	if p, can := sh.App.(Preparer); can {
+	if p, can := sh.App.(app.Preparer); can {
 		ops = p.Prepare(sh.Node.Name, sh.pending)
 	}
 	add(transfer.Copy.Begin)
@@ -236,7 +237,7 @@ func (sh *shipment) operations() (ops []plan.Operation) {
 		add(transfer.Copy.Bulk, transfer.Copy.CatchUp)
 	}
 	ops = append(ops, steps.Delegate{What: "stop " + sh.from.String(), Lane: sh.from.Lane,
-		Ops: []plan.Operation{sh.from.App.(Source).Suspend(sh.host)}})
+		Ops: []plan.Operation{sh.from.App.(app.Source).Suspend(sh.host)}})
 	add(transfer.Copy.Quiet, transfer.Copy.Rest, transfer.Copy.Compare, transfer.Copy.Confirm, transfer.Copy.Deliver)
 	return ops
 }

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // placedOn is a relocation whose new tasks may start on one host.
@@ -24,15 +25,15 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 		"w1": {Name: "w1", Address: "w1.example.com", Aliases: []string{"10.0.0.2"}},
 		"w2": {Name: "w2", Address: "10.0.1.2"},
 	}}
-	declare := func(address plan.Addr, host, command string) Resource {
+	declare := func(address plan.Addr, host, command string) app.Resource {
 		body := providers.Body{Attrs: map[string]providers.Value{"command": {Value: cty.StringVal(command)}}}
-		written := &Declaration{In: providers.Instance{Addr: address, World: world, Body: body}}
+		written := &app.Declaration{In: providers.Instance{Addr: address, World: world, Body: body}}
 		return resourceOf(placedOn{newRelocation(), host}, "swarm.main:a", written)
 	}
 	var port providers.Body
 	port.Block("route", providers.Body{Attrs: map[string]providers.Value{
 		"listen": {Value: cty.NumberIntVal(81)}, "networks": {Value: cty.StringVal("10.0.0.0/24")}}})
-	old := Origin{Resource: resourceOf(newRelocation(), "marathon.main:/web", nil)}
+	old := app.Origin{Resource: resourceOf(newRelocation(), "marathon.main:/web", nil)}
 	for _, c := range []struct{ node, calls, calledAt, want string }{
 		{"w1", "lb:81", "10.0.0.1:80", ""},
 		{"w2", "lb:82", "10.0.0.2:31080", ""},
@@ -47,7 +48,7 @@ func TestMoveBreaksCallsThatDependOnHosts(t *testing.T) {
 		other.Written.In.Body.Block("port", port, "http")
 		q := &plan.Inquiry{Declared: []*plan.Resource{{Addr: "app.other", Spec: other}},
 			Missing: map[string][]plan.Query{}}
-		effects := hostCalls{declare("app.web", c.node, c.calls), []Origin{old}}.Effects(q, "")
+		effects := hostCalls{declare("app.web", c.node, c.calls), []app.Origin{old}}.Effects(q, "")
 		if got := strings.Join(providers.Map(effects, plan.Effect.Name), "; "); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -31,8 +32,8 @@ func TestCopyNamesTheJobsThatKeepTheOldFiles(t *testing.T) {
 		if c.image != "" {
 			body.Set("image", cty.StringVal(c.image), "")
 		}
-		var job JobResource
-		job.Written = &Declaration{In: providers.Instance{Body: body}}
+		var job app.JobResource
+		job.Written = &app.Declaration{In: providers.Instance{Body: body}}
 		got := copies.Effects(&plan.Inquiry{Declared: []*plan.Resource{{Addr: "job.backup", Spec: job}}}, "")
 		if len(got) != c.want || c.want > 0 && got[0].Needs != plan.AllowInUse {
 			t.Errorf("%+v: got %v", c, got)
@@ -41,20 +42,20 @@ func TestCopyNamesTheJobsThatKeepTheOldFiles(t *testing.T) {
 }
 
 // placedJob runs on w1.
-type placedJob struct{ Job }
+type placedJob struct{ app.Job }
 
 func (placedJob) Hosts(*plan.Inquiry, string) []string { return []string{"w1"} }
 
 func TestMovedJobFindsAnEmptyDirectory(t *testing.T) {
-	v := JobVolume{Host: providers.Attr[string]{V: "/srv/in", Set: true}, ReadOnly: providers.Attr[bool]{V: true}}
+	v := app.JobVolume{Host: providers.Attr[string]{V: "/srv/in", Set: true}, ReadOnly: providers.Attr[bool]{V: true}}
 	world := &providers.World{Hosts: map[string]*providers.Host{}}
 	q := &plan.Inquiry{Known: map[string]plan.Facts{}}
 	for host, contents := range map[string]string{"m1": "", "a1": "files", "w1": emptyDirectory} {
 		world.Hosts[host] = &providers.Host{Name: host}
 		q.Known[host] = plan.Facts{askContents(v.AsVolume()).Key(): steps.OutputFact{Stdout: []byte(contents)}}
 	}
-	job := JobResource{Job: placedJob{}, Volumes: []JobVolume{v}}
-	job.Written = &Declaration{In: providers.Instance{World: world}}
+	job := app.JobResource{Job: placedJob{}, Volumes: []app.JobVolume{v}}
+	job.Written = &app.Declaration{In: providers.Instance{World: world}}
 
 	got := otherJobFiles{job}.Effects(q, "")
 	if len(got) != 1 || got[0].Object != "the files in /srv/in on a1" || got[0].Needs != plan.AllowDataLoss {

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 )
 
@@ -19,8 +20,8 @@ var undeclaredPortCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
 // undeclaredPorts finds the ports that an app on Mesos has opened in the network of its agents, although no definition
 // has them. Nobody reaches them once the app has a network of its own.
 type undeclaredPorts struct {
-	next    Resource
-	origins []Origin
+	next    app.Resource
+	origins []app.Origin
 }
 
 // Effects implements plan.EffectFinder.
@@ -54,16 +55,16 @@ func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effe
 }
 
 // undeclaredOn leaves errors to the plan, which names the hosts that it couldn't check.
-func (sh *shipment) undeclaredOn(host string, old Origin) []transfer.Listener {
+func (sh *shipment) undeclaredOn(host string, old app.Origin) []transfer.Listener {
 	listening, _ := transfer.Place{Host: host, Dir: "/"}.Listeners(sh.ask(host), old.App.Name())
 	endpoints, _ := old.App.Endpoints(sh.ask(old.Lane))
 	declared := sh.Written.Callee().Ports
 	return slices.DeleteFunc(listening, func(l transfer.Listener) bool {
-		assigned := slices.ContainsFunc(endpoints, func(e Endpoint) bool {
+		assigned := slices.ContainsFunc(endpoints, func(e app.Endpoint) bool {
 			return strings.HasSuffix(e.Address, fmt.Sprint(":", l.Port))
 		})
 		// In the network of an agent, a port answers with both protocols, whichever it declares.
-		return assigned && l.Protocol == "tcp" || slices.ContainsFunc(declared, func(p Port) bool {
+		return assigned && l.Protocol == "tcp" || slices.ContainsFunc(declared, func(p app.Port) bool {
 			return p.Protocol.Or("tcp") == l.Protocol && (assigned || p.Host.V == l.Port)
 		})
 	})

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -15,7 +16,7 @@ func TestNewNodeHasOtherFiles(t *testing.T) {
 	const missing, empty = "-", ""
 	dir := filepath.Join(t.TempDir(), "it's here")
 	// contents answers for a directory whose only file has a text.
-	contents := func(v Volume, text string) plan.Facts {
+	contents := func(v app.Volume, text string) plan.Facts {
 		err := os.RemoveAll(dir)
 		if text != missing && err == nil {
 			err = os.Mkdir(dir, 0o700)
@@ -35,10 +36,10 @@ func TestNewNodeHasOtherFiles(t *testing.T) {
 		{"", "deny", empty, "that directory is empty on w1data-loss"},
 		{"", "deny", missing, ""},
 		{"", empty, "allow", ""},
-		{SharedData, "order 1", "order 2", ""},
-		{SharedData, "order 1", empty, "that directory is empty on w1data-loss"},
+		{app.SharedData, "order 1", "order 2", ""},
+		{app.SharedData, "order 1", empty, "that directory is empty on w1data-loss"},
 	} {
-		v := Volume{Host: providers.Attr[string]{V: dir, Set: true}, Data: providers.Attr[string]{V: c.data}}
+		v := app.Volume{Host: providers.Attr[string]{V: dir, Set: true}, Data: providers.Attr[string]{V: c.data}}
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"a1": contents(v, c.old), "w1": contents(v, c.next)}}
 		got := ""
 		for _, e := range compareFiles(q, v, []string{"a1"}, []string{"w1"}) {
