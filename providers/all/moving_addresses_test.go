@@ -113,7 +113,8 @@ func TestSettingThatNamesMarathonsAddress(t *testing.T) {
 
 func TestOtherProgramsLoseAppsThatLeaveMesos(t *testing.T) {
 	for from, want := range map[string]bool{"marathon": true, "swarm": false} {
-		judged, err := report.CheckMove(mustEvaluate(t, appOn(from, `{"cmd": "serve"}`, "")), app.Target{To: "kubernetes"})
+		judged, err := report.CheckMove(mustEvaluate(t, appOn(from, `{"cmd": "serve"}`, "")),
+			app.Target{To: "kubernetes"})
 		if err != nil || strings.Contains(fmt.Sprint(judged.Usual), "your own load balancers") != want {
 			t.Errorf("from %s: %v, %v", from, judged.Usual, err)
 		}

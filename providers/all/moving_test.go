@@ -156,7 +156,8 @@ container "web" {
 }
 
 func export(rs []*plan.Resource, format string) (string, diag.List) {
-	return translate.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"}, func(*plan.Resource) bool { return true })
+	return translate.ExportAll(rs, app.Target{To: format, BaseImage: "base:1"},
+		func(*plan.Resource) bool { return true })
 }
 
 const labelled = `{"container": {"docker": {"image": "a", "network": "BRIDGE",

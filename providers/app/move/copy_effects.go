@@ -204,5 +204,6 @@ func usesFiles(d *app.Declaration, place transfer.Place) bool {
 		return true
 	}
 	named := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(place.Dir) + `($|[^\w.-])`)
-	return !s.Image.Set && slices.ContainsFunc(d.OwnTexts(), func(t app.Text) bool { return named.MatchString(t.Value) })
+	hasPath := func(t app.Text) bool { return named.MatchString(t.Value) }
+	return !s.Image.Set && slices.ContainsFunc(d.OwnTexts(), hasPath)
 }

@@ -149,7 +149,9 @@ var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
 func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
-	routes := q.Once("limited routes", func() any { return app.LimitedRoutes(app.Callees(q.Declared)) }).([]app.LimitedRoute)
+	routes := q.Once("limited routes", func() any {
+		return app.LimitedRoutes(app.Callees(q.Declared))
+	}).([]app.LimitedRoute)
 	for _, r := range routes {
 		admits := func(host string) bool { return table.Admits(r.Networks, c.In.World.Hosts[host].IP()) }
 		refused := slices.DeleteFunc(slices.Clone(c.after), admits)

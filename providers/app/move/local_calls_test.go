@@ -40,7 +40,8 @@ func TestMoveBreaksCallsToItsOwnHost(t *testing.T) {
 	} {
 		d := new(app.Declaration)
 		d.In.Body.Set("command", cty.StringVal(c.command), "")
-		moving := caller{Declaration: d, start: c.start, before: []string{"a1"}, after: []string{"w1"}, ports: []int{82}}
+		moving := caller{Declaration: d, start: c.start, before: []string{"a1"}, after: []string{"w1"},
+			ports: []int{82}}
 		effects := moving.brokenCalls(&plan.Inquiry{Known: known})
 		got := providers.Map(effects, func(e plan.Effect) string { return e.Object })
 		if strings.Join(got, "; ") != c.want {

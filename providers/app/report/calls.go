@@ -90,10 +90,13 @@ func connect(all []party, ks app.Kinds) {
 		for _, s := range p.addresses {
 			key := [2]string{string(p.Addr), s.Key}
 			if names := callers[key]; names != nil {
-				p.drop(func(f app.Finding) bool { return f.Feature == app.Address && f.Key == s.Key && f.Fit == app.Differs })
+				p.drop(func(f app.Finding) bool {
+					return f.Feature == app.Address && f.Key == s.Key && f.Fit == app.Differs
+				})
 				name := fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", "))
-				p.add(app.Setting{Name: name, At: s.At, Fit: app.Impossible, Says: "Others use an address of it that ends " +
-					"with the move. " + cmp.Or(remedies[key], "Give it a route, and let them use that first.")})
+				p.add(app.Setting{Name: name, At: s.At, Fit: app.Impossible,
+					Says: "Others use an address of it that ends with the move. " +
+						cmp.Or(remedies[key], "Give it a route, and let them use that first.")})
 			}
 		}
 	}

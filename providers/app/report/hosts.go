@@ -46,7 +46,8 @@ func (p party) nameHostPorts(t app.Text, moving map[int][]plan.Addr) {
 		for _, callee := range moving[port] {
 			hosts := slices.Collect(maps.Values(p.written.In.World.Hosts))
 			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
-				p.add(app.Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.Name, port, callee), At: t.At, Fit: app.Differs,
+				p.add(app.Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.Name, port, callee), At: t.At,
+					Fit: app.Differs,
 					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
 						"leaves the host. Use the app's name in DNS, or a route with listen."})
 			}

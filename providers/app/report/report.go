@@ -64,8 +64,8 @@ func CheckMove(rs []*plan.Resource, t app.Target) (report Report, _ error) {
 		if second := app.WrittenOf(rs[min(i+1, len(rs)-1)]); second != nil && second.Move != nil && second.Is(t.To) {
 			target = second
 		}
-		p := party{Outlook: &Outlook{Addr: r.Addr, Kind: d.In.Type, Name: app.WorkloadOf(r).Name(), Platform: d.Address},
-			written: d, texts: app.TextsOf(d.In.Body, "", nil)}
+		outlook := &Outlook{Addr: r.Addr, Kind: d.In.Type, Name: app.WorkloadOf(r).Name(), Platform: d.Address}
+		p := party{Outlook: outlook, written: d, texts: app.TextsOf(d.In.Body, "", nil)}
 		switch {
 		case d.Is(t.To) && target.Move == nil:
 			own, _ := d.Translate(app.Kind{})
@@ -127,7 +127,8 @@ func (o *party) judge(d, now *app.Declaration) (name string) {
 	}
 	for _, e := range ds {
 		if e.Severity == diag.Error {
-			o.add(app.Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.In.Range), Fit: app.Impossible, Says: e.Detail})
+			o.add(app.Setting{Name: e.Summary, At: *cmp.Or(e.Subject, &d.In.Range), Fit: app.Impossible,
+				Says: e.Detail})
 		}
 	}
 	return name

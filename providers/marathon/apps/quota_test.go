@@ -62,7 +62,8 @@ func TestQuota(t *testing.T) {
 		{"free", 8, 0, "", ""},
 	} {
 		m := &Marathons{}
-		ps := []providers.Provider{linux.Provider(), mesos.Provider(), m.Of(marathon.Provider()), app.Provider(move.Hosts{}, m.Kind())}
+		ps := []providers.Provider{linux.Provider(), mesos.Provider(), m.Of(marathon.Provider()),
+			app.Provider(move.Hosts{}, m.Kind())}
 		hosts := map[string]string{"m1": "10.0.0.11"}
 		res, ds := conformance.Evaluate(t, t.TempDir(), ps, hosts, fmt.Sprintf(withQuota, c.role, c.instances))
 		if ds.HasErrors() {

@@ -359,7 +359,8 @@ func TestScalingKeepsLimits(t *testing.T) {
 func TestRemovalSpares(t *testing.T) {
 	claim := plan.Claim{Kind: "app", ID: "marathon.main:/web",
 		Data: map[string]string{"name": "/web", "servers": "http://m1:8080"}}
-	orphan := app.Provider(move.Hosts{}, (&Marathons{}).Kind()).Orphans["app"](plan.Orphan{Claim: claim, Configuration: "shop"})
+	orphan := app.Provider(move.Hosts{}, (&Marathons{}).Kind()).Orphans["app"](
+		plan.Orphan{Claim: claim, Configuration: "shop"})
 	owned := func(by string) object { return object{"id": "/web", "labels": object{ownerLabel: by}} }
 	c := orphan.Diff(plan.Input{Facts: listed(owned("other"))})
 	if c.Action != plan.Forget || !strings.Contains(fmt.Sprint(c.Why), `configuration "other"`) {

@@ -120,6 +120,7 @@ func TestScenarios(t *testing.T) {
 			h.API.Authorization = login
 			return providers.Expansion{Handle: h, Resources: []*plan.Resource{in.Resource("service", "m1", linux.Service{Name: "marathon", Enabled: linux.On(), Running: linux.On()})}}, nil
 		})}}
-	conformance.RunOn(t, []providers.Provider{seen.Of(platform), app.Provider(move.Hosts{}, seen.Kind()), linux.Provider()},
+	conformance.RunOn(t, []providers.Provider{seen.Of(platform), app.Provider(move.Hosts{}, seen.Kind()),
+		linux.Provider()},
 		"testdata/*.txtar", serve)
 }

@@ -58,7 +58,8 @@ func memoryProviders() []providers.Provider {
 				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
 			}}
 	}
-	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(move.Hosts{}, kind(app.Apps), kind(app.Jobs))}
+	return []providers.Provider{{Blocks: []providers.Block{block}},
+		app.Provider(move.Hosts{}, kind(app.Apps), kind(app.Jobs))}
 }
 
 // query asks for the record of a workload.
