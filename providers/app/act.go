@@ -38,12 +38,13 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	s.Capacity = r.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
 	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
-		Deltas:  []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}},
-		Effects: s.Effects, Finders: s.Finders}
+		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}}
+	s.Capacity.AddTo(&c)
 	if c.Risk, c.Agreed = s.risk(); s.Deployment.ID != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}
-	return c
+	s.Deltas, s.Wanted = nil, s.Instances // a restart leaves both as they are
+	return r.withTransition(c, in, s)
 }
 
 type earlier struct{ Resource }
@@ -72,6 +73,11 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+var routeLacksPort = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When:      "`app rollback` returns to a version that lacks the port of a declared route.",
+	Unless:    "None if no `proxy` block serves the route.",
+	Unchecked: "apps on Kubernetes"}
+
 // closedRoutes names the declared routes whose port the earlier version lacks.
 func (r earlier) closedRoutes() (effects []plan.Effect) {
 	l, shows := r.App.(Labeller)
@@ -82,11 +88,10 @@ func (r earlier) closedRoutes() (effects []plan.Effect) {
 	for _, p := range r.ports {
 		at := table.Backend{Port: p.name, Index: p.index}.Among(portNames(r.ports)).PortIn(version)
 		if p.declared != nil && (at < 0 || at >= len(version.Ports)) {
-			e := plan.Effect{Kind: plan.Closes, Object: "the route " + p.declared.inTable().Name(),
-				Detail: "that version lacks its port " + p.name,
-				Remedy: "To keep the route, undo the other changes in the block, and apply."}
-			if r.reached != nil { // a proxy block serves it
-				e.Needs = plan.AllowAccess
+			e := routeLacksPort.On("the route "+p.declared.inTable().Name(), "that version lacks its port "+p.name,
+				"To keep the route, undo the other changes in the block, and apply.")
+			if r.reached == nil { // no proxy block serves it
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}
@@ -103,14 +108,14 @@ type scale struct {
 func (r scale) State(in plan.Input) State {
 	s := stateOf(r.App, in)
 	differs := s.Replaces
-	s.Consequences = Consequences{}
+	s.Consequences = plan.Consequences{Notes: s.Notes}
 	s.Paused = s.Paused && r.instances > 0
 	s.Deltas, s.Replaces, s.Wanted, s.ExternallyScaled = nil, false, r.instances, false
 	if !s.Exists || s.Instances == s.Wanted {
 		return s
 	}
 	s.Deltas = []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted)}}
-	if s.Capacity = r.App.Capacity(in, s); differs {
+	if s = s.with(r.App.Capacity(in, s)); differs {
 		s.Impossible = "" // it is about the declared definition
 	}
 	return s
@@ -121,7 +126,7 @@ func (r scale) Diff(in plan.Input) plan.Change {
 	if c, ok := r.there(s); !ok {
 		return c
 	}
-	return r.decide(in, s)
+	return r.withTransition(r.decide(in, s), in, s)
 }
 
 func (r scale) Return(past plan.Snapshot) plan.Spec {
@@ -138,7 +143,7 @@ func (r Resource) there(s State) (plan.Change, bool) {
 		problem = "The platform doesn't answer: " + s.Unread + "."
 	case !s.Exists:
 		problem = fmt.Sprintf("The app %s isn't deployed. Apply the configuration first.", r.App.Name())
-	case r.foreign(s):
+	case r.Foreign(s):
 		problem = fmt.Sprintf("The app %s belongs to the configuration %q.", r.App.Name(), s.Owner)
 	case s.Deployment.ID != "" && !s.Forced:
 		problem = fmt.Sprintf("Deployment %s locks the app %s. Wait for its end, or cancel it with -force.",

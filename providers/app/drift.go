@@ -5,57 +5,47 @@ import (
 	"github.com/clusterform/clusterform/providers"
 )
 
-// Comparer is an app that is being replaced, and that can compare what runs with the block of its successor.
-type Comparer interface {
-	// Undeclared names the fields whose present value the block doesn't have. It fails for a block that its platform
-	// can't express.
-	Undeclared(f plan.Facts, next Successor) (fields []string, ok bool)
-}
-
-// Successor is an app that replaces another one, with its block.
-type Successor struct {
-	App  App
-	In   *providers.Instance
-	Spec *Spec
-}
-
 // lostDrift names the settings of a running app that its successor doesn't get, such as an image that a pipeline has
 // deployed. Like the differences in an update, they need no consent. It shows no values, which may be secret.
 func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	old, compares := r.App.(Comparer)
-	if !compares || next.written == nil {
+	if !compares || next.Written == nil {
 		return nil
 	}
-	in, s := next.written.in, new(Spec)
+	in, s := next.Written.In, new(Spec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
 	return r.dropped(r.App, fields, ok)
 }
 
-// JobComparer is a Comparer for jobs.
-type JobComparer interface {
-	Undeclared(f plan.Facts, next *providers.Instance, s *JobSpec) (fields []string, ok bool)
-}
-
 // lostDrift does for a job what it does for an app. It also finds a schedule that somebody has paused.
 func (r JobResource) lostDrift(f plan.Facts, next JobResource) []plan.Effect {
 	old, compares := r.Job.(JobComparer)
-	if !compares || next.written == nil {
+	if !compares || next.Written == nil {
 		return nil
 	}
-	in, s := next.written.in, new(JobSpec)
+	in, s := next.Written.In, new(JobSpec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, &in, s)
 	return r.dropped(r.Job, fields, ok)
 }
 
+var (
+	driftDropped = plan.Rule{Kind: plan.Drops,
+		When: "An app or a job moves, and a setting of the running one differs from its block, such as an " +
+			"image that a pipeline deployed or a schedule that was paused by hand.",
+		Unchecked: "apps and jobs that leave Kubernetes or Chronos"}
+	driftUnknown = plan.Rule{Kind: plan.Drops,
+		When: "An app or a job moves, and the plan can't compare its block with the running one, as when it " +
+			"leaves Swarm."}
+)
+
 func (m managed) dropped(w Workload, fields []string, compared bool) []plan.Effect {
 	if !compared {
-		return []plan.Effect{{Kind: plan.Drops, Object: "any undeclared settings of " + w.Name(),
-			Detail: "the plan can't compare its block with what runs on " + platformOf(m.id)}}
+		return []plan.Effect{driftUnknown.On("any undeclared settings of "+w.Name(),
+			"the plan can't compare its block with what runs on "+PlatformOf(m.ID), "")}
 	}
 	return providers.Map(fields, func(field string) plan.Effect {
-		return plan.Effect{Kind: plan.Drops, Object: "the present " + field + " of " + w.Name(),
-			Detail: "its block has another value, or none"}
+		return driftDropped.On("the present "+field+" of "+w.Name(), "its block has another value, or none", "")
 	})
 }

@@ -45,12 +45,6 @@ type ImageStart struct {
 // Definition is a workload in the form of a platform, or of an export.
 type Definition interface{ Declared() string }
 
-// Starter is a Definition that says how its containers start.
-type Starter interface {
-	// Starts takes the label of a container block, or "".
-	Starts(container string) Start
-}
-
 // Start is what a platform gives a container.
 type Start struct {
 	// Sets reports whether the container gets a variable, or may get it.
@@ -94,8 +88,8 @@ const AnyPort = "a port of the host"
 var everywhere = []string{"HOME", "HOSTNAME", "PATH"}
 
 // accept returns the app on its platform, with the corrections that its images need.
-func (d *declaration) accept(in *providers.Instance, s *Spec) (App, diag.List) {
-	p := d.platform.(AppPlatform)
+func (d *Declaration) accept(in *providers.Instance, s *Spec) (App, diag.List) {
+	p := d.Platform.(AppPlatform)
 	a, ds := p.Accept(in, s)
 	if ds.HasErrors() {
 		return nil, ds
@@ -121,8 +115,8 @@ func (s *Spec) fitImages(in *providers.Instance, w Definition) (*Spec, bool, dia
 }
 
 // acceptJob is like accept.
-func (d *declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.List) {
-	p := d.platform.(JobPlatform)
+func (d *Declaration) acceptJob(in *providers.Instance, s *JobSpec) (Job, diag.List) {
+	p := d.Platform.(JobPlatform)
 	j, ds := p.AcceptJob(in, s)
 	if ds.HasErrors() {
 		return nil, ds
@@ -280,4 +274,12 @@ func (f *fitting) variables() {
 			"The templates of %s need %s. Without a value, each task exits with status 78. Set it in env, or give "+
 				"it a default in the template block.", f.block, strings.Join(unset, ", "))...)
 	}
+}
+
+// Start returns what the platform gives the first container, as far as it tells.
+func (r Resource) Start() Start {
+	if s, tells := r.App.(Starter); tells {
+		return s.Starts("")
+	}
+	return Start{}
 }

@@ -42,7 +42,7 @@ type Schedule struct {
 	Enabled    providers.Attr[bool]               `cf:"enabled" doc:"false keeps the schedule without following it"`
 }
 
-func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {
+func (ks expander) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {
 	d, ds := ks.declare(in, s.Platform)
 	if ds != nil {
 		return providers.Expansion{}, ds
@@ -63,9 +63,9 @@ func (ks kinds) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansi
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	m := managed{kind: Jobs, id: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, written: d}
+	m := managed{kind: Jobs, ID: claimID(s.Platform.V.ID, j.Name()), owner: in.World.Name, Written: d}
 	alone := s.Schedule != nil && !s.Schedule.Concurrent.Or(true)
-	r := resource(in, d.platform, JobResource{Job: j, managed: m, alone: alone, volumes: s.Volumes})
+	r := resource(in, d.Platform, JobResource{Job: j, managed: m, alone: alone, Volumes: s.Volumes})
 	s.guard(r)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
 }
@@ -75,7 +75,7 @@ type JobResource struct {
 	Job Job
 	managed
 	alone   bool // a run doesn't start while another is active
-	volumes []JobVolume
+	Volumes []JobVolume
 }
 
 var (

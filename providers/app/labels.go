@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -17,27 +16,6 @@ import (
 
 // The labels for marathon-lb and Traefik limit the route blocks of their app, on every platform.
 // Package onhost/wire/table reads them.
-
-// Labeller is an app whose platform shows its labels to proxies.
-type Labeller interface {
-	// Shown returns the name, labels and ports of its definition. A service port is 0 if the platform
-	// chooses it.
-	Shown() feed.App
-}
-
-// Lister is a platform whose apps a plan can read, also those that no block declares.
-type Lister interface {
-	// Apps asks once, and returns no endpoints.
-	Apps(Ask) ([]feed.App, error)
-	// Created asks once for feed.App.Created.
-	Created(ask Ask, name string) (time.Time, error)
-}
-
-// PortHolder is an app whose platform listens on fixed ports of hosts for it.
-type PortHolder interface {
-	// HeldPorts returns the TCP ports that it may hold on a host.
-	HeldPorts(host string) []int
-}
 
 // Deployed is an app on a platform, as a proxy sees it.
 type Deployed struct {
@@ -50,30 +28,20 @@ type Deployed struct {
 // ID is that of its claim.
 func (d Deployed) ID() string { return claimID(d.Platform, d.Name) }
 
-// DeployedBy returns the app that the change of a spec deploys or removes. The facts are those of its
-// lane. ok is false for specs of other things.
-func DeployedBy(s plan.Spec, f plan.Facts) (d Deployed, ok bool) {
-	var r Resource
-	switch s := s.(type) {
-	case Resource:
-		r = s
-	case earlier:
-		r = s.Resource
-	case returned:
-		r = s.Resource
-		if s.noted[notedVersion] != "" {
-			if old, _, err := s.target(plan.Input{Facts: f}); err == nil {
-				r = old
-			}
-		}
-	default:
-		return d, false
+// DeployedBy returns the app that a declared spec deploys. ok is false for specs of other things.
+func DeployedBy(s plan.Spec) (d Deployed, ok bool) {
+	if r, isApp := s.(Resource); isApp {
+		return r.deployed(), true
 	}
-	d = Deployed{Platform: platformOf(r.id), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
+	return d, false
+}
+
+func (r Resource) deployed() Deployed {
+	d := Deployed{Platform: PlatformOf(r.ID), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
 	if l, shows := r.App.(Labeller); shows {
 		d.App = l.Shown()
 	}
-	return d, true
+	return d
 }
 
 // addressesOf returns the addresses in the route blocks of ports.
@@ -150,8 +118,8 @@ func (e declaredPort) unprotectedBy(server string, except ...string) diag.List {
 
 func (e declaredPort) read() table.Labels { return table.Settings{}.ReadLabels(e.labels, e.index, 0) }
 
-// labelFindings says what becomes of each label for a proxy, and of each service port, when an app moves.
-func labelFindings(whole providers.Body) (out []Finding) {
+// LabelFindings says what becomes of each label for a proxy, and of each service port, when an app moves.
+func LabelFindings(whole providers.Body) (out []Finding) {
 	s := new(Spec)
 	if providers.Decode(whole, s).HasErrors() {
 		return nil // translate reports it

@@ -14,36 +14,35 @@ import (
 // Only the ledger knows where a workload comes from. If its block changes its platform before the first apply, or
 // together with its label, the plan sees a new workload, and the old one keeps running.
 
-// Catalog is a platform that workloads leave, and that can look for one which no block declares.
-type Catalog interface {
-	Platform
-	Named(name string) Workload
-}
+var namesakeRuns = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowInUse,
+	When: "A new app or job has the name of one that runs on Mesos without a block, so both will run. That " +
+		"happens if a block changes its platform before its first apply, or together with its label.",
+	Unless:    "None for an app without a `marathon` block.",
+	Unchecked: "pods, and platforms that don't answer"}
 
 // namesakes finds the workloads on such platforms that have the name of a new one.
 type namesakes struct{ managed }
 
 // mayHaveMoved reports whether a new workload replaces none, and is on a platform that workloads move to.
 func (m managed) mayHaveMoved(in plan.Input) bool {
-	return len(in.Predecessors) == 0 && m.written != nil && m.written.move == nil && !m.written.onMesos()
+	return len(in.Predecessors) == 0 && m.Written != nil && m.Written.Move == nil && !m.Written.OnMesos()
 }
 
 // Effects implements plan.EffectFinder.
 func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
-	d := n.written
-	for _, k := range d.kinds.of(n.kind) {
-		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.in.World) }).(map[string]Catalog)
+	d := n.Written
+	for _, k := range d.Kinds.Of(n.kind) {
+		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.In.World) }).(map[string]Catalog)
 		for _, address := range slices.Sorted(maps.Keys(catalogs)) {
 			old := catalogs[address].Named(d.name())
 			if removes(q, claimID(address, old.Name())) || !n.runs(q, k, catalogs[address], old) {
 				continue
 			}
-			e := plan.Effect{Kind: plan.LeavesBehind,
-				Object: fmt.Sprintf("the %s %s on %s", n.kind, old.Name(), address),
-				Detail: "this block has never been applied there, so this isn't a move, and both will run",
-				Remedy: "To move it, first apply the block with platform = " + address + "."}
-			if n.likelyFrom(k) {
-				e.Needs = plan.AllowInUse
+			e := namesakeRuns.On(fmt.Sprintf("the %s %s on %s", n.kind, old.Name(), address),
+				"this block has never been applied there, so this isn't a move, and both will run",
+				"To move it, first apply the block with platform = "+address+".")
+			if !n.likelyFrom(k) {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}
@@ -52,7 +51,7 @@ func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 }
 
 // likelyFrom reports whether a namesake on a kind of platform is probably the same workload.
-func (n namesakes) likelyFrom(k Kind) bool { return n.kind == Jobs || Sets(n.written.in.Body, k.Block) }
+func (n namesakes) likelyFrom(k Kind) bool { return n.kind == Jobs || Sets(n.Written.In.Body, k.Block) }
 
 // catalogs returns the declared platforms of a kind by their addresses.
 func (k Kind) catalogs(world *providers.World) map[string]Catalog {
@@ -66,12 +65,12 @@ func (k Kind) catalogs(world *providers.World) map[string]Catalog {
 }
 
 // name returns that of an accepted block, before its platform adapts it.
-func (d *declaration) name() string {
-	t, _ := d.translate(d.from())
-	if name, _ := t.in.Body.Attrs["name"].Value.Unmark(); !name.IsNull() && name.Type() == cty.String {
+func (d *Declaration) name() string {
+	t, _ := d.Translate(d.from())
+	if name, _ := t.In.Body.Attrs["name"].Value.Unmark(); !name.IsNull() && name.Type() == cty.String {
 		return name.AsString()
 	}
-	return DefaultName(&d.in)
+	return DefaultName(&d.In)
 }
 
 func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
@@ -83,7 +82,7 @@ func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
 	if s.Unread != "" && n.likelyFrom(k) {
 		q.Reject(lane, old.Queries()[0])
 	}
-	return s.Exists && !s.Declared && !n.foreign(s) && (n.kind == Jobs || s.Instances > 0)
+	return s.Exists && !s.Declared && !n.Foreign(s) && (n.kind == Jobs || s.Instances > 0)
 }
 
 // removes reports whether the plan deletes the workload with the id of a claim.

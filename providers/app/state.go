@@ -18,15 +18,16 @@ type State struct {
 	Object string
 	Exists bool
 	// Owner is the configuration that it is marked with, "" for none.
-	Owner  string
+	Owner string
+	// Deltas are the differences from the declaration. One of them is for Instances, if that differs from Wanted.
 	Deltas []plan.Delta
 	// Restrictions name the protections in the present labels of an app that is being removed.
 	Restrictions []string
-	// Notes are shown with its change.
-	Notes []string
 	// Replaces says that the change replaces all tasks. Without it, only the number of
 	// instances changes.
 	Replaces bool
+	// OnlyLabels says that it replaces them because of the app's labels alone.
+	OnlyLabels bool
 	// Restarts says that the new tasks get the definition that the platform has, whatever is declared.
 	Restarts bool
 	// Submitted says that the platform has this definition, apart from the number of instances and
@@ -65,11 +66,19 @@ type State struct {
 	Replacing bool
 	// History summarises the runs of a job.
 	History History
-	// Consequences are those of the goal Deploy.
-	Consequences Consequences
+	// Consequences are those of the goal Deploy. This package adds those of Capacity.
+	plan.Consequences
 	// This package fills in Circumstances and Capacity before it calls Apply.
 	Circumstances
 	Capacity
+}
+
+// Redefines reports whether an app that exists differs in more than its number of instances.
+func (s State) Redefines() bool {
+	if s.Instances != s.Wanted {
+		return len(s.Deltas) > 1
+	}
+	return len(s.Deltas) > 0
 }
 
 // Deployment is a change of an app that its platform is carrying out.
@@ -109,8 +118,13 @@ type Capacity struct {
 	Accepted bool
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
-	// Effects are those of the change, such as data that its new tasks go on without.
-	Effects []plan.Effect
-	// Finders find more of them.
-	Finders []plan.EffectFinder
+	// Consequences are those of starting and ending its tasks, such as data that the new ones go on without. They
+	// also count for the commands that restart and scale an app.
+	plan.Consequences
+}
+
+// with returns the state with the capacity for its change.
+func (s State) with(c Capacity) State {
+	s.Capacity, s.Consequences = c, c.And(s.Consequences)
+	return s
 }

@@ -13,9 +13,9 @@ import (
 
 // The values of a volume's argument data.
 const (
-	copyData       = "copy"
-	sharedData     = "shared"
-	disposableData = "disposable"
+	CopyData       = "copy"
+	SharedData     = "shared"
+	DisposableData = "disposable"
 )
 
 // Mount is a persistent volume or a directory of the host, as a platform reports it.
@@ -23,33 +23,6 @@ type Mount struct {
 	Path string // in the task; see InTask
 	Host string // the directory of the host; "" for a persistent volume
 	Name string // of the persistent volume
-}
-
-// Source is an app whose data can be copied away.
-type Source interface {
-	// Locate returns the directory of a mount of the running task, and the names and addresses of its host.
-	Locate(Ask, Mount) (host []string, dir string, err error)
-	// Neighbours returns the mounts of the platform's other apps that run on a host, by the names of the apps.
-	Neighbours(ask Ask, host []string) (map[string][]Mount, error)
-	// Suspend scales the app to 0, which keeps its volumes, and waits for the end of its task. It fails if that
-	// has started on another host.
-	Suspend(host []string) plan.Operation
-}
-
-// Keeper is an app whose platform can keep it on one node, with its data.
-type Keeper interface {
-	// Provide returns the operations that make a persistent volume on its node, before the app is deployed.
-	Provide(Volume) []plan.Operation
-	// Directory returns where the node has that volume, or will have it. ask reaches the platform.
-	Directory(ask Ask, v Volume) (string, error)
-	// CheckNode says why no task could start on a host, unless Capacity does.
-	CheckNode(ask Ask, host *providers.Host) error
-}
-
-// Preparer is a Keeper that can find out on its node whether a task could start there.
-type Preparer interface {
-	// Prepare returns operations that run while the old app still serves, before the copies to the node.
-	Prepare(node string, copies []transfer.Copy) []plan.Operation
 }
 
 // InTask returns the absolute path of a volume in a task.
@@ -73,14 +46,15 @@ func (v Volume) Unmatched() diag.List {
 }
 
 // Copied reports whether a move takes the files along.
-func (v Volume) Copied() bool { return v.Data.V == copyData }
+func (v Volume) Copied() bool { return v.Data.V == CopyData }
 
 // Paths returns the absolute paths of the volume in a task. That of its label is the first.
 func (v Volume) Paths() []string {
 	return providers.Map(append([]string{v.Path}, v.Aliases.V...), InTask)
 }
 
-func (v Volume) is(m Mount) bool { return slices.Contains(v.Paths(), m.Path) }
+// Is reports whether a mount has one of its paths.
+func (v Volume) Is(m Mount) bool { return slices.Contains(v.Paths(), m.Path) }
 
 // Node returns the host that has the app's volumes, "" if the platform chooses.
 func (s *Spec) Node() string {
@@ -106,9 +80,9 @@ func (s *Spec) checkVolume(v Volume) diag.List {
 	case v.Host.Set && v.Size.Set, !v.Host.Set && !v.Size.Set && v.Annotates() == (len(s.Containers) > 0):
 		return diag.Errorf(v.Range, "Unclear volume",
 			"Set either host, a directory of the host, or size, the space to set aside.")
-	case v.Data.Set && !slices.Contains([]string{copyData, sharedData, disposableData}, v.Data.V):
+	case v.Data.Set && !slices.Contains([]string{CopyData, SharedData, DisposableData}, v.Data.V):
 		return diag.Errorf(v.Data.At, "Invalid value", `data must be "copy", "shared" or "disposable".`)
-	case v.Data.V == sharedData && v.Size.Set:
+	case v.Data.V == SharedData && v.Size.Set:
 		return diag.Errorf(v.Data.At, "Invalid value", `Only one host has a persistent volume, so it can't be shared. `+
 			`Set data to "copy" or "disposable".`)
 	case v.Node.Set && v.Node.V != s.Node():
@@ -157,4 +131,25 @@ func (s *Spec) checkNodes(hosts map[string]*providers.Host) (ds diag.List) {
 		}
 	}
 	return ds
+}
+
+// ExpectedVolumes returns the volumes of hosts whose files the app neither makes nor gets from a copy.
+func ExpectedVolumes(volumes []Volume) []Volume {
+	return providers.Filter(volumes, func(v Volume) bool {
+		copied := slices.ContainsFunc(volumes, func(other Volume) bool {
+			return other.Copied() && other.Host.Set && other.Place().Overlaps(v.Place())
+		})
+		return v.Host.Set && !copied && (v.Data.V == SharedData || v.ReadOnly.V && !v.Data.Set)
+	})
+}
+
+// Place returns its directory, on no particular host.
+func (v Volume) Place() transfer.Place { return transfer.Place{Dir: path.Clean(v.Host.V)} }
+
+// ChangesPath reports whether the plan changes a path of a host, a part of it or a parent.
+func ChangesPath(q *plan.Inquiry, host, source string) bool {
+	return slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
+		id := c.Spec.Claim().ID
+		return c.Lane == host && path.IsAbs(id) && transfer.Place{Dir: id}.Overlaps(transfer.Place{Dir: source})
+	})
 }

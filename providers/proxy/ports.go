@@ -30,12 +30,15 @@ func declaredPorts(s table.Settings, t table.Table) []int {
 	return ports
 }
 
+var portOccupied = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "Another program listens on a new port of a proxy. The apply fails unless the same run ends that " +
+		"program first."}
+
 // occupied returns the new ports of the proxy on which another program listens.
 func (f *forecast) occupied() (out []plan.Effect) {
 	present := declaredPorts(f.before.settings, f.before.table)
 	for _, port := range declaredPorts(f.after.settings, f.after.table) {
-		object := fmt.Sprint("port ", port)
-		if slices.Contains(present, port) || f.closes(object) {
+		if slices.Contains(present, port) || f.freed(port) {
 			continue
 		}
 		facts, _ := f.q.Facts(f.lane, listening)
@@ -47,20 +50,18 @@ func (f *forecast) occupied() (out []plan.Effect) {
 			return !oneAddress || strings.Trim(address, "0") == ""
 		})
 		if held {
-			out = append(out, plan.Effect{Kind: plan.Breaks, Object: object + " of the proxy", Needs: plan.AllowInUse,
-				Detail: "another program on " + f.lane + " listens on it, so apply fails unless that ends first",
-				Remedy: "Give the route or the proxy another port. On the host, ss -ltnp shows the program."})
+			out = append(out, portOccupied.On(fmt.Sprintf("port %d of the proxy", port),
+				"another program on "+f.lane+" listens on it, so apply fails unless that ends first",
+				"Give the route or the proxy another port. On the host, ss -ltnp shows the program."))
 		}
 	}
 	return out
 }
 
-// closes reports whether another change of the plan gives up a port.
-func (f *forecast) closes(port string) bool {
-	return slices.ContainsFunc(f.q.Planned, func(c plan.Planned) bool {
-		return slices.ContainsFunc(c.Change.Effects, func(e plan.Effect) bool {
-			return e.Kind == plan.Closes && e.Object == port
-		})
+// freed reports whether the change of an app gives up a port.
+func (f *forecast) freed(port int) bool {
+	return slices.ContainsFunc(plan.Transitions[app.Transition](f.q), func(t app.Transition) bool {
+		return t.Frees(port)
 	})
 }
 

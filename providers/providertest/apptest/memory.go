@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/app/move"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -45,13 +46,20 @@ func memoryProviders() []providers.Provider {
 			return providers.Expansion{Handle: platform(in.Addr)}, nil
 		})
 	kind := func(runs string) app.Kind {
-		return app.Kind{Runs: runs, Block: "memory", Schema: &struct{}{}, Doc: "nothing",
+		var without []app.Excuse
+		for _, a := range abilities {
+			if a.appliesTo(app.Kind{Runs: runs}) {
+				without = append(without, app.Excuse{Ability: a.Type, Reason: "it has only what is required"})
+			}
+		}
+		return app.Kind{Runs: runs, Block: "memory", Schema: &struct{}{}, Doc: "nothing", Without: without,
 			Of: func(handle any) app.Platform { p, _ := handle.(app.Platform); return p },
 			Left: func(address string, c plan.Orphan) app.Workload {
 				return workload{query: query{address, c.Kind, c.Data["name"]}, def: definition{Owner: c.Configuration}}
 			}}
 	}
-	return []providers.Provider{{Blocks: []providers.Block{block}}, app.Provider(kind(app.Apps), kind(app.Jobs))}
+	return []providers.Provider{{Blocks: []providers.Block{block}},
+		app.Provider(move.Hosts{}, kind(app.Apps), kind(app.Jobs))}
 }
 
 // query asks for the record of a workload.
@@ -225,6 +233,16 @@ func (w workload) Compare(in plan.Input) app.State {
 		s.Deltas = append(s.Deltas, plan.Delta{Field: "env.TOKEN", Secret: true})
 	}
 	return s
+}
+
+func (w workload) Outlines(f plan.Facts) (present, declared app.Outline) {
+	outline := func(d definition) app.Outline {
+		return app.Outline{Ports: providers.Map(d.Ports, func(name string) app.TaskPort {
+			return app.TaskPort{Name: name}
+		})}
+	}
+	r, _ := f[w.Key()].(record)
+	return outline(r.version(r.present)), outline(w.def)
 }
 
 func (w workload) Capacity(_ plan.Input, s app.State) app.Capacity {

@@ -1,4 +1,4 @@
-package app
+package translate
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Rewrite is how the block of a workload that has moved does without the blocks of its earlier platforms.
@@ -22,37 +23,26 @@ type Rewrite struct {
 	Problem string
 }
 
-// writtenOf returns the block of an app or a job, nil for other resources.
-func writtenOf(r *plan.Resource) *declaration {
-	switch s := r.Spec.(type) {
-	case Resource:
-		return s.written
-	case JobResource:
-		return s.written
-	}
-	return nil
-}
-
 // Rewrites returns one for each block that has the block of another kind of platform, unless it has a move block.
 func Rewrites(rs []*plan.Resource) (out []Rewrite) {
 	for _, r := range rs {
-		d := writtenOf(r)
-		if d == nil || d.other.Block != "" {
+		d := app.WrittenOf(r)
+		if d == nil || d.Other.Block != "" {
 			continue
 		}
-		one := Rewrite{Block: d.in.Block, Type: d.in.Type, At: d.in.Range}
-		for _, k := range d.kinds.of(d.in.Type) {
-			if k.Block != d.kind.Block && Sets(d.in.Body, k.Block) {
+		one := Rewrite{Block: d.In.Block, Type: d.In.Type, At: d.In.Range}
+		for _, k := range d.Kinds.Of(d.In.Type) {
+			if k.Block != d.Kind.Block && app.Sets(d.In.Body, k.Block) {
 				one.Remove = append(one.Remove, k.Block)
 			}
 		}
-		t, _ := d.translate(Kind{}) // the block has been accepted
-		one.Add = t.carried
+		t, _ := d.Translate(app.Kind{}) // the block has been accepted
+		one.Add = t.Carried
 		at := slices.IndexFunc(out, func(other Rewrite) bool { return other.Block == one.Block })
 		if at < 0 {
 			out = append(out, one)
 		} else if first := &out[at]; !slices.Equal(first.Remove, one.Remove) || !isSame(first.Add, one.Add) {
-			first.Problem = "It declares several " + d.in.Type + "s with different settings. Give each its own block."
+			first.Problem = "It declares several " + d.In.Type + "s with different settings. Give each its own block."
 			first.Remove = append(first.Remove, one.Remove...)
 		}
 	}
@@ -71,11 +61,11 @@ func isSame(a, b providers.Body) bool {
 func Meanings(rs []*plan.Resource) map[plan.Addr]string {
 	out := map[plan.Addr]string{}
 	for _, r := range rs {
-		if writtenOf(r) != nil {
+		if app.WrittenOf(r) != nil {
 			out[r.Addr] = r.Spec.(plan.Digester).Digest()
 		}
 	}
-	for _, r := range Routes(rs) {
+	for _, r := range app.Routes(rs) {
 		text, _ := json.Marshal(r.Route) // it is stored as JSON
 		out[r.App] += string(text)
 	}

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -21,22 +22,14 @@ var (
 	zoneOfMesos       = regexp.MustCompile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
 )
 
-// start returns what the platform gives the first container, as far as it tells.
-func (r Resource) start() Start {
-	if s, tells := r.App.(Starter); tells {
-		return s.Starts("")
-	}
-	return Start{}
-}
-
-// withAgentNotes notes the search domains that a moving app leaves on its agents, and the agents that aren't declared.
-// It skips unreadable hosts.
-func (r Resource) withAgentNotes(c plan.Change, in plan.Input) plan.Change {
-	if c.Action != plan.Create || r.written == nil || len(c.Wants) > 0 {
+// NoteAgents implements app.Mover. It notes the search domains that an app leaves on its agents, and the agents that
+// aren't declared. It skips unreadable hosts.
+func (Hosts) NoteAgents(r app.Resource, c plan.Change, in plan.Input) plan.Change {
+	if c.Action != plan.Create || len(c.Wants) > 0 {
 		return c
 	}
 	sh := &shipment{Resource: r, in: in, wants: map[string][]plan.Query{}}
-	for _, old := range originsOf(in) {
+	for _, old := range app.OriginsOf(in) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			if sh.notes == nil {
 				sh.checkSearchDomains(host)
@@ -52,14 +45,14 @@ func (r Resource) withAgentNotes(c plan.Change, in plan.Input) plan.Change {
 }
 
 // unnamedVolumes finds the volumes of its image that end with an app that has moved. It skips unreadable hosts.
-type unnamedVolumes struct{ old, next Resource }
+type unnamedVolumes struct{ old, next app.Resource }
 
 // Effects implements plan.EffectFinder.
 func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	tasks := sh.tasksOf(origin{Resource: u.old, lane: lane})
+	tasks := sh.tasksOf(app.Origin{Resource: u.old, Lane: lane})
 	for _, host := range slices.Sorted(maps.Keys(tasks)) {
-		_ = sh.checkUnnamed(tasks[host], host)
+		_ = sh.checkUnnamed(unnamedDeleted, tasks[host], host)
 	}
 	return sh.effects
 }
@@ -67,30 +60,27 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 // bypassedVolumes finds such volumes when a new app gets the traffic while the old one stays: in a move by shares, or
 // because the old platform doesn't answer. It asks all hosts, so that it needs no answer of that platform.
 type bypassedVolumes struct {
-	next    Resource
-	origins []origin
+	next    app.Resource
+	origins []app.Origin
 }
 
 // Effects implements plan.EffectFinder.
 func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	sh := &shipment{Resource: b.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
-	check := func(old Resource) {
-		if _, isSource := old.App.(Source); isSource {
+	check := func(old app.Resource) {
+		if _, isSource := old.App.(app.Source); isSource {
 			for _, host := range q.Hosts {
-				_ = sh.checkUnnamed(Instance{ID: old.App.Name()}, host)
+				_ = sh.checkUnnamed(unnamedBypassed, app.Instance{ID: old.App.Name()}, host)
 			}
 		}
 	}
 	for _, old := range b.origins {
-		if old.state.Unread != "" {
+		if old.State.Unread != "" {
 			check(old.Resource)
 		}
 	}
-	if first, found := b.next.firstSide(q); found {
-		check(first.Spec.(Resource))
-	}
-	for i := range sh.effects {
-		sh.effects[i].Kind = plan.LeavesBehind
+	if first, found := b.next.FirstSide(q); found {
+		check(first.Spec.(app.Resource))
 	}
 	return sh.effects
 }
@@ -99,7 +89,7 @@ func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 func (sh *shipment) checkSearchDomains(host string) {
 	f, _ := sh.ask(host)(askSearchDomains, askEngineSettings)
 	lost := slices.DeleteFunc(searchDomains(f), func(domain string) bool {
-		return !zoneOfMesos.MatchString(domain) || slices.Contains(sh.start().SearchDomains, domain)
+		return !zoneOfMesos.MatchString(domain) || slices.Contains(sh.Start().SearchDomains, domain)
 	})
 	if len(lost) > 0 {
 		sh.notes = append(sh.notes, fmt.Sprintf("%s searches %s for short names, and the new tasks don't inherit "+
@@ -122,20 +112,20 @@ func searchDomains(f plan.Facts) []string {
 }
 
 // oldSides returns the apps whose traffic a new one gets: its origins, or the first side of a move by shares.
-func (r Resource) oldSides(q *plan.Inquiry, origins []origin) []origin {
-	if first, found := r.firstSide(q); found {
-		return []origin{{Resource: first.Spec.(Resource), lane: first.Lane}}
+func oldSides(q *plan.Inquiry, r app.Resource, origins []app.Origin) []app.Origin {
+	if first, found := r.FirstSide(q); found {
+		return []app.Origin{{Resource: first.Spec.(app.Resource), Lane: first.Lane}}
 	}
 	return origins
 }
 
 // leavingTasks returns one task of an old app by the name of each of its agents, if it leaves a platform of Mesos.
-func (sh *shipment) leavingTasks(old origin) map[string]Instance {
-	if _, isSource := old.App.(Source); !isSource || platformOf(old.id) == platformOf(sh.id) {
+func (sh *shipment) leavingTasks(old app.Origin) map[string]app.Instance {
+	if _, isSource := old.App.(app.Source); !isSource || app.PlatformOf(old.ID) == app.PlatformOf(sh.ID) {
 		return nil
 	}
-	byAgent := map[string]Instance{}
-	tasks, _ := old.App.Tasks(sh.ask(old.lane), false) // its removal reports an unreadable platform
+	byAgent := map[string]app.Instance{}
+	tasks, _ := old.App.Tasks(sh.ask(old.Lane), false) // its removal reports an unreadable platform
 	for _, t := range slices.Backward(tasks) {
 		byAgent[strings.ToLower(t.Host)] = t
 	}
@@ -143,13 +133,13 @@ func (sh *shipment) leavingTasks(old origin) map[string]Instance {
 }
 
 // tasksOf is like leavingTasks, by the names of declared hosts.
-func (sh *shipment) tasksOf(old origin) map[string]Instance {
+func (sh *shipment) tasksOf(old app.Origin) map[string]app.Instance {
 	byAgent := sh.leavingTasks(old)
 	if len(byAgent) == 0 {
 		return nil
 	}
-	found := map[string]Instance{}
-	for name, host := range sh.written.in.World.Hosts {
+	found := map[string]app.Instance{}
+	for name, host := range sh.Written.In.World.Hosts {
 		for _, agent := range host.Names() {
 			if t, runsThere := byAgent[agent]; runsThere {
 				found[name] = t
@@ -160,7 +150,7 @@ func (sh *shipment) tasksOf(old origin) map[string]Instance {
 }
 
 // checkUndeclared notes the agents of an old app that the plan can't read.
-func (sh *shipment) checkUndeclared(old origin) {
+func (sh *shipment) checkUndeclared(old app.Origin) {
 	agents := sh.leavingTasks(old)
 	for _, t := range sh.tasksOf(old) {
 		delete(agents, strings.ToLower(t.Host))

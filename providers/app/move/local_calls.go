@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -26,8 +27,8 @@ var (
 
 // caller is a workload that moves from some hosts to others.
 type caller struct {
-	*declaration
-	start         Start
+	*app.Declaration
+	start         app.Start
 	before, after []string
 	ports         []int // its own
 }
@@ -35,11 +36,11 @@ type caller struct {
 // brokenCalls names its calls that don't arrive from the new hosts.
 func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
 	effects := c.refusedCalls(q)
-	for _, t := range withAssignments(c.ownTexts()) {
-		for _, m := range addressInText.FindAllStringSubmatch(t.value, -1) {
+	for _, t := range withAssignments(c.OwnTexts()) {
+		for _, m := range app.AddressInText.FindAllStringSubmatch(t.Value, -1) {
 			port, _ := strconv.Atoi(m[2])
 			e, breaks := c.localCall(q, strings.ToLower(m[1]), port)
-			e.Object += " in " + t.name
+			e.Object += " in " + t.Name
 			if breaks && !slices.ContainsFunc(effects, e.Equal) {
 				effects = append(effects, e)
 			}
@@ -47,6 +48,12 @@ func (c caller) brokenCalls(q *plan.Inquiry) []plan.Effect {
 	}
 	return append(effects, c.lostNames(q)...)
 }
+
+var ownHostCalled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An app or a job moves, and calls another program on its agent by `$HOST`, `localhost` or Docker's " +
+		"bridge. A new node lacks that port, or the address now leads to the task itself: `localhost` outside the " +
+		"host's network, and `$HOST` on Kubernetes without a fixed host port or the host's network.",
+	Unchecked: "whether two apps that move in one run get the same nodes"}
 
 // localCall returns the effect on an address that leads to another program on the caller's agent.
 func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect, breaks bool) {
@@ -61,14 +68,14 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 	if len(providers.Filter(c.before, listens)) == 0 && !staying && !moved {
 		return plan.Effect{}, false
 	}
-	e := plan.Effect{Kind: plan.Breaks, Object: fmt.Sprintf("its calls to port %d of its own host", port),
-		Needs: plan.AllowInUse, Remedy: "First call that program by a name in DNS, or by a route with listen."}
+	e := ownHostCalled.On(fmt.Sprintf("its calls to port %d of its own host", port), "",
+		"First call that program by a name in DNS, or by a route with listen.")
 	switch {
 	case c.start.HostNetwork:
 	case byLoopback:
 		e.Detail = "a program of its agent has that port, and " + name + " leads to the new task itself"
 		return e, true
-	case byVariable && c.start.Env["HOST"] == TaskAddress:
+	case byVariable && c.start.Env["HOST"] == app.TaskAddress:
 		e.Detail = "HOST becomes the address of the task itself"
 		return e, true
 	}
@@ -81,11 +88,11 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 // holdersOf reports whether an app on Mesos, and one on the caller's new platform, has a fixed host port. Such a port
 // may be a rule of the firewall, without a socket.
 func (c caller) holdersOf(q *plan.Inquiry, port int) (staying, moved bool) {
-	for _, other := range q.Once("callees", func() any { return Callees(q.Declared) }).([]Callee) {
-		if slices.ContainsFunc(other.Ports, func(p Port) bool { return p.Host.V == port }) {
+	for _, other := range q.Once("callees", func() any { return app.Callees(q.Declared) }).([]app.Callee) {
+		if slices.ContainsFunc(other.Ports, func(p app.Port) bool { return p.Host.V == port }) {
 			for _, r := range other.Resources {
-				staying = staying || writtenOf(r).onMesos()
-				moved = moved || writtenOf(r).address == c.address
+				staying = staying || app.WrittenOf(r).OnMesos()
+				moved = moved || app.WrittenOf(r).Address == c.Address
 			}
 		}
 	}
@@ -122,6 +129,10 @@ func localNames(q *plan.Inquiry, host string) map[string]bool {
 	return names
 }
 
+var hostsFileLost = plan.Rule{Kind: plan.Breaks,
+	When: "An app or a job moves, and its command or a variable has a name from `/etc/hosts` of its agents. " +
+		"That file doesn't move."}
+
 // lostNames needs no consent, because a name server may also know the names.
 func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {
 	lost := map[string]bool{}
@@ -134,12 +145,11 @@ func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {
 			return !slices.ContainsFunc(kept, func(names map[string]bool) bool { return !names[name] })
 		})
 	}
-	for _, t := range c.ownTexts() {
-		passed := t.name == "command" || strings.HasPrefix(t.name, "env.")
-		if passed && t.hasAddress(func(name string, _ int) bool { return lost[name] }) {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "a host name in " + t.name,
-				Detail: "possibly: its agents have it in /etc/hosts, which doesn't move; " +
-					"make sure that a name server knows it"})
+	for _, t := range c.OwnTexts() {
+		passed := t.Name == "command" || strings.HasPrefix(t.Name, "env.")
+		if passed && t.HasAddress(func(name string, _ int) bool { return lost[name] }) {
+			effects = append(effects, hostsFileLost.On("a host name in "+t.Name, "possibly: its agents have it in "+
+				"/etc/hosts, which doesn't move; make sure that a name server knows it", ""))
 		}
 	}
 	return effects

@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"fmt"
@@ -9,73 +9,88 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // relocation is both apps of a move and their hosts, in memory. Data is the number of orders that it has.
 type relocation struct {
-	onlyName
-	old                    State
+	app.App
+	old                    app.State
 	owned, started         bool // the new app
 	source, staged, target int
 	stage, record          string
 	free                   int
 	copiesNothing          bool
-	start                  Start
-	neighbour              Mount
+	start                  app.Start
+	neighbour              app.Mount
 	agent                  string            // the name of a1 in Mesos
 	prints                 map[string]string // by host and command of package transfer
 }
 
-func newRelocation() *relocation {
-	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, agent: "a1", old: State{Asked: true,
-		Exists: true, Instances: 1, Running: 1, Mounts: []Mount{{Path: "/data", Host: "/srv/db"}}}}
+func resourceOf(a app.App, id string, written *app.Declaration) app.Resource {
+	r := app.Resource{App: a}
+	r.ID, r.Written = id, written
+	return r
 }
 
-func (w *relocation) Compare(plan.Input) State           { return w.old }
-func (*relocation) Reach() ([]string, string)            { return []string{"m1"}, "" }
-func (*relocation) Suspend([]string) plan.Operation      { return steps.Call{} }
-func (*relocation) CheckNode(Ask, *providers.Host) error { return nil }
+func newRelocation() *relocation {
+	return &relocation{source: 1, stage: "vacant", record: "\n", free: 1100, agent: "a1", old: app.State{Asked: true,
+		Exists: true, Instances: 1, Running: 1, Mounts: []app.Mount{{Path: "/data", Host: "/srv/db"}}}}
+}
 
-func (*relocation) Provide(Volume) []plan.Operation       { return nil }
-func (*relocation) Directory(Ask, Volume) (string, error) { return "", nil }
+func (w *relocation) Compare(plan.Input) app.State           { return w.old }
+func (*relocation) Reach() ([]string, string)                { return []string{"m1"}, "" }
+func (*relocation) Suspend([]string) plan.Operation          { return steps.Call{} }
+func (*relocation) CheckNode(app.Ask, *providers.Host) error { return nil }
 
-func (*relocation) Locate(_ Ask, m Mount) ([]string, string, error) {
+func (*relocation) Name() string                                  { return "db" }
+func (*relocation) Provide(app.Volume) []plan.Operation           { return nil }
+func (*relocation) Directory(app.Ask, app.Volume) (string, error) { return "", nil }
+
+func (*relocation) Locate(_ app.Ask, m app.Mount) ([]string, string, error) {
 	return []string{"a1"}, m.Host, nil
 }
 
-func (w *relocation) Neighbours(Ask, []string) (map[string][]Mount, error) {
-	return map[string][]Mount{"/backup": {w.neighbour}}, nil
+func (w *relocation) Neighbours(app.Ask, []string) (map[string][]app.Mount, error) {
+	return map[string][]app.Mount{"/backup": {w.neighbour}}, nil
 }
 
-func (w *relocation) Starts(string) Start                 { return w.start }
-func (w *relocation) Tasks(Ask, bool) ([]Instance, error) { return []Instance{{Host: w.agent}}, nil }
+func (w *relocation) Starts(string) app.Start { return w.start }
+func (w *relocation) Tasks(app.Ask, bool) ([]app.Instance, error) {
+	return []app.Instance{{Host: w.agent}}, nil
+}
 
 // plan returns the change of the new app.
 func (w *relocation) plan() plan.Change {
 	set := func(v string) providers.Attr[string] { return providers.Attr[string]{V: v, Set: true} }
 	hosts := map[string]*providers.Host{"a1": {Name: "a1", Aliases: []string{"agent.lan"}}, "w1": {Name: "w1"}}
-	next := Resource{App: w, managed: managed{id: "swarm.main:db", written: &declaration{platform: w}}}
-	next.written.in.World = &providers.World{Hosts: hosts}
-	next.node = hosts["w1"]
-	next.volumes = []Volume{{Path: "/data", Host: set("/srv/db"), Data: set(copyData), Node: set("w1")}}
+	next := resourceOf(w, "swarm.main:db", &app.Declaration{Platform: w})
+	next.Written.In.World = &providers.World{Hosts: hosts}
+	next.Node = hosts["w1"]
+	next.Volumes = []app.Volume{{Path: "/data", Host: set("/srv/db"), Data: set(app.CopyData), Node: set("w1")}}
 	if w.copiesNothing {
-		next.volumes[0].Data = set(disposableData)
+		next.Volumes[0].Data = set(app.DisposableData)
 	}
-	removal := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "marathon.main:db", gone: true}}}
+	old := resourceOf(w, "marathon.main:db", nil)
+	removal := &plan.Resource{Spec: old}
 	in := plan.Input{Predecessors: []plan.Orphan{{Removal: removal}}, Lanes: map[string]plan.Facts{"a1": {}, "w1": {}}}
 	if w.owned {
-		in.Owned, in.Interrupted = &plan.Claim{ID: next.id}, true
+		in.Owned, in.Interrupted = &plan.Claim{ID: next.ID}, true
 	}
 	answers := map[string]string{"a1 measure": "1000\n",
 		"w1 inspect": fmt.Sprintf("%s\n1\n%d\n0\n%s\n", w.stage, w.free, w.record)}
 	maps.Copy(answers, w.prints)
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
-		c := next.withAgentNotes(next.withData(deploy, in, State{Asked: true, Exists: w.started}), in)
+		c := deploy
+		if next.Copies() {
+			c = Hosts{}.Copy(next, c, in, app.State{Asked: true, Exists: w.started})
+		}
+		c = Hosts{}.NoteAgents(next, c, in)
 		if w.copiesNothing && len(c.Wants) == 0 {
 			c.Wants = map[string][]plan.Query{}
-			for _, finder := range removal.Spec.Diff(plan.Input{Successor: next}).Finders {
+			for _, finder := range (Hosts{}).Departure(old, next) {
 				c.Effects = append(c.Effects, finder.Effects(&plan.Inquiry{Known: in.Lanes, Missing: c.Wants}, "")...)
 			}
 		}
@@ -171,39 +186,6 @@ func TestCopyIsRefused(t *testing.T) {
 	}
 }
 
-func TestStoppedSourceWaitsForItsSuccessorsPlatform(t *testing.T) {
-	w := newRelocation()
-	successor := &plan.Resource{Spec: Resource{App: w, managed: managed{id: "swarm.main:db"}}}
-	in := plan.Input{Predecessors: []plan.Orphan{{Removal: successor}}}
-	stopped := State{Asked: true, Exists: true, Wanted: 1}
-	for unread, want := range map[string]bool{"timeout": true, "": false} {
-		w.old.Unread = unread
-		if c := (Resource{App: w}).withData(plan.Change{Action: plan.Update}, in, stopped); c.Unsafe() != want {
-			t.Errorf("the platform's error is %q: %+v", unread, c)
-		}
-	}
-}
-
-func (*relocation) Apply(Goal, State) []plan.Operation { return nil }
-
-func TestOnlyDisposableVolumesGoWithTheirApp(t *testing.T) {
-	w := newRelocation()
-	w.old.Persistent, w.old.Mounts = true, []Mount{{Path: "/0"}, {Path: "/1"}}
-	for fates, want := range map[string]plan.Action{"copy copy": plan.Forget, "disposable copy": plan.Forget,
-		"disposable disposable": plan.Delete, "copy": plan.None, "shared disposable": plan.None} {
-		var next Resource
-		for i, fate := range strings.Fields(fates) {
-			v := Volume{Path: fmt.Sprint("/", i), Data: providers.Attr[string]{V: fate, Set: true}}
-			next.volumes = append(next.volumes, v)
-		}
-		next.id = "swarm.main:db"
-		c := managed{id: "marathon.main:db"}.remove(w, plan.Input{Successor: next}, w.old)
-		if c.Action != want || c.Unsafe() != (want == plan.None) {
-			t.Errorf("%s: %+v", fates, c)
-		}
-	}
-}
-
 // wantConsent checks what the copy must be allowed; "" is nothing.
 func (w *relocation) wantConsent(t *testing.T, want string) {
 	t.Helper()
@@ -289,16 +271,16 @@ func TestVolumeOfTheImageNeedsConsent(t *testing.T) {
 
 func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 	w := newRelocation()
-	old := Resource{App: w, managed: managed{id: "marathon.main:db"}}
+	old := resourceOf(w, "marathon.main:db", nil)
 	for name, c := range map[string]struct {
-		move   *Move
+		move   *app.Move
 		unread string
 		want   int
-	}{"by shares": {&Move{}, "", 1}, "its platform is down": {nil, "timeout", 1}, "it is removed": {nil, "", 0}} {
-		next := Resource{managed: managed{id: "swarm.main:db", written: &declaration{move: c.move}}}
+	}{"by shares": {&app.Move{}, "", 1}, "its platform is down": {nil, "timeout", 1}, "it is removed": {nil, "", 0}} {
+		next := resourceOf(nil, "swarm.main:db", &app.Declaration{Move: c.move})
 		q := &plan.Inquiry{Hosts: []string{"a1"}, Declared: []*plan.Resource{{Spec: old}, {Addr: "move", Spec: next}},
 			Known: map[string]plan.Facts{"a1": {}}, Missing: map[string][]plan.Query{}}
-		finder := bypassedVolumes{next, []origin{{Resource: old, state: State{Unread: c.unread}}}}
+		finder := bypassedVolumes{next, []app.Origin{{Resource: old, State: app.State{Unread: c.unread}}}}
 		finder.Effects(q, "")
 		for _, asked := range q.Missing["a1"] {
 			q.Known["a1"][asked.Key()] = steps.OutputFact{Stdout: []byte("/data\n")}
@@ -306,7 +288,7 @@ func TestVolumeOfAnAppThatStaysNeedsConsent(t *testing.T) {
 		if got := plan.Unannounced(nil, finder.Effects(q, "")); len(got) != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
-		if IsSecondSide(q, next.id) != (c.move != nil) {
+		if app.IsSecondSide(q, next.ID) != (c.move != nil) {
 			t.Errorf("%s: the second side isn't recognised", name)
 		}
 	}

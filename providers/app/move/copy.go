@@ -1,4 +1,4 @@
-package app
+package move
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -21,52 +22,12 @@ import (
 // headroom is the percentage by which the free space must exceed the data.
 const headroom = 10
 
-// copies reports whether the app gets the data of its predecessor.
-func (m moving) copies() bool { return slices.ContainsFunc(m.volumes, Volume.Copied) }
-
-// fate returns the argument data of the volume that takes the place of a mount.
-func (m moving) fate(old Mount) string {
-	v, _ := providers.First(m.volumes, func(v Volume) bool { return v.is(old) })
-	return v.Data.V
-}
-
-// settles reports whether the app says what becomes of each persistent volume of its predecessor.
-func (m moving) settles(old State) bool {
-	return len(old.Mounts) > 0 && !slices.ContainsFunc(old.Mounts, func(x Mount) bool {
-		return x.Host == "" && m.fate(x) != copyData && m.fate(x) != disposableData
-	})
-}
-
-// origin is an app that is being replaced.
-type origin struct {
-	Resource
-	lane  string
-	state State
-}
-
-func (o origin) String() string { return o.App.Name() + " on " + platformOf(o.id) }
-
-// originsOf returns the apps that an app replaces, as their platforms have them.
-func originsOf(in plan.Input) (origins []origin) {
-	for _, claim := range in.Predecessors {
-		if claim.Removal == nil {
-			continue
-		}
-		if old, isApp := claim.Removal.Spec.(Resource); isApp {
-			lane := claim.Removal.Lane
-			state := old.App.Compare(plan.Input{Facts: in.Lanes[lane], Lanes: in.Lanes})
-			origins = append(origins, origin{Resource: old, lane: lane, state: state})
-		}
-	}
-	return origins
-}
-
 // shipment works out how the volumes of an app get to their node.
 type shipment struct {
-	Resource
+	app.Resource
 	in     plan.Input
-	exists bool    // the new app
-	from   *origin // nil for none
+	exists bool        // the new app
+	from   *app.Origin // nil for none
 	wants  map[string][]plan.Query
 
 	pending  []transfer.Copy
@@ -77,66 +38,17 @@ type shipment struct {
 	notes    []string
 }
 
-// withData puts the operations that make and fill the volumes of an app before those of its change.
-func (r Resource) withData(c plan.Change, in plan.Input, s State) plan.Change {
-	if c.Refusal != nil || !s.Asked {
-		return c
-	}
-	if in.Partial && r.mayBeStale(in, s) {
-		return plan.Change{Action: plan.None, Refusal: plan.Unsafe("The app may have moved with its data, and this " +
-			"plan can't see whether it runs elsewhere. It would then run twice, here with its old data. Apply " +
-			"without -target and -limit, when all hosts are reachable.")}
-	}
-	if silent := r.silentSuccessor(in, s); silent != "" {
-		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app may have moved to %s with its data, and "+
-			"that platform doesn't answer. It would then run twice, here with its old data. Repair %[1]s first.", silent)}
-	}
-	if r.copies() {
-		c = r.withCopy(c, in, s)
-	}
-	if r.node == nil || !c.IsChange() || s.Exists && (s.Persistent || !s.Replaces) {
-		return c
-	}
-	for _, v := range r.volumes {
-		if v.Size.Set && v.Node.Set {
-			c.Ops = slices.Concat(r.App.(Keeper).Provide(v), c.Ops)
-		}
-	}
-	return c
-}
-
-// mayBeStale reports whether the app would start where a copy may have left its old data: its block still names the
-// node of that copy, or the ledger has forgotten it.
-func (r Resource) mayBeStale(in plan.Input, s State) bool {
-	_, isSource := r.App.(Source)
-	namesNode := slices.ContainsFunc(r.volumes, func(v Volume) bool { return v.Node.Set })
-	return isSource && s.starts() && (namesNode || s.Exists && s.Persistent && in.Owned == nil)
-}
-
-// silentSuccessor returns the platform to which a stopped app was being moved, if the change starts the app again and
-// that platform doesn't answer.
-func (r Resource) silentSuccessor(in plan.Input, s State) string {
-	if _, isSource := r.App.(Source); !isSource || !s.Exists || !s.starts() {
-		return ""
-	}
-	for _, other := range originsOf(in) {
-		if other.state.Unread != "" && !other.state.Abandoned {
-			return platformOf(other.id)
-		}
-	}
-	return ""
-}
-
-func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
+// Copy implements app.Mover.
+func (Hosts) Copy(r app.Resource, c plan.Change, in plan.Input, s app.State) plan.Change {
 	sh := &shipment{Resource: r, in: in, exists: s.Exists, wants: map[string][]plan.Query{},
 		needed: map[string]transfer.Size{}}
 	err := sh.findOrigin()
 	switch {
 	case err != nil:
-	case r.node == nil, sh.from == nil && c.Action != plan.Create:
+	case r.Node == nil, sh.from == nil && c.Action != plan.Create:
 		return c
 	case s.Unread != "":
-		err = fmt.Errorf("%s doesn't answer (%s). Apply it first", s.platform(), s.Unread)
+		err = fmt.Errorf("%s doesn't answer (%s). Apply it first", s.PlatformName(), s.Unread)
 	default:
 		err = sh.survey()
 	}
@@ -152,7 +64,7 @@ func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
 			"is copied and compared, and the new one is healthy", sh.from),
 			"only files are copied: data in the app's memory is lost, unless the app saves it before it is killed")
 		c.Notes = append(c.Notes, sh.notes...)
-		if running := sh.from.state.Running; running > 0 {
+		if running := sh.from.State.Running; running > 0 {
 			c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: running}, true
 		}
 	}
@@ -160,10 +72,10 @@ func (r Resource) withCopy(c plan.Change, in plan.Input, s State) plan.Change {
 }
 
 // ask answers from the facts of the first reachable lane, and collects the queries that the plan must still read.
-func (sh *shipment) ask(lanes ...string) Ask {
+func (sh *shipment) ask(lanes ...string) app.Ask {
 	lane := lanes[max(0, slices.IndexFunc(lanes, func(name string) bool { return sh.in.Lanes[name] != nil }))]
 	return func(queries ...plan.Query) (plan.Facts, error) {
-		replay := Replay{Facts: sh.in.Lanes[lane]}
+		replay := app.Replay{Facts: sh.in.Lanes[lane]}
 		f, err := replay.Ask(queries...)
 		if err != nil {
 			sh.wants[lane] = append(sh.wants[lane], replay.Missing...)
@@ -174,19 +86,19 @@ func (sh *shipment) ask(lanes ...string) Ask {
 }
 
 func (sh *shipment) findOrigin() error {
-	for _, o := range originsOf(sh.in) {
-		_, isSource := o.App.(Source)
-		switch s := o.state; {
+	for _, o := range app.OriginsOf(sh.in) {
+		_, isSource := o.App.(app.Source)
+		switch s := o.State; {
 		case s.Declared && sh.exists: // only the block of its platform has a new name
 		case s.Abandoned && s.Unread != "" && sh.exists:
 		case !s.Asked || s.Unread != "":
 			return fmt.Errorf("%s must stop first, and its platform doesn't answer: %s", o, s.Unread)
 		case !s.Exists:
-		case s.Declared || sh.foreign(s):
+		case s.Declared || sh.Foreign(s):
 			return fmt.Errorf("another block or configuration declares %s now", o)
-		case !isSource || sh.node == nil:
+		case !isSource || sh.Node == nil:
 			return fmt.Errorf(`a copy from %s to %s isn't supported. Remove data = "copy", and copy the files yourself`,
-				typeOf(platformOf(o.id)), typeOf(platformOf(sh.id)))
+				app.TypeOf(app.PlatformOf(o.ID)), app.TypeOf(app.PlatformOf(sh.ID)))
 		case sh.from != nil:
 			return fmt.Errorf("it replaces both %s and %s. Finish the earlier move first", sh.from, o)
 		case s.Instances > 1:
@@ -200,14 +112,14 @@ func (sh *shipment) findOrigin() error {
 
 // survey reads the sources and the targets of all volumes.
 func (sh *shipment) survey() error {
-	keeper := sh.App.(Keeper)
-	lanes, _ := sh.written.platform.Reach()
-	if err := keeper.CheckNode(sh.ask(lanes...), sh.node); err != nil {
+	keeper := sh.App.(app.Keeper)
+	lanes, _ := sh.Written.Platform.Reach()
+	if err := keeper.CheckNode(sh.ask(lanes...), sh.Node); err != nil {
 		return err
 	}
 	var targets []transfer.Place
-	for _, v := range providers.Filter(sh.volumes, Volume.Copied) {
-		to := transfer.Place{Host: sh.node.Name, Dir: path.Clean(v.Host.V)}
+	for _, v := range providers.Filter(sh.Volumes, app.Volume.Copied) {
+		to := transfer.Place{Host: sh.Node.Name, Dir: path.Clean(v.Host.V)}
 		if v.Size.Set {
 			var err error
 			if to.Dir, err = keeper.Directory(sh.ask(lanes...), v); err != nil {
@@ -226,18 +138,25 @@ func (sh *shipment) survey() error {
 	return nil
 }
 
+var (
+	volumeCopied = plan.Rule{Kind: plan.Copies,
+		When: "An app moves from Marathon with a volume that has `data = \"copy\"`."}
+	originalStays = plan.Rule{Kind: plan.LeavesBehind,
+		When: "A move copies a volume. The old files stay on their host until you delete them."}
+)
+
 // add plans the copy of a volume, unless an earlier run has finished it.
-func (sh *shipment) add(v Volume, to transfer.Place) error {
+func (sh *shipment) add(v app.Volume, to transfer.Place) error {
 	target, err := to.Inspect(sh.ask(to.Host))
 	// The ledger has the app before its copy begins. A copy without that entry is from a move that was given up.
-	delivered := target.Stage == transfer.Delivered && sh.in.Owned != nil && sh.in.Owned.ID == sh.id
+	delivered := target.Stage == transfer.Delivered && sh.in.Owned != nil && sh.in.Owned.ID == sh.ID
 	switch {
 	case err != nil:
 		return err
-	case delivered && sh.from != nil && sh.from.state.Instances+sh.from.state.Running > 0:
+	case delivered && sh.from != nil && sh.from.State.Instances+sh.from.State.Running > 0:
 		return fmt.Errorf("%s was started again after the copy to %s, so the two may differ. To keep the copy, scale "+
 			"that app to 0. To copy again, remove the new app and that directory", sh.from, to)
-	case delivered && sh.from != nil && sh.written.in.World.Hosts[target.Source.Host] != nil:
+	case delivered && sh.from != nil && sh.Written.In.World.Hosts[target.Source.Host] != nil:
 		return transfer.Copy{From: target.Source, To: to}.CheckCurrent(sh.ask(target.Source.Host), sh.ask(to.Host))
 	case delivered:
 		return nil
@@ -249,7 +168,7 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 			`app's present files, set data = "shared"`, to)
 	case sh.exists:
 		return fmt.Errorf("%s exists on %s already, and may write to %s. Remove it there first", sh.App.Name(),
-			platformOf(sh.id), to)
+			app.PlatformOf(sh.ID), to)
 	}
 	from, err := sh.locate(v, target.Source)
 	if err != nil {
@@ -269,27 +188,26 @@ func (sh *shipment) add(v Volume, to transfer.Place) error {
 	}
 	sh.pending = append(sh.pending, transfer.Copy{Name: v.Path, From: from, To: to})
 	sh.effects = append(sh.effects,
-		plan.Effect{Kind: plan.Copies, Object: "the volume " + v.Path,
-			Detail: fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free)},
-		plan.Effect{Kind: plan.LeavesBehind, Object: from.String(), Detail: "the old data stays until you delete it"})
+		volumeCopied.On("the volume "+v.Path, fmt.Sprintf("%s to %s, which has %s free", size, to, target.Free), ""),
+		originalStays.On(from.String(), "the old data stays until you delete it", ""))
 	return cmp.Or(sh.checkEmpty(v, from), sh.checkLinks(v, from), sh.checkParents(v, from, to),
 		sh.checkTask(v, from), sh.checkNeighbours(from))
 }
 
 // locate finds the old data of a volume. If a run was killed after it had stopped the app, only its record tells.
-func (sh *shipment) locate(v Volume, recorded transfer.Place) (transfer.Place, error) {
-	hosts := sh.written.in.World.Hosts
-	mount, found := providers.First(sh.from.state.Mounts, v.is)
+func (sh *shipment) locate(v app.Volume, recorded transfer.Place) (transfer.Place, error) {
+	hosts := sh.Written.In.World.Hosts
+	mount, found := providers.First(sh.from.State.Mounts, v.Is)
 	switch {
 	case !found:
 		return transfer.Place{}, fmt.Errorf("%s has nothing at %s that can be copied. Keep the path of the volume; "+
 			"pods and named volumes of Docker aren't supported", sh.from, v.Path)
-	case sh.from.state.Instances == 0 && hosts[recorded.Host] != nil && sh.in.Interrupted:
+	case sh.from.State.Instances == 0 && hosts[recorded.Host] != nil && sh.in.Interrupted:
 		return recorded, nil
-	case sh.from.state.Running == 0:
+	case sh.from.State.Running == 0:
 		return transfer.Place{}, fmt.Errorf("only a running task tells where the data is. Start %s first", sh.from)
 	}
-	names, dir, err := sh.from.App.(Source).Locate(sh.ask(sh.from.lane), mount)
+	names, dir, err := sh.from.App.(app.Source).Locate(sh.ask(sh.from.Lane), mount)
 	if err != nil {
 		return transfer.Place{}, err
 	}
@@ -311,32 +229,15 @@ func (sh *shipment) operations() (ops []plan.Operation) {
 			ops = append(ops, providers.Map(sh.pending, phase)...)
 		}
 	}
-	if p, can := sh.App.(Preparer); can {
-		ops = p.Prepare(sh.node.Name, sh.pending)
+	if p, can := sh.App.(app.Preparer); can {
+		ops = p.Prepare(sh.Node.Name, sh.pending)
 	}
 	add(transfer.Copy.Begin)
-	if sh.from.state.Instances > 0 {
+	if sh.from.State.Instances > 0 {
 		add(transfer.Copy.Bulk, transfer.Copy.CatchUp)
 	}
-	ops = append(ops, steps.Delegate{What: "stop " + sh.from.String(), Lane: sh.from.lane,
-		Ops: []plan.Operation{sh.from.App.(Source).Suspend(sh.host)}})
+	ops = append(ops, steps.Delegate{What: "stop " + sh.from.String(), Lane: sh.from.Lane,
+		Ops: []plan.Operation{sh.from.App.(app.Source).Suspend(sh.host)}})
 	add(transfer.Copy.Quiet, transfer.Copy.Rest, transfer.Copy.Compare, transfer.Copy.Confirm, transfer.Copy.Deliver)
 	return ops
-}
-
-// HasSuccessorWithData reports whether one of the resources has the name of an app, and its volumes on a node of
-// another platform. After a copy, that app stays without instances, only to hold the old data.
-func HasSuccessorWithData(name string, rs []*plan.Resource) bool {
-	return slices.ContainsFunc(rs, func(r *plan.Resource) bool {
-		next, isApp := r.Spec.(Resource)
-		return isApp && next.formerName() == name
-	})
-}
-
-// formerName returns the name on Marathon of an app whose data may be a copy from there; "" for other apps.
-func (r Resource) formerName() string {
-	if r.node == nil {
-		return ""
-	}
-	return path.Join("/", r.written.callee().ID)
 }
