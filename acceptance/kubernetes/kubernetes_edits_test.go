@@ -96,3 +96,44 @@ func kubernetesGrowth(t *testing.T, c controlPlane) {
 	suite.Rewrite(t, d, "main.cf.hcl", "/srv/first", "/srv/second")
 	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, "leaves behind the data in /srv/first")
 }
+
+const databaseHCL = `
+app "db" {
+  platform  = kubernetes.main
+  image     = "db:1"
+  instances = 0
+  volume "/data" { size = "1GiB" }
+}`
+
+// kubernetesClaims follows the claim of a database to another namespace, and to another configuration.
+func kubernetesClaims(t *testing.T, c controlPlane) {
+	d := c.configuration(t, "claims", "admin", databaseHCL)
+	run := func(code int, args ...string) string {
+		t.Helper()
+		r := suite.Must(t, d, code, args...)
+		return suite.OneLine(r.Stdout + r.Stderr)
+	}
+	run(0, "apply", "-auto-approve")
+	c.kubectl(t, "scale", "-n=claims", "statefulset/db", "--replicas=1")
+	c.await(t, "get", "-n=claims", "pod/db-0")
+	c.kubectl(t, "scale", "-n=claims", "statefulset/db", "--replicas=0")
+	const claim = `the PersistentVolumeClaim claims/data-\w+-db-0`
+
+	t.Log("another namespace would start an empty database")
+	c.kubectl(t, "create", "namespace", "claims-next")
+	suite.Rewrite(t, d, "cluster.cf.hcl", `namespace  = "claims"`, `namespace  = "claims-next"`)
+	suite.Want(t, run(7, "plan"), "leaves behind the StatefulSet claims/db", "leaves behind "+claim, "-allow=data-loss")
+	run(0, "plan", "-allow=data-loss")
+	suite.Rewrite(t, d, "cluster.cf.hcl", `"claims-next"`, `"claims"`)
+
+	t.Log("the configuration that has left the claim gets it back")
+	run(0, "destroy", "-auto-approve")
+	suite.Want(t, run(0, "plan"), "takes over "+claim)
+
+	t.Log("another one needs consent, and then counts as the owner")
+	suite.Rewrite(t, d, "cluster.cf.hcl", `name = "claims"`, `name = "other"`)
+	suite.Want(t, run(7, "plan"), "takes over "+claim, `the configuration "claims" has left`, "-allow=takeover")
+	run(0, "apply", "-auto-approve", "-allow=takeover")
+	run(0, "destroy", "-auto-approve")
+	suite.Want(t, run(0, "plan"), `the configuration "other" has left`)
+}

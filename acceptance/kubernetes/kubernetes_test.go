@@ -37,7 +37,7 @@ func TestAcceptanceKubernetes(t *testing.T) {
 			"apps": kubernetesApps, "lock": kubernetesLock, "jobs": kubernetesJobs, "takeover": kubernetesTakeover,
 			"openshift": kubernetesOpenShift, "sides": kubernetesSecondSide, "edits": kubernetesEdits,
 			"growth": kubernetesGrowth, "handover": kubernetesHandover, "stateful": kubernetesStatefulSet,
-			"remnants": kubernetesRemnants, "versions": kubernetesRetiredVersion,
+			"remnants": kubernetesRemnants, "versions": kubernetesRetiredVersion, "claims": kubernetesClaims,
 			"contract": func(t *testing.T, c controlPlane) {
 				kubernetesContract(t, c.kubeconfig, "admin", "shell:1", true)
 			},

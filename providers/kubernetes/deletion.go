@@ -30,9 +30,6 @@ const (
 	podKind        = "/Pod"
 )
 
-// HistoryLabel marks the Secret with the versions of an app. That Secret outlives the app.
-const HistoryLabel = Bookkeeping + "versions-of"
-
 // derivedKinds are made by the controllers of Kubernetes. Their owners stand for them in a plan.
 var derivedKinds = []string{podKind, "apps/ReplicaSet", "apps/ControllerRevision", jobKind,
 	"discovery.k8s.io/EndpointSlice"}

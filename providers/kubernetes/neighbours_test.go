@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -17,29 +18,43 @@ type objects = []kube.Object
 func changing(before, after kube.Object) transition { return transition{before, after, after} }
 
 // consents returns the effects that need consent, in a plan of some finders on a cluster with some objects.
-func consents(live objects, change plan.Planned, finders ...plan.EffectFinder) (effects []plan.Effect) {
+func consents(live objects, change plan.Planned, finders ...plan.EffectFinder) []plan.Effect {
 	change.Resource = &plan.Resource{Addr: "manifest.a", Lane: "k"}
 	change.Change.Finders = finders
+	return plan.Unannounced(nil, effectsIn(live, plan.Inquiry{Planned: []plan.Planned{change}}, finders...))
+}
+
+// effectsIn returns what finders find on the cluster k, which has some objects.
+func effectsIn(live objects, given plan.Inquiry, finders ...plan.EffectFinder) (effects []plan.Effect) {
 	f := plan.Facts{}
+	maps.Copy(f, given.Known["k"])
 	for {
-		q := &plan.Inquiry{Name: "us", Known: map[string]plan.Facts{"k": f}, Missing: map[string][]plan.Query{},
-			Planned: []plan.Planned{change}}
+		q := given
+		q.Name, q.Known, q.Missing = "us", map[string]plan.Facts{"k": f}, map[string][]plan.Query{}
 		effects = nil
 		for _, finder := range finders {
-			effects = append(effects, plan.Unannounced(nil, finder.Effects(q, "k"))...)
+			effects = append(effects, finder.Effects(&q, "k")...)
 		}
 		if q.Missing["k"] == nil {
 			return effects
 		}
 		for _, missing := range q.Missing["k"] {
-			list := missing.(kube.List)
-			found := providers.Filter(live, func(o kube.Object) bool {
-				inScope := list.Namespace == kube.Everywhere || list.Namespace == namespaceOf(o)
-				return kindOf(o) == list.Kind.InGroup() && inScope
-			})
-			f[list.Key()] = kube.Objects{ByLabel: map[string]objects{"": found}}
+			f[missing.Key()] = listOf(live, missing.(kube.List))
 		}
 	}
+}
+
+func listOf(live objects, list kube.List) kube.Objects {
+	found := kube.Objects{ByName: map[string]kube.Object{}, ByLabel: map[string]objects{}}
+	label, value, _ := strings.Cut(list.Labels, "=")
+	for _, o := range live {
+		inScope := list.Namespace == kube.Everywhere || list.Namespace == namespaceOf(o)
+		if kindOf(o) == list.Kind.InGroup() && inScope && o.Label(label) == value {
+			found.ByName[o.Name()] = o
+			found.ByLabel[""] = append(found.ByLabel[""], o)
+		}
+	}
+	return found
 }
 
 func summary(effects []plan.Effect) string {

@@ -195,6 +195,9 @@ func (o object) Diff(in plan.Input) plan.Change {
 		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged),
 			Pruned(d))
 		c.Finders = append(Scaling(d.Live, d.Merged), Transition(want, d), redirection{d.Live, d.Merged, o.block})
+		if d.Live == nil && in.Owned == nil {
+			c.Finders = append(c.Finders, o.clusters.Creation(want, true))
+		}
 	case lacks == "":
 		return plan.NoChange()
 	case in.Interrupted && o.wait:

@@ -168,6 +168,7 @@ func (l *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 	found, _ := stored.In(r.Facts)
 	r.LedgerAt = fmt.Sprintf("the Secret %s in the namespace %s", stored.Name, stored.Namespace)
 	r.Ledger = unpack(found.ByName[stored.Name])
+	r.Facts[NoLedger{}.Key()] = r.Ledger == nil
 	return r, nil
 }
 

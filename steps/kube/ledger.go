@@ -37,6 +37,13 @@ func (l *lane) ledger() Ref {
 	return Ref{Kind{"v1", "Secret"}, l.access.Namespace, LedgerName(l.owner)}
 }
 
+// NoLedger is a fact of every reading: the namespace has no ledger of the configuration.
+type NoLedger struct{}
+
+func (NoLedger) Key() string { return "kube no ledger" }
+
+func (q NoLedger) In(f plan.Facts) bool { return f[q.Key()] == true }
+
 // unpack returns the ledger in a Secret. A damaged one is returned as it is, so that the plan reports it.
 func unpack(stored Object) []byte {
 	if stored == nil {

@@ -156,6 +156,9 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			"Declare the new app in another block, with another name.", v.main["kind"], v.wantMain["kind"])
 	}
 	s.Consequences = w.pruning(v)
+	if !s.Exists && in.Owned == nil {
+		s.Consequences.Finders = append(s.Consequences.Finders, w.clusters.Creation(v.wantMain, false))
+	}
 	unsettled := false
 	for _, want := range v.want {
 		d, previewed := dry[want.Ref()]

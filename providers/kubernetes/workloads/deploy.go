@@ -186,13 +186,14 @@ func (w workload) completing(v view, secrets bool) steps.Move {
 }
 
 // removal deletes the objects, and waits for the end of the pods. The history of an app keeps only the version that
-// a rollback needs.
+// a rollback needs, and says who has left the claims.
 func (w workload) removal(interrupted bool) []plan.Operation {
 	w.text = secret.Text{}
 	remove := func(f plan.Facts, _ steps.Turn, v view) steps.Move {
 		all, healthy := w.versions(f), digestOf(lastHealthy(v.main, interrupted))
-		if last := find(all, healthy); v.main != nil && w.kind == app.Apps && len(all) > 1 {
-			return steps.Move{Send: w.store(f, []stored{last})}
+		outdated := len(all) > 1 || len(all) == 1 && !w.ownsHistory(f)
+		if v.main != nil && w.kind == app.Apps && outdated {
+			return steps.Move{Send: w.store(f, []stored{find(all, healthy)})}
 		}
 		return w.completing(v, true)
 	}

@@ -57,8 +57,12 @@ type stored struct {
 	Definition string
 }
 
-func (w workload) history() kube.List {
-	return kube.List{Kind: secretKind, Namespace: w.namespace, Name: w.name + ".versions"}
+func (w workload) history() kube.List { return kubernetes.History(w.namespace, w.name) }
+
+// ownsHistory reports whether the stored versions name this configuration. Those of early releases name none.
+func (w workload) ownsHistory(f plan.Facts) bool {
+	found, _ := w.history().In(f)
+	return found.ByName[w.history().Name].Annotation(kubernetes.HistoryOwner) == w.owner
 }
 
 // versions returns the stored ones, the newest first.
@@ -74,6 +78,7 @@ func (w workload) store(f plan.Facts, all []stored) *steps.Ask {
 	o := kube.Ref{Kind: secretKind, Namespace: w.namespace, Name: w.history().Name}.New()
 	text, _ := json.Marshal(all) // it has only texts
 	o["data"], o.Make("metadata.labels")[kubernetes.HistoryLabel] = object{historyKey: text}, w.name
+	o.Make("metadata.annotations")[kubernetes.HistoryOwner] = w.owner
 	return found.Apply(o)
 }
 
@@ -92,7 +97,7 @@ func (a App) recording(f plan.Facts, v view, healthy string) *steps.Ask {
 	if a.restores != "" || healthy == v.version { // each rollback goes further back
 		now.Previous = find(all, cmp.Or(digestOf(a.restores), healthy)).Previous
 	}
-	if find(all, now.Digest) == now {
+	if find(all, now.Digest) == now && a.ownsHistory(f) {
 		return nil
 	}
 	kept := []stored{now}
