@@ -52,7 +52,8 @@ func Select(f *backupfile.File, d *plan.Desired, targets []string) (copies map[s
 			continue
 		}
 		ds = append(ds, Findings(e)...)
-		copies[e.Name] = &Copy{e, f.Upload(e)}
+		copies[e.Name] = &Copy{Entry: e, Upload: f.Upload(e)}
+		copies[e.Name].readRoutes(d)
 		gone := slices.DeleteFunc(slices.Clone(e.Members), func(h string) bool {
 			return slices.Contains(members.Hosts(), h)
 		})

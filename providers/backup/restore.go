@@ -54,6 +54,8 @@ type Restore struct {
 type Copy struct {
 	backupfile.Entry
 	Upload *steps.Upload
+	// labelled has, by scheduler, the routes in the data of a backup that lists no workloads.
+	labelled map[string]storedRoutes
 }
 
 // Aside is added to the paths of the directories that the attempt replaces.

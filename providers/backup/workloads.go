@@ -214,10 +214,8 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 		notes = append(notes, "proxies keep their present routes: an app that goes back is served without the logins "+
 			"and networks that its route blocks have lost since the backup. Apply those first")
 	}
-	if !recorded && s.HasLabels {
-		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: "the routes of the apps of " + s.Name,
-			Detail: "possibly, because the backup doesn't list the labels that they get back",
-			Needs:  plan.AllowAccess, Remedy: labelsRemedy})
+	if stored, read := r.Copies[s.store].labelled[s.Name]; read {
+		effects = append(effects, stored.effects(s, v)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.foreign)) {
 		effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: name, Detail: "tasks of it belong to a " +

@@ -268,27 +268,36 @@ func TestRestoreThatCantCompareLabelsNeedsConsent(t *testing.T) {
 		want string
 	}{
 		"down":                  {routed, down, port},
+		"unchanged":             {routed, with(routed), ""},
 		"empty":                 {routed, empty, port},
 		"a port is gone":        {routed, with(&census.Workload{Name: "web"}), port},
 		"no routes":             {traefik(routers()), down, ""},
-		"no list":               {nil, with(routed), "exposes the routes of the apps of framework"},
 		"Traefik, down":         {traefik(routers("a")), down, "opens the Traefik routes of web"},
 		"Traefik, unchanged":    {traefik(withLogin), with(traefik(withLogin)), ""},
 		"Traefik, a new router": {traefik(routers()), with(traefik(routers("a"))), ""},
 		"Traefik, a new login":  {traefik(routers("a")), with(traefik(withLogin)), "exposes the Traefik routes of web"},
 		"Traefik, switched off": {traefik(routers()), with(traefik(census.Port{})), "opens the Traefik routes of web"},
 	} {
-		r := restoreOf("", nil)
-		if c.then != nil {
-			r.Copies["zk"].Workloads = map[string][]census.Workload{"framework": {*c.then}}
-		}
-		s := schedulersOf(cluster(daemon.Store{}))[0]
-		s.HasLabels = true
-		effects, _ := r.effects(s, c.now)
-		if got := strings.Join(providers.Map(plan.Unannounced(nil, effects), plan.Effect.Name), ", "); got != c.want {
-			t.Errorf("%s: %q", name, got)
+		listed, unlisted := restoreOf("", nil), restoreOf("", nil)
+		listed.Copies["zk"].Workloads = map[string][]census.Workload{"framework": {*c.then}}
+		unlisted.Copies["zk"].labelled = map[string]storedRoutes{"framework": {workloads: []census.Workload{*c.then}}}
+		for _, r := range []Restore{listed, unlisted} {
+			if got := refused(r, c.now); got != c.want {
+				t.Errorf("%s: %q", name, got)
+			}
 		}
 	}
+	r := restoreOf("", nil)
+	r.Copies["zk"].labelled = map[string]storedRoutes{"framework": {err: errors.New("unknown format")}}
+	if got := refused(r, with(routed)); got != "exposes the routes of the apps of framework" {
+		t.Errorf("a copy that can't be read: %q", got)
+	}
+}
+
+// refused names the effects that need consent.
+func refused(r Restore, now view) string {
+	effects, _ := r.effects(schedulersOf(cluster(daemon.Store{}))[0], now)
+	return strings.Join(providers.Map(plan.Unannounced(nil, effects), plan.Effect.Name), ", ")
 }
 
 func TestReturningApps(t *testing.T) {

@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 
@@ -22,8 +23,10 @@ type Scheduler struct {
 	Cluster, Framework string
 	// HasVolumes: it destroys the persistent volumes that it doesn't know.
 	HasVolumes bool
-	// HasLabels: proxies make routes from the labels of its apps.
-	HasLabels bool
+	// Stored is set if proxies make routes from the labels of its apps. It reads those from a copy of ZooKeeper, in
+	// which the scheduler has the Path.
+	Stored func(zooKeeper io.Reader, path string) ([]census.Workload, error)
+	Path   string
 	// Owner tells from the id of a task on a worker its workload, with the task as Read would list it.
 	Owner func(task string) census.Workload
 }

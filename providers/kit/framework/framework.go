@@ -236,6 +236,7 @@ func (f *Framework) Expand(in *providers.Instance) providers.Expansion {
 	x := providers.Expansion{Groups: []*plan.Group{f.group(in)}}
 	f.Scheduler.Name = f.Addr
 	f.Scheduler.Framework = f.frameworkName()
+	f.Scheduler.Path = f.Path()
 	if f.Mesos != nil {
 		f.Scheduler.Cluster = f.Mesos.Name
 	}

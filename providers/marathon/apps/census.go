@@ -21,7 +21,7 @@ func (s serving) complete(scheduler *daemon.Scheduler) {
 	scheduler.Read = s.census
 	scheduler.Owner = ownerOfTask
 	scheduler.HasVolumes = true
-	scheduler.HasLabels = true
+	scheduler.Stored = storedCensus
 }
 
 func (s serving) census(f plan.Facts) ([]census.Workload, error) {
@@ -31,11 +31,9 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 	}
 	var details struct {
 		Apps []struct {
-			Version         string
-			Labels          map[string]string
-			PortDefinitions []struct{}
-			Container       struct{ PortMappings []struct{} }
-			Tasks           []struct {
+			labelledPorts
+			Version string
+			Tasks   []struct {
 				LocalVolumes []struct{ PersistenceID string }
 			}
 		}
@@ -55,9 +53,7 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 	for i, a := range details.Apps { // pods follow the apps
 		list[i].Version = a.Version
 		list[i].Traefik = accessByTraefik(a.Labels)
-		for index := range max(len(a.PortDefinitions), len(a.Container.PortMappings)) {
-			list[i].Ports = append(list[i].Ports, accessTo(a.Labels, index))
-		}
+		list[i].Ports = a.access()
 		for _, t := range a.Tasks {
 			for _, v := range t.LocalVolumes {
 				list[i].Volumes = append(list[i].Volumes, v.PersistenceID)
@@ -98,6 +94,20 @@ func (s serving) completePods(f plan.Facts, pods []census.Workload) error {
 		}
 	}
 	return nil
+}
+
+// labelledPorts has the parts of a definition that decide its routes.
+type labelledPorts struct {
+	Labels          map[string]string
+	PortDefinitions []struct{}
+	Container       struct{ PortMappings []struct{} }
+}
+
+func (l labelledPorts) access() (ports []census.Port) {
+	for index := range max(len(l.PortDefinitions), len(l.Container.PortMappings)) {
+		ports = append(ports, accessTo(l.Labels, index))
+	}
+	return ports
 }
 
 // accessTo reads the labels for marathon-lb of the port with this index. Backups store the names of the limits.

@@ -46,7 +46,9 @@ func (unknown) report(uint64) Report          { return Report{} }
 
 // Copy reads a tar archive with gzip. Errors are those of the archive: root unpacks it on hosts, so it may contain
 // only directories and regular files, and no path may lead out of it.
-func Copy(content io.Reader, last uint64) (Report, error) {
+func Copy(content io.Reader, last uint64) (Report, error) { return read(content, last, formats) }
+
+func read(content io.Reader, last uint64, formats map[string]func() format) (Report, error) {
 	unzipped, err := gzip.NewReader(content)
 	if err != nil {
 		return Report{}, err

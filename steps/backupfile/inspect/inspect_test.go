@@ -50,7 +50,9 @@ func (f files) damaged(name string, at int) files {
 	return f.with(name, content)
 }
 
-func (f files) report(dir string, last uint64) Report {
+func (f files) report(dir string, last uint64) Report { return must(Copy(f.archive(dir), last)) }
+
+func (f files) archive(dir string) io.Reader {
 	var b bytes.Buffer
 	zipped := must(gzip.NewWriterLevel(&b, gzip.NoCompression))
 	archive := tar.NewWriter(zipped)
@@ -60,7 +62,7 @@ func (f files) report(dir string, last uint64) Report {
 		must(archive.Write(content))
 	}
 	must(0, errors.Join(archive.Close(), zipped.Close()))
-	return must(Copy(&b, last))
+	return &b
 }
 
 // cases are by name. want is a part of the damage, or of what was checked if there is none.

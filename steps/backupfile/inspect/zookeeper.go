@@ -42,15 +42,15 @@ func extend(runs []run, number uint64) []run {
 }
 
 func (z *zooKeeper) file(name string, _ int64, content io.Reader) {
-	kind, rest, _ := strings.Cut(path.Base(name), ".")
-	number, compression, _ := strings.Cut(rest, ".")
-	zxid, err := strconv.ParseUint(number, 16, 64)
-	switch {
-	case err != nil:
-	case kind == "log":
-		runs, damage := z.readLog(name, bufio.NewReader(content))
-		z.logs = append(z.logs, zooFile{zxid, damage, runs})
-	case kind == "snapshot":
+	switch kind, zxid, compression := parseZooName(name); kind {
+	case "log":
+		log := zooFile{zxid: zxid}
+		log.damage = readZooLog(name, bufio.NewReader(content), func(zxid uint64, transaction []byte) {
+			z.ids.add(transaction)
+			log.runs = extend(log.runs, zxid)
+		})
+		z.logs = append(z.logs, log)
+	case "snapshot":
 		complete, damage := z.readSnapshot(name, compression, content)
 		if complete && (z.snapshot == nil || zxid > z.snapshot.zxid) {
 			z.snapshot = &zooFile{zxid: zxid, damage: damage}
@@ -58,37 +58,47 @@ func (z *zooKeeper) file(name string, _ int64, content io.Reader) {
 	}
 }
 
-// readLog reads a header of 16 bytes, and records: Adler-32 in 8 bytes, length in 4, transaction, "B".
-// The last record may be cut off.
-func (z *zooKeeper) readLog(name string, r io.Reader) (runs []run, damage error) {
+// parseZooName splits a name such as snapshot.5f.gz. The kind is "" for other files.
+func parseZooName(name string) (kind string, zxid uint64, compression string) {
+	kind, rest, _ := strings.Cut(path.Base(name), ".")
+	number, compression, _ := strings.Cut(rest, ".")
+	zxid, err := strconv.ParseUint(number, 16, 64)
+	if err != nil {
+		return "", 0, ""
+	}
+	return kind, zxid, compression
+}
+
+// readZooLog reads a header of 16 bytes, and records: Adler-32 in 8 bytes, length in 4, transaction, "B".
+// The last record may be cut off. visit must not keep the transaction.
+func readZooLog(name string, r io.Reader, visit func(zxid uint64, transaction []byte)) (damage error) {
 	var header [16]byte
 	if _, err := io.ReadFull(r, header[:]); err != nil || string(header[:4]) != "ZKLG" {
-		return nil, damagedAt(name, 0)
+		return damagedAt(name, 0)
 	}
 	const zxidAt = 12 // after the session and its counter
 	var record bytes.Buffer
 	for offset := int64(len(header)); ; {
 		var head [12]byte
 		if _, err := io.ReadFull(r, head[:]); err != nil {
-			return runs, nil
+			return nil
 		}
 		length := int64(binary.BigEndian.Uint32(head[8:]))
 		if length > largestRecord {
-			return runs, damagedAt(name, offset)
+			return damagedAt(name, offset)
 		}
 		record.Reset()
 		if _, err := io.CopyN(&record, r, length+1); err != nil {
-			return runs, nil
+			return nil
 		}
 		body, end := record.Bytes()[:length], record.Bytes()[length]
 		if end == 0 && onlyZeros(r) {
-			return runs, nil
+			return nil
 		}
 		if end != 'B' || length < zxidAt+8 || uint64(adler32.Checksum(body)) != binary.BigEndian.Uint64(head[:]) {
-			return runs, damagedAt(name, offset)
+			return damagedAt(name, offset)
 		}
-		z.ids.add(body)
-		runs = extend(runs, binary.BigEndian.Uint64(body[zxidAt:]))
+		visit(binary.BigEndian.Uint64(body[zxidAt:]), body)
 		offset += int64(len(head)) + length + 1
 	}
 }
