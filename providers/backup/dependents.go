@@ -42,21 +42,28 @@ func (d dependents) units(f plan.Facts) []string {
 	return providers.SortedSet(slices.Concat(strings.Fields(active.String()), strings.Fields(string(recorded.Content))))
 }
 
-func (d dependents) effects(f plan.Facts, kind plan.EffectKind) []plan.Effect {
+var (
+	dependentUnitStops = plan.Rule{Kind: plan.Stops,
+		When: "A unit of systemd requires a restored daemon."}
+	dependentUnitStarts = plan.Rule{Kind: plan.Starts,
+		When: "A unit has stopped with a restored daemon; the restore starts it without waiting for it."}
+)
+
+func (d dependents) effects(f plan.Facts, rule plan.Rule) []plan.Effect {
 	return providers.Map(d.units(f), func(unit string) plan.Effect {
-		return plan.Effect{Kind: kind, Object: "the unit " + unit}
+		return rule.On("the unit "+unit, "", "")
 	})
 }
 
 func (d dependents) note(f plan.Facts) plan.Change {
 	write := steps.WriteFile{Path: d.record.Path, Content: []byte(strings.Join(d.units(f), "\n")), Mode: 0o600}
-	return plan.Change{Ops: []plan.Operation{write}, Effects: d.effects(f, plan.Stops),
+	return plan.Change{Ops: []plan.Operation{write}, Effects: d.effects(f, dependentUnitStops),
 		Why: []string{"other units require a daemon that stops"}}
 }
 
 // start doesn't wait: the failure of somebody else's unit is no reason to restore again.
 func (d dependents) start(f plan.Facts) plan.Change {
-	c := plan.Change{Effects: d.effects(f, plan.Starts), Why: []string{"they ran before the restore"}}
+	c := plan.Change{Effects: d.effects(f, dependentUnitStarts), Why: []string{"they ran before the restore"}}
 	for _, unit := range d.units(f) {
 		const noSuchUnit = 5
 		c.Ops = append(c.Ops, steps.Command{Label: "start " + unit, OK: []int{0, noSuchUnit},

@@ -409,6 +409,9 @@ done
 sync
 `
 
+var dataIsReplaced = plan.Rule{Kind: plan.SetsAside,
+	When: "A restore replaces the data of a member."}
+
 func (r Restore) data(s *daemon.Store, service string) step {
 	var out step
 	dirs := slices.Compact(slices.Sorted(maps.Values(s.Dirs)))
@@ -427,8 +430,8 @@ func (r Restore) data(s *daemon.Store, service string) step {
 			d := plan.Delta{Field: dir, After: "the backup of " + r.Created.UTC().Format(time.RFC3339)}
 			if have, _ := (steps.File{Path: dir}).In(f); have.Kind != steps.Absent {
 				d.Before = "the present data"
-				c.Effects = append(c.Effects, plan.Effect{Kind: plan.SetsAside, Object: dir,
-					Detail: "the present data stays in " + target(dir, have) + r.Aside()})
+				c.Effects = append(c.Effects, dataIsReplaced.On(dir,
+					"the present data stays in "+target(dir, have)+r.Aside(), ""))
 			}
 			c.Deltas = append(c.Deltas, d)
 		}

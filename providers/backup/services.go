@@ -21,17 +21,35 @@ func unreplaced(then, now census.Workload) int {
 	return 0
 }
 
+var serviceStaysDown = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "A replicated service of Swarm with the restart condition `none` loses its tasks on the manager, or those " +
+		"that are newer than the backup.",
+	Unless: "None if no fewer tasks serve afterwards.",
+	Unchecked: "a swarm without a quorum, and services without restart attempts left; only the wait after the " +
+		"restore notices these"}
+
 // staysDown is the effect on a service with unreplaced tasks. It needs consent if more tasks serve now.
 func staysDown(then, now census.Workload) plan.Effect {
 	lost := unreplaced(then, now)
-	e := plan.Effect{Kind: plan.Stops, Object: then.Name,
-		Detail: "its restart condition in the backup is none, so Swarm doesn't replace " + plan.CountTasks(lost),
-		Remedy: "After the restore, run docker service update --force " + then.Name + " on a manager."}
-	if now.Serving() > len(then.Tasks)-lost {
-		e.Needs = plan.AllowInUse
+	e := serviceStaysDown.On(then.Name,
+		"its restart condition in the backup is none, so Swarm doesn't replace "+plan.CountTasks(lost),
+		"After the restore, run docker service update --force "+then.Name+" on a manager.")
+	if now.Serving() <= len(then.Tasks)-lost {
+		e = e.Waived()
 	}
 	return e
 }
+
+var (
+	portComesBack = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+		When:   "A service of Swarm gets back a published port, or the network `host`.",
+		Unless: "None if the service itself comes back or has 0 instances now, or if its swarm doesn't answer."}
+	newerPortCloses = plan.Rule{Kind: plan.Closes,
+		When: "A service of Swarm loses a port or a rule of Traefik that is newer than the backup."}
+	portsAreUnknown = plan.Rule{Kind: plan.Exposes,
+		When: "A service of Swarm has changed since a backup of an earlier release, which doesn't list its ports " +
+			"and labels."}
+)
 
 // republished names the ports and the routes of Traefik that a restore opens, closes or exposes. Only a service that
 // exists now can lose a protection, so one that comes back needs no consent.
@@ -40,50 +58,50 @@ func republished(then, now census.Workload, v view) (effects []plan.Effect) {
 		if then.Version == now.Version {
 			return nil
 		}
-		return []plan.Effect{{Kind: plan.Exposes, Object: "the ports and routes of " + then.Name,
-			Detail: "possibly, because the backup doesn't list those that it gets back"}}
+		return []plan.Effect{portsAreUnknown.On("the ports and routes of "+then.Name,
+			"possibly, because the backup doesn't list those that it gets back", "")}
 	}
 	for _, port := range beyond(now.Published, then.Published) {
-		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: port + " of " + now.Name})
+		effects = append(effects, newerPortCloses.On(port+" of "+now.Name, "", ""))
 	}
 	lostRouters := beyond(now.Traefik.Limits[census.Routers], then.Traefik.Limits[census.Routers])
 	if len(lostRouters) > 0 || now.Traefik.Routed && !then.Traefik.Routed {
-		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: "the newer Traefik routes of " + now.Name})
+		effects = append(effects, newerPortCloses.On("the newer Traefik routes of "+now.Name, "", ""))
 	}
 	opening := "the backup publishes it"
 	if v.err != nil {
 		opening += ", and the present ports are unknown"
 	}
 	for _, port := range beyond(then.Published, now.Published) {
-		effects = append(effects, plan.Effect{Kind: plan.Opens, Object: port + " of " + then.Name, Detail: opening,
-			Needs: plan.AllowAccess, Remedy: blockPort})
+		effects = append(effects, portComesBack.On(port+" of "+then.Name, opening, blockPort))
 	}
 	effects = append(effects, redirected(then, now)...)
 	if suspended(now) && then.Wanted > 0 {
 		for _, port := range then.Published {
 			if slices.Contains(now.Published, port) {
-				effects = append(effects, plan.Effect{Kind: plan.Opens, Object: port + " of " + then.Name})
+				effects = append(effects, portComesBack.On(port+" of "+then.Name, "", "").Waived())
 			}
 		}
 	}
 	effects = append(effects, widened(then, now, v)...)
 	if now.Name == "" {
-		for i := range effects {
-			effects[i].Needs = ""
-		}
+		return providers.Map(effects, plan.Effect.Waived)
 	}
 	return effects
 }
 
 const blockPort = "If a port must stay closed, block it until you have removed it again."
 
+var portIsRedirected = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A service of Swarm gets another container port back behind a fixed port."}
+
 // redirected names the ports of a container that a published port leads to again.
 func redirected(then, now census.Workload) (effects []plan.Effect) {
 	for _, port := range then.Published {
 		if before, after := now.Forwards[port], then.Forwards[port]; before != 0 && after != 0 && before != after {
-			effects = append(effects, plan.Effect{Kind: plan.Exposes, Needs: plan.AllowAccess, Remedy: blockPort,
-				Object: fmt.Sprintf("container port %d of %s through %s", after, then.Name, port),
-				Detail: fmt.Sprintf("that port now leads to container port %d", before)})
+			effects = append(effects, portIsRedirected.On(
+				fmt.Sprintf("container port %d of %s through %s", after, then.Name, port),
+				fmt.Sprintf("that port now leads to container port %d", before), blockPort))
 		}
 	}
 	return effects

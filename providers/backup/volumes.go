@@ -60,6 +60,14 @@ ln -s "$aside" "$volume"
 sync
 `
 
+var (
+	volumeIsSetAside = plan.Rule{Kind: plan.SetsAside,
+		When: "[A persistent volume](../operate/backup.md#persistent-volumes) of Marathon is newer than the backup."}
+	volumeIsDestroyed = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When: "A persistent volume that is newer than the backup is on a `MOUNT` disk, or may be on an agent that " +
+			"can't be read."}
+)
+
 // keepVolumes is the step of one worker. It reads the volumes itself, so a new one makes the plan stale.
 func (r Restore) keepVolumes(w worker) step {
 	return step{queries: w.AskVolumes, optional: true, change: func(f plan.Facts) plan.Change {
@@ -75,8 +83,8 @@ func (r Restore) keepVolumes(w worker) step {
 				continue
 			}
 			aside := cmp.Or(v.SetAside, path.Join(v.Shelter, strings.TrimPrefix(r.Aside(), "."), v.ID))
-			c.Effects = append(c.Effects, plan.Effect{Kind: plan.SetsAside, Object: v.Path,
-				Detail: "the data of this persistent volume stays in " + aside})
+			c.Effects = append(c.Effects,
+				volumeIsSetAside.On(v.Path, "the data of this persistent volume stays in "+aside, ""))
 			c.Ops = append(c.Ops, steps.Command{Label: "set aside the volume " + v.ID,
 				Script: "sh -ec " + steps.Quote(shelter), Env: map[string]string{"volume": v.Path, "aside": aside}})
 		}
@@ -85,8 +93,8 @@ func (r Restore) keepVolumes(w worker) step {
 }
 
 func destroyed(object, detail string) plan.Effect {
-	return plan.Effect{Kind: plan.Deletes, Object: object, Detail: detail, Needs: plan.AllowDataLoss,
-		Remedy: "Make sure that all agents are declared and answer, and copy the data of these volumes elsewhere."}
+	return volumeIsDestroyed.On(object, detail,
+		"Make sure that all agents are declared and answer, and copy the data of these volumes elsewhere.")
 }
 
 // volumesOf returns the ids of the volumes on the workers of a scheduler, and the hosts where they are unknown.

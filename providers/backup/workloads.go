@@ -171,6 +171,20 @@ func without(tasks, others []census.Task) []census.Task {
 	})
 }
 
+var (
+	workloadEnds = plan.Rule{Kind: plan.Stops,
+		When: "An app or a job is newer than the backup, or has 0 instances there."}
+	workloadComesBack = plan.Rule{Kind: plan.Starts,
+		When: "An app or a job of the backup was removed or scaled to 0 since."}
+	workloadGoesBack = plan.Rule{Kind: plan.Restarts,
+		When:      "An app or a job has another definition or other tasks in the backup.",
+		Unchecked: "what an earlier image, variable, secret or config means to the program"}
+	claimIsForgotten = plan.Rule{Kind: plan.LeavesBehind,
+		When: "A claim of Kubernetes is newer than the backup."}
+	frameworkIsForgotten = plan.Rule{Kind: plan.LeavesBehind,
+		When: "Tasks on Mesos belong to a framework that is newer than the backup."}
+)
+
 // effects names the workloads that the restore ends, brings back or restarts. The notes say what is unknown.
 func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []string) {
 	list, recorded := r.Copies[s.store].Workloads[s.Name]
@@ -186,12 +200,13 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 	all := maps.Clone(now)
 	maps.Copy(all, then)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		e := plan.Effect{Object: name, Kind: plan.Restarts}
+		e := workloadGoesBack.On(name, "", "")
 		switch {
 		case recorded && known && unreplaced(then[name], now[name]) > 0:
 			e = staysDown(then[name], now[name])
 		case recorded && known:
-			e.Kind, e.Detail = difference(then[name], now[name], v.err == nil)
+			rule, detail := difference(then[name], now[name], v.err == nil)
+			e = rule.On(name, detail, "")
 		case all[name].Kind == census.Claim:
 		case v.forgotten[name]:
 			e.Detail = "it has tasks that are newer than the backup; it ends if it is newer itself"
@@ -218,8 +233,8 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 		effects = append(effects, stored.effects(s, v)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.foreign)) {
-		effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: name, Detail: "tasks of it belong to a " +
-			"framework that the backup doesn't know, and run until you tear that down"})
+		effects = append(effects, frameworkIsForgotten.On(name,
+			"tasks of it belong to a framework that the backup doesn't know, and run until you tear that down", ""))
 	}
 	return effects, notes
 }
@@ -241,21 +256,21 @@ func suspended(w census.Workload) bool {
 
 // difference compares a workload of the backup with the present one. Either may be the zero value. Without listed, only
 // its tasks are known. The detail is "" if the restore leaves it alone.
-func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, detail string) {
+func difference(then, now census.Workload, listed bool) (_ plan.Rule, detail string) {
 	switch {
 	case now.Kind == census.Claim && now.Version != then.Version:
-		return plan.LeavesBehind, "the backup doesn't have this claim; the data of its volume stays without it"
+		return claimIsForgotten, "the backup doesn't have this claim; the data of its volume stays without it"
 	case then.Name == "":
-		return plan.Stops, "the backup doesn't have it; ends " + plan.CountTasks(len(now.Tasks))
+		return workloadEnds, "the backup doesn't have it; ends " + plan.CountTasks(len(now.Tasks))
 	case now.Name == "" && listed && then.NeverRestarts && then.Wanted > len(then.Tasks):
-		return plan.Starts, "it comes back with tasks that had ended, and Swarm may run these again"
+		return workloadComesBack, "it comes back with tasks that had ended, and Swarm may run these again"
 	case now.Name == "" && (listed || len(then.Tasks) > 0 && then.Kind != census.Job):
-		return plan.Starts, "it comes back as the backup has it"
+		return workloadComesBack, "it comes back as the backup has it"
 	case suspended(then) && len(now.Tasks) > 0:
-		return plan.Stops, "it has 0 instances in the backup, so its ports close; ends " +
+		return workloadEnds, "it has 0 instances in the backup, so its ports close; ends " +
 			plan.CountTasks(len(now.Tasks))
 	case listed && suspended(now) && then.Wanted > 0:
-		return plan.Starts, "it has 0 instances now, and comes back as the backup has it"
+		return workloadComesBack, "it has 0 instances now, and comes back as the backup has it"
 	}
 	var parts []string
 	if now.Version != "" && then.Version != "" && now.Version != then.Version {
@@ -272,7 +287,7 @@ func difference(then, now census.Workload, listed bool) (kind plan.EffectKind, d
 			parts = append(parts, "is down until then")
 		}
 	}
-	return plan.Restarts, strings.Join(parts, ", ")
+	return workloadGoesBack, strings.Join(parts, ", ")
 }
 
 // changedSettings names the parts of a definition that differ in a backup, if that tells them.
@@ -295,6 +310,17 @@ func missingTasks(then, now census.Workload) int {
 
 const labelsRemedy = "If labels have restricted a route since the backup, block it until you have set them again."
 
+var (
+	routeComesBack = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+		When: "An app's labels in the backup ask marathon-lb or Traefik for a route, and the present ones don't, or " +
+			"Marathon doesn't answer or no longer has the app.",
+		Unless:    "None on Swarm if the service itself comes back, or if its swarm doesn't answer.",
+		Unchecked: "labels for other proxies, and the Ingresses of Kubernetes"}
+	routeLosesLimits = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "An app's labels in the backup have further host names or rules, lack a present protection, or have " +
+			"another value for a login, a port or another label that may restrict access."}
+)
+
 // widened names the routes of an app whose labels in the backup admit clients that the present ones don't. An app or
 // a port that the scheduler doesn't list admits nobody.
 func widened(then, now census.Workload, v view) (effects []plan.Effect) {
@@ -303,18 +329,13 @@ func widened(then, now census.Workload, v view) (effects []plan.Effect) {
 		opening += ", and the present ones are unknown"
 	}
 	compare := func(object string, then, now census.Port) {
-		e := plan.Effect{Object: object, Needs: plan.AllowAccess, Remedy: labelsRemedy}
 		switch lost := lostLimits(then, now); {
 		case !then.Routed:
 		case !now.Routed:
-			e.Kind = plan.Opens
-			e.Detail = opening
+			effects = append(effects, routeComesBack.On(object, opening, labelsRemedy))
 		case len(lost) > 0:
-			e.Kind = plan.Exposes
-			e.Detail = "its labels in the backup lack the present " + strings.Join(lost, ", ")
-		}
-		if e.Kind != "" {
-			effects = append(effects, e)
+			detail := "its labels in the backup lack the present " + strings.Join(lost, ", ")
+			effects = append(effects, routeLosesLimits.On(object, detail, labelsRemedy))
 		}
 	}
 	for i, port := range then.Ports {

@@ -323,10 +323,28 @@ func TestAppThatGoesBackKeepsItsPresentRoutes(t *testing.T) {
 
 func TestRestoreStopsAndStartsSuspendedApps(t *testing.T) {
 	running, idle := apps("web.1")[0], census.Workload{Name: "web", Kind: census.App}
-	if kind, detail := difference(idle, running, true); kind != plan.Stops {
-		t.Errorf("back to 0 instances: %s, %s", kind, detail)
+	if rule, detail := difference(idle, running, true); rule.Kind != plan.Stops {
+		t.Errorf("back to 0 instances: %s, %s", rule.Kind, detail)
 	}
-	if kind, detail := difference(running, idle, true); kind != plan.Starts {
-		t.Errorf("back from 0 instances: %s, %s", kind, detail)
+	if rule, detail := difference(running, idle, true); rule.Kind != plan.Starts {
+		t.Errorf("back from 0 instances: %s, %s", rule.Kind, detail)
+	}
+}
+
+func TestRestoreNamesWhatItForgets(t *testing.T) {
+	now := view{workloads: workloads{"rows": {Name: "rows", Kind: census.Claim, Version: "1"}},
+		foreign: map[string]bool{"stray": true}}
+	effects, _ := restoreOf("web.1", nil).effects(schedulersOf(cluster(daemon.Store{}))[0], now)
+	if got := named(effects); got != "leaves behind rows, starts web, leaves behind stray" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestPresentDataIsSetAside(t *testing.T) {
+	replace := Restore{}.data(&daemon.Store{Dirs: map[string]string{"data": "/data", "log": "/log"}}, "zk")
+	c := replace.change(plan.Facts{steps.File{Path: "/data"}.Key(): steps.FileFact{Kind: steps.Dir},
+		steps.File{Path: "/log"}.Key(): steps.FileFact{Kind: steps.Absent}})
+	if got := named(c.Effects); got != "sets aside /data" {
+		t.Errorf("got %s", got)
 	}
 }

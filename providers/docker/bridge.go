@@ -63,27 +63,46 @@ func (e *Engine) bridgeEffects(q *plan.Inquiry, lane string, now, next bridge) [
 	})
 }
 
+var (
+	bridgeIsDisabled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+		When: "An engine gets `bridge = \"none\"` while containers or tasks run on the network `bridge`."}
+	isolationEnds = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "Running containers on the network `bridge` lose `icc = false`."}
+	bridgeIsRestricted = plan.Rule{Kind: plan.Closes,
+		When: "You switch off `icc`, `iptables` or `ip-masq` while containers run on the network `bridge`.",
+		Unchecked: "stopped containers, other networks, and what settings such as `dns`, `mtu` and `bip` do to " +
+			"traffic"}
+)
+
 // connectionEffects asks for no consent to a restriction: the plan can't know which connections a container needs.
 func (b bridge) connectionEffects(next bridge, object string) (effects []plan.Effect) {
 	if next.disabled {
-		return []plan.Effect{{Kind: plan.Breaks, Object: object, Needs: plan.AllowInUse,
-			Detail: "it loses the network bridge, and the ports that it publishes there",
-			Remedy: "Move it to another network first."}}
+		return []plan.Effect{bridgeIsDisabled.On(object,
+			"it loses the network bridge, and the ports that it publishes there", "Move it to another network first.")}
 	}
 	if b.isolated && !next.isolated {
-		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: object, Needs: plan.AllowAccess,
-			Detail: "other containers on the network bridge can reach all its ports", Remedy: "Keep icc = false."})
+		effects = append(effects, isolationEnds.On(object,
+			"other containers on the network bridge can reach all its ports", "Keep icc = false."))
 	}
 	if !b.isolated && next.isolated {
-		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: "direct connections to " + object,
-			Detail: "other containers on the network bridge need a link to reach it"})
+		effects = append(effects, bridgeIsRestricted.On("direct connections to "+object,
+			"other containers on the network bridge need a link to reach it", ""))
 	}
 	if !b.noNAT && next.noNAT {
-		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: "outgoing connections of " + object,
-			Detail: "they need your own routes or rules for NAT"})
+		effects = append(effects, bridgeIsRestricted.On("outgoing connections of "+object,
+			"they need your own routes or rules for NAT", ""))
 	}
 	return effects
 }
+
+var (
+	portsLeaveAddress = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "An engine's `ip` becomes one address, or another, while containers publish ports without an address " +
+			"of their own."}
+	portsGetAddress = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "An engine's `ip` changes from one address to all, or to another beyond loopback, while containers " +
+			"publish ports without an address of their own."}
+)
 
 func (b bridge) portEffects(next bridge, ports string) (effects []plan.Effect) {
 	if b.ip == next.ip || next.disabled {
@@ -93,12 +112,10 @@ func (b bridge) portEffects(next bridge, ports string) (effects []plan.Effect) {
 	const remedy = "Keep the engine's setting ip as it is."
 	detail := "they move from " + cmp.Or(b.ip, all) + " to " + cmp.Or(next.ip, all)
 	if next.ip != "" {
-		effects = append(effects, plan.Effect{Kind: plan.Closes, Object: ports, Needs: plan.AllowAccess,
-			Detail: detail, Remedy: remedy})
+		effects = append(effects, portsLeaveAddress.On(ports, detail, remedy))
 	}
 	if address, _ := netip.ParseAddr(next.ip); b.ip != "" && !address.IsLoopback() {
-		effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: ports, Needs: plan.AllowAccess,
-			Detail: detail, Remedy: remedy})
+		effects = append(effects, portsGetAddress.On(ports, detail, remedy))
 	}
 	return effects
 }

@@ -44,7 +44,11 @@ var anonymous = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // HasUnnamedData reports whether Docker has chosen the name of a volume in a data root, and the volume has files.
 func HasUnnamedData(q *plan.Inquiry, lane, dataRoot, volume string) bool {
-	return anonymous.MatchString(volume) && hasFiles(q, lane, path.Join(dataRoot, "volumes", volume, "_data"))
+	if !anonymous.MatchString(volume) {
+		return false
+	}
+	has, _ := hasFiles(q, lane, path.Join(dataRoot, "volumes", volume, "_data"))
+	return has
 }
 
 // inspect prints an inspected in each line. It leaves out the variables, which may be secret.
@@ -62,8 +66,9 @@ func (e *Engine) containerEffects(q *plan.Inquiry, lane string, of func(inspecte
 	f, read := q.Facts(lane, e.inspect())
 	answer, _ := e.inspect().In(f)
 	if !read || answer.Late {
-		return []plan.Effect{{Kind: plan.Deletes, Object: "the unnamed volumes of containers",
-			Detail: "the engine doesn't say whether there are any", Needs: plan.AllowDataLoss}}
+		e := unnamedVolumeIsDeleted.On("the unnamed volumes of containers",
+			"the engine doesn't say whether there are any", "")
+		return []plan.Effect{e.Assumed(noAnswer)}
 	}
 	var effects []plan.Effect
 	for _, line := range slices.Sorted(strings.Lines(string(answer.Stdout))) {
@@ -76,14 +81,18 @@ func (e *Engine) containerEffects(q *plan.Inquiry, lane string, of func(inspecte
 	return effects
 }
 
+var unnamedVolumeIsDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A run stops a container of a `container` block or of `docker run --rm` that has files in a volume " +
+		"without a name; `live-restore` spares only the latter, from Docker 25."}
+
 // deletedVolumes returns the data that Docker deletes when a container of docker run --rm stops.
 func (x inspected) deletedVolumes(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	for _, m := range x.Mounts {
-		if x.AutoRemove && anonymous.MatchString(m.Name) && hasFiles(q, lane, m.Source) {
-			effects = append(effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
-				Object: fmt.Sprintf("the data in %s of the container %s", m.Destination, x.Name),
-				Detail: "its volume has no name, so it ends with the container",
-				Remedy: "Copy the data to a named volume, and mount that."})
+		if x.AutoRemove && anonymous.MatchString(m.Name) {
+			e := unnamedVolumeIsDeleted.On(fmt.Sprintf("the data in %s of the container %s", m.Destination, x.Name),
+				"its volume has no name, so it ends with the container",
+				"Copy the data to a named volume, and mount that.")
+			effects = append(effects, ifFiles(q, lane, m.Source, e)...)
 		}
 	}
 	return effects
@@ -112,14 +121,17 @@ func (r liveRestart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	})
 }
 
+var containerIsRevived = plan.Rule{Kind: plan.Opens,
+	When: "An engine restarts, and starts a stopped container with the restart policy `always`."}
+
 // ending returns the effects of a restart that ends some of the running containers.
 func (r restart) ending(q *plan.Inquiry, lane string, ends func(inspected) bool) []plan.Effect {
 	var ended, revived []inspected
 	ofContainers := r.containerEffects(q, lane, func(x inspected) []plan.Effect {
 		if !x.Running && x.Restart == "always" {
 			revived = append(revived, x)
-			return []plan.Effect{{Kind: plan.Opens, Object: "the ports of the stopped container " + x.Name,
-				Detail: "Docker starts it, because its restart policy is always"}}
+			return []plan.Effect{containerIsRevived.On("the ports of the stopped container "+x.Name,
+				"Docker starts it, because its restart policy is always", "")}
 		}
 		if !x.Running || !ends(x) || x.isTask() {
 			return nil
@@ -137,26 +149,33 @@ func (r restart) ending(q *plan.Inquiry, lane string, ends func(inspected) bool)
 		r.dependentUnits(q, lane), r.unreadEffects(q, lane))
 }
 
+var (
+	containerRestarts = plan.Rule{Kind: plan.Restarts,
+		When: "An engine restarts, and starts somebody else's container again."}
+	containerStaysDown = plan.Rule{Kind: plan.Stops,
+		When: "An engine restarts, and somebody else's container has no restart policy that starts it again, or has " +
+			"the network of another container."}
+)
+
 // interruption says what becomes of a container that stops with its engine.
 func (x inspected) interruption() plan.Effect {
-	e := plan.Effect{Kind: plan.Stops, Object: "the container " + x.Name}
+	rule, detail := containerRestarts, "it loses the contents of its memory and of tmpfs mounts"
 	switch {
 	case x.AutoRemove:
-		e.Detail = "Docker deletes it with its files, because it was started with --rm"
+		rule, detail = containerStaysDown, "Docker deletes it with its files, because it was started with --rm"
 	case x.Restart != "always" && x.Restart != "unless-stopped":
-		e.Detail = "Docker doesn't start it again"
+		rule, detail = containerStaysDown, "Docker doesn't start it again"
 	case strings.HasPrefix(x.NetworkMode, "container:"):
-		e.Detail = "it has the network of another container, and stays down unless that one starts first"
+		rule = containerStaysDown
+		detail = "it has the network of another container, and stays down unless that one starts first"
 	case slices.ContainsFunc(slices.Collect(maps.Values(x.Networks)), attachment.fixed):
-		e.Kind, e.Detail = plan.Restarts, "it stays down if another container gets its fixed address first"
+		detail = "it stays down if another container gets its fixed address first"
 	case x.Paused:
-		e.Kind, e.Detail = plan.Restarts, "it is paused now, and runs afterwards"
+		detail = "it is paused now, and runs afterwards"
 	case x.publishes(binding.picked):
-		e.Kind, e.Detail = plan.Restarts, "Docker picks its host ports again, and others may get the present ones"
-	default:
-		e.Kind, e.Detail = plan.Restarts, "it loses the contents of its memory and of tmpfs mounts"
+		detail = "Docker picks its host ports again, and others may get the present ones"
 	}
-	return e
+	return rule.On("the container "+x.Name, detail, "")
 }
 
 // Evacuate implements daemon.Evacuator. Single containers can't move.
@@ -172,6 +191,9 @@ var emptiedAtBoot = regexp.MustCompile(`^(/tmp|/dev/shm)(/|$)`)
 // temporary files, so this needs no consent.
 type temporaryMounts struct{ engine *Engine }
 
+var rebootEmptiesMount = plan.Rule{Kind: plan.Deletes,
+	When: "A host reboots while a container mounts a path in `/tmp` or `/dev/shm`."}
+
 // Effects implements plan.EffectFinder.
 func (t temporaryMounts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	f, _ := q.Facts(lane, t.engine.inspect())
@@ -181,9 +203,8 @@ func (t temporaryMounts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	return t.engine.containerEffects(q, lane, func(x inspected) (effects []plan.Effect) {
 		for _, m := range x.Mounts {
 			if x.Running && !strings.HasPrefix(x.Name, "mesos-") && emptiedAtBoot.MatchString(m.Source) {
-				effects = append(effects, plan.Effect{Kind: plan.Deletes,
-					Object: "the files in " + m.Source + " of the container " + x.Name,
-					Detail: "most hosts empty that place in a reboot, and a task of Swarm can't start without it"})
+				effects = append(effects, rebootEmptiesMount.On("the files in "+m.Source+" of the container "+x.Name,
+					"most hosts empty that place in a reboot, and a task of Swarm can't start without it", ""))
 			}
 		}
 		return effects
@@ -206,6 +227,13 @@ func (r replacement) Weigh(c *plan.Change, _ plan.Input) {
 	}
 }
 
+var (
+	containerNameIsTaken = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowTakeover,
+		When: "A `container` block has the name of somebody else's container."}
+	mountIsDropped = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "A `container` block no longer mounts a writable volume or directory with files."}
+)
+
 func (r replacement) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	unit, _ := steps.Service{Name: r.name}.In(q.Known[lane])
 	return r.engine.containerEffects(q, lane, func(x inspected) []plan.Effect {
@@ -214,20 +242,22 @@ func (r replacement) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		}
 		effects := x.deletedVolumes(q, lane)
 		if !unit.Loaded || !x.AutoRemove {
-			effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the container " + x.Name,
-				Detail: "clusterform didn't make it", Needs: plan.AllowTakeover, Remedy: "Use another name."})
+			effects = append(effects, containerNameIsTaken.On("the container "+x.Name, "clusterform didn't make it",
+				"Use another name."))
 		}
 		for _, m := range x.Mounts {
 			deleted := x.AutoRemove && anonymous.MatchString(m.Name)
-			if m.RW && m.Source != "" && !deleted && !r.mounts(m) && hasFiles(q, lane, m.Source) {
-				effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: m.String(),
-					Detail: "the new container doesn't mount it", Needs: plan.AllowDataLoss,
-					Remedy: "Keep it in volumes."})
+			if m.RW && m.Source != "" && !deleted && !r.mounts(m) {
+				e := mountIsDropped.On(m.String(), "the new container doesn't mount it", "Keep it in volumes.")
+				effects = append(effects, ifFiles(q, lane, m.Source, e)...)
 			}
 		}
 		return effects
 	})
 }
+
+var mountIsShared = plan.Rule{Kind: plan.Shares,
+	When: "A `container` block can write to the data of a running container or task."}
 
 // sharedWith names the data that both the new container and a running one can write. Containers often share a volume
 // on purpose, so this needs no consent.
@@ -238,8 +268,8 @@ func (r replacement) sharedWith(other inspected) (effects []plan.Effect) {
 	for _, m := range other.Mounts {
 		isData := m.Name != "" || m.Source != "" && providers.UseOf(m.Source) == providers.DataPath
 		if other.Running && m.RW && isData && r.mounts(m) {
-			effects = append(effects, plan.Effect{Kind: plan.Shares, Object: m.String(),
-				Detail: "the container " + other.Name + " can write to it too"})
+			effects = append(effects, mountIsShared.On(m.String(),
+				"the container "+other.Name+" can write to it too", ""))
 		}
 	}
 	return effects

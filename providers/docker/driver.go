@@ -30,6 +30,9 @@ func driverOf(settings string) string {
 // driverChange finds the containers that an engine no longer sees: each storage driver has its own.
 type driverChange struct{ *Engine }
 
+var driverChanges = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A running engine with containers gets another storage driver or image store."}
+
 func (d driverChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if q.Rollback { // it returns to the containers that were left behind
 		return nil
@@ -49,8 +52,8 @@ func (d driverChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		if x.AutoRemove || x.isTask() { // no restart keeps their files
 			return nil
 		}
-		return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the container " + x.Name, Needs: plan.AllowDataLoss,
-			Detail: "with another storage driver, the engine starts without its containers and images",
-			Remedy: "Keep the driver " + running + ", or save the containers and images first."}}
+		return []plan.Effect{driverChanges.On("the container "+x.Name,
+			"with another storage driver, the engine starts without its containers and images",
+			"Keep the driver "+running+", or save the containers and images first.")}
 	})
 }

@@ -268,3 +268,21 @@ func TestRestartNamesEachContainer(t *testing.T) {
 		}
 	}
 }
+
+func TestRebootNamesTemporaryMounts(t *testing.T) {
+	const container = `{"Name":"/web","Running":true,"Mounts":[{"Source":"/tmp/uploads"},{"Source":"/srv/web"}]}`
+	facts := plan.Facts{plainEngine.inspect().Key(): steps.OutputFact{Stdout: []byte(container)}}
+	effects := temporaryMounts{plainEngine}.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"a": facts}}, "a")
+	if len(effects) != 1 || effects[0].Name() != "deletes the files in /tmp/uploads of the container web" {
+		t.Errorf("the effects are %+v", effects)
+	}
+}
+
+func TestSilentHostLeavesEffectsAssumed(t *testing.T) {
+	for _, finder := range []plan.EffectFinder{plainEngine.Interruption("a"), managerState{defaultRoot}} {
+		effects := finder.Effects(&plan.Inquiry{Missing: map[string][]plan.Query{}}, "a")
+		if len(effects) != 1 || effects[0].Unread == "" {
+			t.Errorf("%T has the effects %+v", finder, effects)
+		}
+	}
+}

@@ -12,6 +12,9 @@ import (
 // the removal, unless another group takes the engine over.
 type loadedSettings struct{ file plan.Orphan }
 
+var settingsStayLoaded = plan.Rule{Kind: plan.Keeps,
+	When: "You remove `daemon`, or the last of `listen`, `options` and `socket`, from a running engine."}
+
 // Effects implements plan.EffectFinder.
 func (l loadedSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	for _, r := range q.Declared {
@@ -22,8 +25,8 @@ func (l loadedSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		file, original, answers := textOf(l.file.ID), textOf(l.file.Data["original"]), engine.info("Driver")
 		f, _ := q.Facts(lane, file, original, answers)
 		if output(answers, f) != "" && !sameSettings(l.file.ID, output(file, f), output(original, f)) {
-			return []plan.Effect{{Kind: plan.Keeps, Object: "the settings in " + l.file.ID,
-				Detail: "no restart follows; to restart the engine without them, declare daemon = {} or options = []"}}
+			return []plan.Effect{settingsStayLoaded.On("the settings in "+l.file.ID,
+				"no restart follows; to restart the engine without them, declare daemon = {} or options = []", "")}
 		}
 	}
 	return nil

@@ -20,6 +20,14 @@ func commandsOf(unit string) steps.Output {
 	return steps.Output{Script: "systemctl show -p ExecStartPre -p ExecStop -p ExecStopPost -- " + steps.Quote(unit)}
 }
 
+var (
+	dependentUnitRestarts = plan.Rule{Kind: plan.Restarts,
+		When: "An engine restarts, and somebody else's unit depends on it."}
+	unitRemovesVolumes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When:      "An engine restarts, and a unit that depends on it has a command such as `compose down -v`.",
+		Unchecked: "the scripts that units run"}
+)
+
 // dependentUnits names the services of others that systemd restarts with the engine.
 func (r restart) dependentUnits(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f, _ := q.Facts(lane, daemon.Dependents(r.service))
@@ -28,12 +36,11 @@ func (r restart) dependentUnits(q *plan.Inquiry, lane string) (effects []plan.Ef
 		if !isService || r.clients[r.host][name] != nil || strings.HasPrefix(name, "clusterform-") {
 			continue
 		}
-		effects = append(effects, plan.Effect{Kind: plan.Restarts, Object: "the unit " + unit,
-			Detail: "it depends on Docker; its stop and start commands may delete containers and their data"})
+		effects = append(effects, dependentUnitRestarts.On("the unit "+unit,
+			"it depends on Docker; its stop and start commands may delete containers and their data", ""))
 		if f, _ := q.Facts(lane, commandsOf(unit)); removesVolumes.MatchString(output(commandsOf(unit), f)) {
-			effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the volumes of the unit " + unit,
-				Detail: "one of its commands removes volumes", Needs: plan.AllowDataLoss,
-				Remedy: "Change that command first, and run systemctl daemon-reload."})
+			effects = append(effects, unitRemovesVolumes.On("the volumes of the unit "+unit,
+				"one of its commands removes volumes", "Change that command first, and run systemctl daemon-reload."))
 		}
 	}
 	return effects
@@ -46,6 +53,11 @@ var (
 	bridgeRule = regexp.MustCompile(`^-A \S+ (?:! )?-i (\S+) (?:! )?-o (\S+) -j DROP$`)
 )
 
+var firewallRuleLapses = plan.Rule{Kind: plan.Drops, Needs: plan.AllowAccess,
+	When: "An engine restarts while iptables has your own `DROP` or `REJECT` in `DOCKER` or before Docker's rules " +
+		"in `FORWARD`, or a container's picked address in `DOCKER-USER`.",
+	Unchecked: "other chains, IPv6 and nftables"}
+
 // lapsingRules names the rules of the firewall that may stop working. A starting engine empties the chain DOCKER, puts
 // its rules at the top of FORWARD, and gives the ended containers their addresses again.
 func lapsingRules(rules []string, ended []inspected) (effects []plan.Effect) {
@@ -56,8 +68,8 @@ func lapsingRules(rules []string, ended []inspected) (effects []plan.Effect) {
 		own := bridgeRule.FindStringSubmatch(rule)
 		denies := denyingRule.MatchString(rule) && (own == nil || own[1] != own[2])
 		target := slices.IndexFunc(ended, func(x inspected) bool { return x.hasAddressIn(rule) })
-		e := plan.Effect{Kind: plan.Drops, Object: "the firewall rule " + rule, Needs: plan.AllowAccess,
-			Remedy: "Put the rule into the chain DOCKER-USER, and match ports instead of addresses of containers."}
+		e := firewallRuleLapses.On("the firewall rule "+rule, "",
+			"Put the rule into the chain DOCKER-USER, and match ports instead of addresses of containers.")
 		switch {
 		case denies && strings.HasPrefix(rule, "-A DOCKER "):
 			e.Detail = "Docker empties that chain"
@@ -91,14 +103,18 @@ func (x inspected) hasAddressIn(rule string) bool {
 	return false
 }
 
+var portIsContested = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An engine restarts while a stopped container with the restart policy `always` has the host port of a " +
+		"running one."}
+
 // contestedPorts names the ended containers whose host port a container may take that was stopped until now.
 func contestedPorts(ended, revived []inspected) (effects []plan.Effect) {
 	for _, x := range ended {
 		if at := slices.IndexFunc(revived, x.sharesPort); at >= 0 {
 			rival := revived[at].Name
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the container " + x.Name,
-				Detail: fmt.Sprintf("the stopped container %s starts too, and may take its port", rival),
-				Needs:  plan.AllowInUse, Remedy: "First run docker update --restart=no " + rival + "."})
+			effects = append(effects, portIsContested.On("the container "+x.Name,
+				fmt.Sprintf("the stopped container %s starts too, and may take its port", rival),
+				"First run docker update --restart=no "+rival+"."))
 		}
 	}
 	return effects

@@ -51,12 +51,15 @@ func changeOf(q *plan.Inquiry, lane, path string) string {
 	return ""
 }
 
+var optionsAreUnknown = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "The settings of an engine change, and its host doesn't tell the present ones."}
+
 // accessEffects returns the access that opens or closes when daemon.json or the engine's drop-in change.
 func (e *Engine) accessEffects(q *plan.Inquiry, lane string) []plan.Effect {
 	before, after, known := e.pending(q, lane)
 	if !known {
-		return []plan.Effect{{Kind: plan.Exposes, Object: "the API of Docker", Needs: plan.AllowAccess,
-			Detail: "possibly, because the present options can't be read"}}
+		e := optionsAreUnknown.On("the API of Docker", "possibly, because the present options can't be read", "")
+		return []plan.Effect{e.Assumed(noAnswer)}
 	}
 	return append(protections.Lost(before, after), e.bridgeEffects(q, lane, bridgeOf(before), bridgeOf(after))...)
 }

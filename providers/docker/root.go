@@ -42,6 +42,11 @@ func (r root) contents() steps.Output {
 ls -d volumes/*/ containers/*/ swarm/certificates *.*/volumes/*/ *.*/containers/*/`}
 }
 
+var rootIsLeft = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "An engine with volumes, containers or a swarm gets another `data-root` or `userns-remap`, also because " +
+		"its block is removed or destroyed while the engine stays.",
+	Unless: "The directory needs it once for all its volumes."}
+
 // leftFor returns the effect of an engine that moves to another root.
 func (r root) leftFor(next root, q *plan.Inquiry, lane string) []plan.Effect {
 	if r == next {
@@ -53,12 +58,16 @@ func (r root) leftFor(next root, q *plan.Inquiry, lane string) []plan.Effect {
 	if read && !have.Late && len(have.Stdout) == 0 {
 		return nil
 	}
-	effects := []plan.Effect{{Kind: plan.LeavesBehind, Object: r.dir, Needs: plan.AllowDataLoss,
-		Detail: "with another data-root or userns-remap, the engine starts without its volumes, containers and swarm",
-		Remedy: "Declare the present setting, or stop the engine and move the data first."}}
+	e := rootIsLeft.On(r.dir,
+		"with another data-root or userns-remap, the engine starts without its volumes, containers and swarm",
+		"Declare the present setting, or stop the engine and move the data first.")
+	if len(have.Stdout) == 0 {
+		e = e.Assumed(noAnswer)
+	}
+	effects := []plan.Effect{e}
 	for dir := range strings.FieldsSeq(string(have.Stdout)) {
 		if strings.Contains(dir, "volumes/") {
-			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: "the volume " + path.Base(dir)})
+			effects = append(effects, rootIsLeft.On("the volume "+path.Base(dir), "", "").Waived())
 		}
 	}
 	return effects
@@ -175,6 +184,9 @@ func removeRoot(c plan.Orphan) plan.Spec { return examine(c, managerState{c.ID},
 // other plans, package linux asks for consent for all volumes.
 type foreignVolumes struct{ root string }
 
+var volumeGoesWithEngine = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A `destroy` removes an engine with files in a named volume that no `container` block has."}
+
 func (v foreignVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	if !q.Destroy {
 		return nil
@@ -188,8 +200,8 @@ func (v foreignVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 			return r.Lane == lane && role.mounts(m)
 		})
 		if path.Base(dir) == "_data" && !declared && !anonymous.MatchString(m.Name) {
-			effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: m.String(), Needs: plan.AllowDataLoss,
-				Detail: "it has files, and goes with the engine", Remedy: "Copy the data first."})
+			effects = append(effects, volumeGoesWithEngine.On(m.String(), "it has files, and goes with the engine",
+				"Copy the data first."))
 		}
 	}
 	return effects
@@ -201,22 +213,35 @@ var LeavesSwarm = plan.End{Kind: "swarm-node", ID: "engine"}
 // managerState finds a swarm whose manager is removed with its engine, without leaving first.
 type managerState struct{ root string }
 
+var swarmGoesWithEngine = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "An engine is removed that manages a swarm, and doesn't leave it first."}
+
 func (m managerState) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if q.Ends(plan.Ident{Lane: lane, Kind: LeavesSwarm.Kind, ID: LeavesSwarm.ID}) {
 		return nil
 	}
 	raft := path.Join(m.root, "swarm/raft")
-	if !hasFiles(q, lane, raft) {
-		return nil
-	}
-	return []plan.Effect{{Kind: plan.Deletes, Object: raft, Needs: plan.AllowDataLoss,
-		Detail: "the services, secrets and configs of the swarm that this engine manages",
-		Remedy: "Start the engine, and take it out of its swarm first."}}
+	return ifFiles(q, lane, raft, swarmGoesWithEngine.On(raft,
+		"the services, secrets and configs of the swarm that this engine manages",
+		"Start the engine, and take it out of its swarm first."))
 }
 
+const noAnswer = "no answer"
+
 // hasFiles is also true for a directory that can't be read.
-func hasFiles(q *plan.Inquiry, lane, dir string) bool {
+func hasFiles(q *plan.Inquiry, lane, dir string) (has, answered bool) {
 	files := steps.Search{Dir: dir}
-	f, read := q.Facts(lane, files)
-	return !read || len(files.Holders(f)) > 0
+	f, answered := q.Facts(lane, files)
+	return !answered || len(files.Holders(f)) > 0, answered
+}
+
+// ifFiles returns an effect unless a directory is known to have no files.
+func ifFiles(q *plan.Inquiry, lane, dir string, e plan.Effect) []plan.Effect {
+	switch has, answered := hasFiles(q, lane, dir); {
+	case !answered:
+		return []plan.Effect{e.Assumed(noAnswer)}
+	case has:
+		return []plan.Effect{e}
+	}
+	return nil
 }

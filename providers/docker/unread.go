@@ -22,14 +22,19 @@ func (e *Engine) editedFiles() steps.Output {
 	return steps.Output{Script: fmt.Sprintf(find, e.running(), settingsPath, unit)}
 }
 
+var editsAreLoaded = plan.Rule{Kind: plan.Restarts,
+	When: "A restart, a reboot or a restore loads edits by hand: `daemon.json`, `/etc/default/docker` or one of the " +
+		"engine's files in `/etc/systemd/system` is newer than `/var/run/docker.pid`.",
+	Unchecked: "what the edits do, except `data-root`, `userns-remap`, `bridge`, `ip` and `icc` in `daemon.json`"}
+
 // unreadEffects returns what the next start of the engine does because of such files.
 func (e *Engine) unreadEffects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f, _ := q.Facts(lane, e.editedFiles())
 	edited := strings.Fields(output(e.editedFiles(), f))
 	for _, file := range edited {
 		if changeOf(q, lane, file) == "" {
-			effects = append(effects, plan.Effect{Kind: plan.Restarts, Object: "Docker with the edits of " + file,
-				Detail: "that file has changed since the engine started; check it first"})
+			effects = append(effects, editsAreLoaded.On("Docker with the edits of "+file,
+				"that file has changed since the engine started; check it first", ""))
 		}
 	}
 	if !slices.Contains(edited, settingsPath) {

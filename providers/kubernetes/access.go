@@ -63,15 +63,14 @@ func served(ingress kube.Object) []string {
 }
 
 // exposures returns the effects of serving addresses without some protections.
-func exposures(urls, lost []string) (effects []plan.Effect) {
-	for _, url := range urls {
-		if len(lost) > 0 {
-			effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: url, Needs: plan.AllowAccess,
-				Detail: "it loses " + strings.Join(lost, ", "),
-				Remedy: "Declare the protections; an app has ingress_annotations and ingress_tls."})
-		}
+func exposures(rule plan.Rule, urls, lost []string) []plan.Effect {
+	if len(lost) == 0 {
+		return nil
 	}
-	return effects
+	return providers.Map(urls, func(url string) plan.Effect {
+		return rule.On(url, "it loses "+strings.Join(lost, ", "),
+			"Declare the protections; an app has ingress_annotations and ingress_tls.")
+	})
 }
 
 // mayList is the remedy for objects that can't be listed.
@@ -79,43 +78,63 @@ func mayList(kinds, namespace string) string {
 	return "Allow the login to list " + kinds + " in the namespace " + namespace + "."
 }
 
+const unlistedIngresses = "possibly, because other Ingresses can't be listed"
+
 type ingressChange struct{ before, after kube.Object }
+
+var (
+	addressOpens = plan.Rule{Kind: plan.Opens,
+		When: "An Ingress or a Route gets a new host or path."}
+	addressCloses = plan.Rule{Kind: plan.Closes,
+		When: "An Ingress or a Route loses a host or path."}
+	addressIsTaken = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+		When: "An Ingress or a Route gets the host and path of somebody else's, or the login can't list the others " +
+			"in its namespace.",
+		Unchecked: "other namespaces, if the login can't list them"}
+	ingressLosesProtection = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "An Ingress or a Route loses [a protection](../platforms/kubernetes.md#protections), or its requests " +
+			"go to one that lacks it: a successor, or a shorter path to the same Service.",
+		Unchecked: "the values of annotations, except networks and switches"}
+	gateIsBypassed = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "A new address lacks the login or networks of a shorter path on its host, or a new way to a Service " +
+			"lacks those of all Ingresses that lead there, or the login can't list these."}
+)
 
 // Effects implements plan.EffectFinder.
 func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	p := prospect{q, lane}
 	kept := protections(c.after)
-	effects := exposures(served(c.after), lostProtections(c.before, c.after))
+	effects := exposures(ingressLosesProtection, served(c.after), lostProtections(c.before, c.after))
 	for _, url := range addresses(c.after) {
 		if slices.Contains(addresses(c.before), url) {
 			continue
 		}
-		e := plan.Effect{Kind: plan.Opens, Object: url,
-			Detail: "the ingress controller serves it with " + cmp.Or(strings.Join(kept, ", "), "no known protection")}
-		namespace := c.after.Ref().Namespace
-		near, read := prospect{q, lane}.now(c.after.Ref().Kind, namespace)
-		far, readAll := prospect{q, lane}.now(c.after.Ref().Kind, kube.Everywhere)
+		e := addressOpens.On(url,
+			"the ingress controller serves it with "+cmp.Or(strings.Join(kept, ", "), "no known protection"), "")
+		kind, namespace := c.after.Ref().Kind, c.after.Ref().Namespace
+		near, read := p.now(kind, namespace)
+		far, readAll := p.now(kind, kube.Everywhere)
 		switch other := c.rival(slices.Concat(near, far), q.Name, url); {
 		case other != nil:
-			e = plan.Effect{Kind: plan.TakesOver, Object: url, Needs: plan.AllowTakeover,
-				Detail: other.Title() + " has it too, and the ingress controller chooses between them",
-				Remedy: "Use another host or path."}
+			e = addressIsTaken.On(url, other.Title()+" has it too, and the ingress controller chooses between them",
+				"Use another host or path.")
 		case !read:
-			e = plan.Effect{Kind: plan.TakesOver, Object: url, Needs: plan.AllowTakeover,
-				Detail: "possibly, because other Ingresses can't be listed", Remedy: mayList("Ingresses", namespace)}
+			e = addressIsTaken.On(url, unlistedIngresses, mayList("Ingresses", namespace))
+			e = p.unlisted(e, namespace, kind)
 		case !readAll: // many logins are limited to their namespace
 			e.Detail += "; it is unknown whether another namespace has this address"
 		}
-		effects = append(append(effects, e), exposures([]string{url}, c.bypassed(slices.Concat(near, far), url))...)
+		effects = append(effects, e)
+		effects = append(effects, exposures(gateIsBypassed, []string{url}, c.bypassed(slices.Concat(near, far), url))...)
 	}
-	return distinct(slices.Concat(effects, c.rerouted(prospect{q, lane}), c.closed()))
+	return distinct(slices.Concat(effects, c.rerouted(p), c.closed()))
 }
 
 // closed returns the addresses that the Ingress no longer has.
 func (c ingressChange) closed() (effects []plan.Effect) {
 	for _, url := range served(c.before) {
 		if !slices.Contains(served(c.after), url) {
-			effects = append(effects, plan.Effect{Kind: plan.Closes, Object: url,
-				Detail: "it leaves " + c.before.Title()})
+			effects = append(effects, addressCloses.On(url, "it leaves "+c.before.Title(), ""))
 		}
 	}
 	return effects
@@ -135,10 +154,10 @@ func (c ingressChange) rerouted(p prospect) (effects []plan.Effect) {
 		ways := providers.Filter(all, leads)
 		switch {
 		case !read && c.before != nil:
-			effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: l.address, Needs: plan.AllowAccess,
-				Detail: "possibly, because other Ingresses can't be listed", Remedy: mayList("Ingresses", l.namespace)})
+			e := gateIsBypassed.On(l.address, unlistedIngresses, mayList("Ingresses", l.namespace))
+			effects = append(effects, p.unlisted(e, l.namespace, c.after.Ref().Kind))
 		case len(ways) > 0 && !slices.ContainsFunc(ways, func(o kube.Object) bool { return c.lacking(o) == nil }):
-			effects = append(effects, exposures([]string{l.address}, c.lacking(ways[0]))...)
+			effects = append(effects, exposures(gateIsBypassed, []string{l.address}, c.lacking(ways[0]))...)
 		}
 	}
 	return effects
@@ -168,7 +187,7 @@ func (d deletion) access(p prospect) (effects []plan.Effect) {
 			return slices.Contains(inLive, name)
 		})
 		shared := providers.Filter(served(next), func(url string) bool { return slices.Contains(served(d.live), url) })
-		effects = append(effects, exposures(shared, lost)...)
+		effects = append(effects, exposures(ingressLosesProtection, shared, lost)...)
 	}
 	return effects
 }
@@ -196,8 +215,11 @@ func sharesHost(ingress kube.Object, r app.Routed) bool {
 	})
 }
 
+var ingressIsBypassed = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A proxy or another platform gets the host or the app of a protected Ingress, also in a `move`."}
+
 func withoutIngress(ingress kube.Object, lost []string) []plan.Effect {
-	effects := exposures(served(ingress), lost)
+	effects := exposures(ingressIsBypassed, served(ingress), lost)
 	for i := range effects {
 		effects[i].Detail += " outside the Ingress"
 		effects[i].Remedy = "Keep the Ingress alone, or check that the route is protected as well as before."

@@ -141,3 +141,43 @@ func TestAnotherProtocolNeedsConsent(t *testing.T) {
 		t.Errorf("the default protocol %s", summary(got))
 	}
 }
+
+func TestObjectOfAToolNeedsConsent(t *testing.T) {
+	released := stored(t, configKind, "conf", "annotations: {meta.helm.sh/release-name: shop}", "")
+	wantConsent(t, "takes over the ConfigMap shop/conf (takeover)", Takeover(released, ""))
+	wantConsent(t, "takes over the ConfigMap shop/conf ()", Takeover(stored(t, configKind, "conf", "", ""), ""))
+}
+
+func TestHarmlessEffectsAreNamed(t *testing.T) {
+	site := func(host string) kube.Object {
+		return stored(t, ingressKind, "site", "",
+			"rules: [{host: "+host+", http: {paths: [{backend: {service: {name: web}}}]}}]")
+	}
+	wantConsent(t, "closes http://a.test/ ()", ingressChange{site("a.test"), site("b.test")}.closed())
+
+	db := deployment(t, "db", "", "volumes: [{name: v, hostPath: {path: /srv/db}}], "+
+		"containers: [{name: c, volumeMounts: [{name: v, mountPath: /data}]}]")
+	wantConsent(t, "leaves behind the data in /srv/db ()", hostData(db))
+
+	set := func(class string) kube.Object {
+		return stored(t, statefulKind, "db", "",
+			"volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: "+class+"}}]")
+	}
+	wantConsent(t, "keeps the size and class of the claims data-db-* ()", unchangedClaims(set("slow"), set("fast")))
+}
+
+func TestOnlySilenceMakesAnEffectAssumed(t *testing.T) {
+	old, next := deployment(t, "db", "", ""), deployment(t, "db", "tier: front", "")
+	list := kube.List{Kind: services, Namespace: "shop"}
+	for want, f := range map[string]plan.Facts{
+		noAnswer:  {},
+		"timeout": {list.Key(): kube.Objects{Unread: true, Silence: "timeout"}},
+		"":        {list.Key(): kube.Objects{Unread: true}},
+	} {
+		q := silent()
+		q.Known = map[string]plan.Facts{"k": f}
+		if got := (prospect{q, "k"}).joined(changing(old, next)); len(got) != 1 || got[0].Unread != want {
+			t.Errorf("got %+v, want one effect with the reason %q", got, want)
+		}
+	}
+}

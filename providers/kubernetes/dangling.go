@@ -18,6 +18,11 @@ import (
 // actionPort marks a back end of AWS's ingress controller that is an annotation, not a Service.
 const actionPort = "use-annotation"
 
+var referenceDangles = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "An object gets [a reference](../platforms/kubernetes.md#references) to something that doesn't exist.",
+	Unless: "Only in a job or a pod, or in place of an earlier reference. None in a Deployment, a StatefulSet or a " +
+		"DaemonSet, whose rollout fails, or if cert-manager or a custom resource of the plan may create the target."}
+
 // dangling returns the new references of an object or its successor that lead nowhere after the plan. The rollout of a
 // workload finds them too, and goes back. Nothing else does, so other objects need consent if they stop working.
 func (p prospect) dangling(old, next kube.Object) (effects []plan.Effect) {
@@ -31,9 +36,8 @@ func (p prospect) dangling(old, next kube.Object) (effects []plan.Effect) {
 			if l.name == "" || fromTemplate || slices.ContainsFunc(before, l.sameTarget) || !p.absent(r, l) {
 				continue
 			}
-			e := plan.Effect{Kind: plan.Breaks, Object: next.Title(),
-				Remedy: "Correct the reference, or create that first.",
-				Detail: fmt.Sprintf("it %s %s, which doesn't exist", r.verb, l.title())}
+			e := referenceDangles.On(next.Title(), fmt.Sprintf("it %s %s, which doesn't exist", r.verb, l.title()),
+				"Correct the reference, or create that first.")
 			replaces := slices.ContainsFunc(before, func(x link) bool {
 				dropped := x.name != "" && x.kind == l.kind && !slices.ContainsFunc(after, x.sameTarget)
 				return dropped || l.address != "" && (x.address == l.address || x.above(l.address))
@@ -41,14 +45,19 @@ func (p prospect) dangling(old, next kube.Object) (effects []plan.Effect) {
 			switch {
 			case p.mayAppear(l, next):
 				e.Detail += " unless a controller creates it"
-			case next.Ref().Kind.Group() != "apps" && (replaces || podOf(next) != nil):
-				e.Needs = plan.AllowInUse
+				e = e.Waived()
+			case next.Ref().Kind.Group() == "apps", !replaces && podOf(next) == nil:
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}
 	}
 	return distinct(effects)
 }
+
+var ownersAreMissing = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When:      "An applied object has only unknown UIDs in its `ownerReferences`, as in an export from another cluster.",
+	Unchecked: "owners of kinds that the login can't list"}
 
 // ownerless returns the deletion of an object that gets other owners, none of which exists. Exported objects often
 // have the UIDs of another cluster.
@@ -64,9 +73,9 @@ func (p prospect) ownerless(t transition) []plan.Effect {
 			return nil
 		}
 	}
-	return []plan.Effect{{Kind: plan.Deletes, Object: t.after.Title(), Needs: plan.AllowDataLoss,
-		Detail: "no owner with a UID from its ownerReferences exists, so the garbage collector deletes it",
-		Remedy: "Remove metadata.ownerReferences, or correct the UIDs."}}
+	return []plan.Effect{ownersAreMissing.On(t.after.Title(),
+		"no owner with a UID from its ownerReferences exists, so the garbage collector deletes it",
+		"Remove metadata.ownerReferences, or correct the UIDs.")}
 }
 
 // tokenAccount returns the ServiceAccount whose token a Secret is, "" for other objects.
@@ -76,6 +85,9 @@ func tokenAccount(o kube.Object) string {
 	}
 	return o.Annotation("kubernetes.io/service-account.name")
 }
+
+var accountIsMissing = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "The ServiceAccount of an applied token Secret is missing, or has another UID."}
 
 // strayToken returns the deletion of a token whose ServiceAccount is missing after the plan, or has another UID.
 func (p prospect) strayToken(token kube.Object) []plan.Effect {
@@ -89,9 +101,9 @@ func (p prospect) strayToken(token kube.Object) []plan.Effect {
 	if !read || slices.ContainsFunc(all, matches) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Deletes, Object: token.Title(), Needs: plan.AllowDataLoss,
-		Detail: account.title() + " is missing or has another UID, so Kubernetes deletes the token",
-		Remedy: "Declare the account, and omit the annotation kubernetes.io/service-account.uid."}}
+	return []plan.Effect{accountIsMissing.On(token.Title(),
+		account.title()+" is missing or has another UID, so Kubernetes deletes the token",
+		"Declare the account, and omit the annotation kubernetes.io/service-account.uid.")}
 }
 
 func (l link) sameTarget(other link) bool {
@@ -136,6 +148,10 @@ func (p prospect) mayAppear(l link, referrer kube.Object) bool {
 	})
 }
 
+var rightsAreRevoked = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:   "The ServiceAccount of a workload loses a binding to a role.",
+	Unless: "None for workloads of this configuration."}
+
 // revoked returns the workloads whose service account loses a binding. heirs are that binding or its successors.
 func (p prospect) revoked(binding kube.Object, heirs []planned) (effects []plan.Effect) {
 	if binding.Ref().Kind.Group() != rbacGroup {
@@ -158,17 +174,22 @@ func (p prospect) revoked(binding kube.Object, heirs []planned) (effects []plan.
 			if cmp.Or(podOf(o).Text("spec.serviceAccountName"), "default") != l.name {
 				continue
 			}
-			e := plan.Effect{Kind: plan.Breaks, Object: o.Title(),
-				Remedy: "Keep the binding, or add another one first.",
-				Detail: fmt.Sprintf("%s loses the rights of %s", l.title(), boundRole(binding)[0].title())}
-			if o.Label(OwnerLabel) != p.q.Name {
-				e.Needs = plan.AllowInUse
+			e := rightsAreRevoked.On(o.Title(),
+				fmt.Sprintf("%s loses the rights of %s", l.title(), boundRole(binding)[0].title()),
+				"Keep the binding, or add another one first.")
+			if o.Label(OwnerLabel) == p.q.Name {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}
 	}
 	return distinct(effects)
 }
+
+var daemonSetLeavesNodes = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
+	When: "New constraints or fewer tolerations keep a DaemonSet from nodes where it runs, or the login can't list " +
+		"the nodes.",
+	Unless: "None if a node still admits its pods."}
 
 // unscheduled returns the nodes that a DaemonSet leaves. Without any node, its rollout succeeds at once.
 func (p prospect) unscheduled(old, next kube.Object) []plan.Effect {
@@ -178,18 +199,18 @@ func (p prospect) unscheduled(old, next kube.Object) []plan.Effect {
 	if kindOf(next) != "apps/DaemonSet" || same {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Stops, Object: "the pods of " + old.Title(), Needs: plan.AllowInUse,
-		Remedy: "Check its nodeSelector, affinity and tolerations."}
+	e := daemonSetLeavesNodes.On("the pods of "+old.Title(), "", "Check its nodeSelector, affinity and tolerations.")
 	all, read := p.now(nodes, kube.Everywhere)
 	left := providers.Filter(all, func(node kube.Object) bool { return Admits(node, was) && !Admits(node, will) })
 	switch {
 	case !read:
 		e.Detail = "possibly, because the nodes can't be listed"
+		e = p.unlisted(e, kube.Everywhere, nodes)
 	case len(left) == 0:
 		return nil
 	case slices.ContainsFunc(all, func(node kube.Object) bool { return Admits(node, will) }):
 		e.Detail = "on " + diag.Listed(providers.Map(left, kube.Object.Name), 5)
-		e.Needs = ""
+		e = e.Waived()
 	default:
 		e.Detail = "no node admits the new ones"
 	}

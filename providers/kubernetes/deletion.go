@@ -62,7 +62,7 @@ func surroundingsOf(q *plan.Inquiry, lane, namespace string) surroundings {
 		s := surroundings{q: q, lane: lane, byUID: map[string]kube.Object{}, dependents: map[string][]kube.Object{}}
 		f, read := q.Facts(lane, contents)
 		if s.Inventory, _ = contents.In(f); !read {
-			s.Unread = map[string]string{"/": noAnswer}
+			s.Unread, s.Silence = map[string]string{"/": noAnswer}, noAnswer
 		}
 		for _, o := range s.Objects {
 			s.byUID[o.UID()] = o
@@ -143,6 +143,9 @@ func (d deletion) accompanies(o kube.Object) bool {
 	return false
 }
 
+var jobIsCutShort = plan.Rule{Kind: plan.Stops,
+	When: "A deleted CronJob or Namespace has a Job that hasn't finished."}
+
 // Effects implements plan.EffectFinder.
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	s := surroundingsOf(q, lane, d.scope())
@@ -162,8 +165,7 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		case !s.incidental(o) || d.accompanies(o):
 			out = append(out, d.casualty(s, o, root)...)
 		case kindOf(o) == jobKind && s.unfinished(o):
-			out = append(out, plan.Effect{Kind: plan.Stops, Object: o.Title(),
-				Detail: "it hasn't finished, and goes with " + root.Title()})
+			out = append(out, jobIsCutShort.On(o.Title(), "it hasn't finished, and goes with "+root.Title(), ""))
 		}
 	}
 	// A refusal lists only the first ones.
@@ -177,6 +179,10 @@ func importance(e plan.Effect) int {
 	}
 	return 0
 }
+
+var contentsAreUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "The login can't list a kind that goes with a deleted Namespace or definition, or the claims that a " +
+		"deleted object may own."}
 
 // unknown stands for the objects that couldn't be listed. A login for one namespace can't list all kinds, so of the
 // dependents only claims count.
@@ -196,8 +202,9 @@ func (d deletion) unknown(s surroundings) []plan.Effect {
 	if kinds == nil {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Deletes, Object: "unknown objects of " + d.live.Title(), Needs: plan.AllowDataLoss,
-		Detail: fmt.Sprintf("the objects of %s can't be listed: %s", diag.Listed(kinds, 5), why)}}
+	e := contentsAreUnknown.On("unknown objects of "+d.live.Title(),
+		fmt.Sprintf("the objects of %s can't be listed: %s", diag.Listed(kinds, 5), why), "")
+	return []plan.Effect{e.Assumed(s.Silence)}
 }
 
 // mayOwnClaims reports whether it deletes its claims, or has a kind that an operator defines.
@@ -229,31 +236,45 @@ func (s surroundings) unfinished(job kube.Object) bool {
 	return lacks != "" && !failed
 }
 
+var (
+	bystanderIsDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowInUse,
+		When: "An object that you don't remove goes with a Namespace, a CustomResourceDefinition, a ServiceAccount " +
+			"(its tokens) or a Service without a selector (its Endpoints), or belongs to another configuration and " +
+			"goes with its owner.",
+		Unless:    "None for Leases, the stored versions of apps, and the ledger in a `destroy`.",
+		Unchecked: "what a finalizer deletes outside the cluster, and objects that appear during the run"}
+	dependentIsDeleted = plan.Rule{Kind: plan.Deletes,
+		When: "A deleted object owns others, as an operator's database does."}
+	claimGoesWithOwner = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When: "A claim goes with an owner other than a pod, or with the Namespace of a StatefulSet that would have " +
+			"left it."}
+)
+
 // casualty returns the effects on an object that goes with the deleted one. root is its topmost owner.
 func (d deletion) casualty(s surroundings, o, root kube.Object) []plan.Effect {
-	e := plan.Effect{Kind: plan.Deletes, Object: o.Title(), Remedy: "Keep " + d.live.Title() + " in the configuration."}
+	on := func(rule plan.Rule, detail string) plan.Effect {
+		return rule.On(o.Title(), detail, "Keep "+d.live.Title()+" in the configuration.")
+	}
 	owner := o.Label(OwnerLabel)
-	owners := ownersOf(o)
+	isClaim, isOwned := kindOf(o) == claimKind, root.UID() == d.live.UID()
 	ownLedger := s.q.Destroy && o.Name() == kube.LedgerName(s.q.Name)
+	var e plan.Effect
 	switch {
 	case owner != "" && owner != s.q.Name:
-		e.Detail = fmt.Sprintf("it belongs to the configuration %q", owner)
-		e.Needs = plan.AllowInUse
-	case root.UID() == d.live.UID():
-		e.Detail = "its owner is " + root.Title()
-		if kindOf(o) == claimKind && owners[0]["kind"] != "Pod" { // that of a pod is scratch space
-			e.Needs = plan.AllowDataLoss
-		}
-	case kindOf(o) == claimKind && s.ofEndedSet(o):
-		e.Detail = "its StatefulSet would have left it"
-		e.Needs = plan.AllowDataLoss
+		e = on(bystanderIsDeleted, fmt.Sprintf("it belongs to the configuration %q", owner))
+	case isOwned && isClaim && ownersOf(o)[0]["kind"] != "Pod": // that of a pod is scratch space
+		e = on(claimGoesWithOwner, "its owner is "+root.Title())
+	case isOwned:
+		e = on(dependentIsDeleted, "its owner is "+root.Title())
+	case isClaim && s.ofEndedSet(o):
+		e = on(claimGoesWithOwner, "its StatefulSet would have left it")
 	case o.Label(HistoryLabel) != "" || kindOf(o) == "coordination.k8s.io/Lease" || ownLedger:
+		e = on(bystanderIsDeleted, "").Waived()
 	default:
-		e.Detail = "it isn't one of the objects that you remove"
-		e.Needs = plan.AllowInUse
+		e = on(bystanderIsDeleted, "it isn't one of the objects that you remove")
 	}
-	if kindOf(o) == claimKind && e.Needs != "" {
-		return append([]plan.Effect{e}, s.released(o, plan.AllowDataLoss)...)
+	if isClaim && e.Needs != "" {
+		return append([]plan.Effect{e}, s.released(o, false)...)
 	}
 	return []plan.Effect{e}
 }

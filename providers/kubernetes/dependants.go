@@ -13,6 +13,9 @@ import (
 
 // This file finds what a change costs although no object loses one that it refers to.
 
+var serviceLosesPods = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A Service leads to pods now, and to none with its new selector or ports."}
+
 // misled returns the effect of a Service that leads to pods now, and to none with its new selector or ports.
 // A pod needn't declare a port that the Service has by its number, so a number counts only in place of a declared one.
 func (p prospect) misled(t transition) []plan.Effect {
@@ -34,12 +37,17 @@ func (p prospect) misled(t transition) []plan.Effect {
 		}
 		led := slices.ContainsFunc(now, func(o kube.Object) bool { return p.holds(former, o) })
 		if (led || !read) && !p.served(l) {
-			return []plan.Effect{{Kind: plan.Breaks, Object: t.before.Title(), Needs: plan.AllowInUse,
-				Detail: "no known pod has its new labels and ports", Remedy: "Check its selector and targetPort."}}
+			e := serviceLosesPods.On(t.before.Title(), "no known pod has its new labels and ports",
+				"Check its selector and targetPort.")
+			return []plan.Effect{p.unlisted(e, l.namespace, workloadKinds...)}
 		}
 	}
 	return nil
 }
+
+var serviceLosesSelector = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A Service loses the selector of its pods, doesn't become an `ExternalName`, and the plan applies no " +
+		"Endpoints or EndpointSlice for it."}
 
 // detached returns the effect of a Service that loses the selector of its pods, unless the plan gives it other targets.
 func (p prospect) detached(t transition) []plan.Effect {
@@ -58,10 +66,14 @@ func (p prospect) detached(t transition) []plan.Effect {
 	if read && !led || slices.ContainsFunc(p.transitions(), supplies) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Breaks, Object: t.before.Title(), Needs: plan.AllowInUse,
-		Detail: "without a selector, it no longer follows its pods",
-		Remedy: "Keep the selector, or declare an EndpointSlice for the Service."}}
+	e := serviceLosesSelector.On(t.before.Title(), "without a selector, it no longer follows its pods",
+		"Keep the selector, or declare an EndpointSlice for the Service.")
+	return []plan.Effect{p.unlisted(e, namespaceOf(t.before), workloadKinds...)}
 }
+
+var endpointsAreOverwritten = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowInUse,
+	When:      "A Service gets a selector while its Endpoints have addresses other than pods.",
+	Unchecked: "Endpoints that the login can't list"}
 
 // overwrittenEndpoints returns the addresses that somebody has written for a Service which now gets a selector.
 func (p prospect) overwrittenEndpoints(t transition) (effects []plan.Effect) {
@@ -73,15 +85,18 @@ func (p prospect) overwrittenEndpoints(t transition) (effects []plan.Effect) {
 	for _, subset := range written.Items("subsets") {
 		for _, target := range subset.Items("addresses") {
 			if target.Text("targetRef.kind") != "Pod" {
-				effects = append(effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowInUse,
-					Object: "the address " + target.Text("ip") + " of " + written.Title(),
-					Detail: "Kubernetes overwrites the Endpoints of a Service with a selector",
-					Remedy: "Remove the selector, or use another Service for the pods."})
+				effects = append(effects, endpointsAreOverwritten.On(
+					"the address "+target.Text("ip")+" of "+written.Title(),
+					"Kubernetes overwrites the Endpoints of a Service with a selector",
+					"Remove the selector, or use another Service for the pods."))
 			}
 		}
 	}
 	return distinct(effects)
 }
+
+var addedKeyIsDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A deleted Secret or ConfigMap has keys that others have added."}
 
 // addedKeys returns the effects of deleting a Secret or a ConfigMap with keys that only others have set.
 func addedKeys(o kube.Object) (effects []plan.Effect) {
@@ -97,13 +112,19 @@ func addedKeys(o kube.Object) (effects []plan.Effect) {
 				}
 			}
 			if managers != nil && !slices.Contains(managers, kube.Manager) {
-				effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: key(name) + " of " + o.Title(),
-					Detail: managers[0] + " has set it", Needs: plan.AllowDataLoss, Remedy: "Copy the value first."})
+				effects = append(effects, addedKeyIsDeleted.On(key(name)+" of "+o.Title(), managers[0]+" has set it",
+					"Copy the value first."))
 			}
 		}
 	}
 	return effects
 }
+
+var fieldIsPruned = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "The schema of a definition loses a field that its objects have, also by the removal of " +
+		"`x-kubernetes-preserve-unknown-fields` or by a new storage version without a webhook, or the login can't " +
+		"list the objects.",
+	Unchecked: "fields in `status`"}
 
 // pruned returns the effects of a definition whose new schema makes the server drop fields of its objects.
 func (p prospect) pruned(t transition) (effects []plan.Effect) {
@@ -118,17 +139,17 @@ func (p prospect) pruned(t transition) (effects []plan.Effect) {
 			}
 			kind := kube.Kind{APIVersion: t.before.Text("spec.group") + "/" + old.Text("name"),
 				Name: t.before.Text("spec.names.kind")}
-			e := plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss, Detail: "the new schema lacks it",
-				Remedy: "Keep the field in the schema, or remove it from the objects first."}
+			const remedy = "Keep the field in the schema, or remove it from the objects first."
 			objects, read := p.then(kind, kube.Everywhere)
 			if !read {
-				e.Object, e.Detail = "unknown fields of the kind "+kind.Name, "possibly, because it can't be listed"
-				return []plan.Effect{e}
+				e := fieldIsPruned.On("unknown fields of the kind "+kind.Name, "possibly, because it can't be listed",
+					remedy)
+				return []plan.Effect{p.unlisted(e, kube.Everywhere, kind)}
 			}
 			for _, o := range objects {
 				for _, field := range prunedFields(o, next.Part(schema)) {
-					e.Object = fmt.Sprintf("the field %s of %s", field, o.Title())
-					effects = append(effects, e)
+					object := fmt.Sprintf("the field %s of %s", field, o.Title())
+					effects = append(effects, fieldIsPruned.On(object, "the new schema lacks it", remedy))
 				}
 			}
 		}
@@ -149,18 +170,21 @@ func servedKind(definition kube.Object) (kind kube.Kind, served bool) {
 	return kind, served
 }
 
+var kindIsUnserved = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A definition loses its last served version, so its objects stay stored but unreadable."}
+
 // unserved returns the objects that nobody can read once their definition serves no version.
 func (p prospect) unserved(t transition) (effects []plan.Effect) {
 	kind, was := servedKind(t.before)
 	if _, will := servedKind(t.after); will || !was {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Breaks, Object: "unknown objects of the kind " + kind.Name, Needs: plan.AllowInUse,
-		Detail: "the definition no longer serves any version, so clients can't read or delete its objects",
-		Remedy: "Keep served: true in one version, or delete the objects in an earlier run."}
+	e := kindIsUnserved.On("unknown objects of the kind "+kind.Name,
+		"the definition no longer serves any version, so clients can't read or delete its objects",
+		"Keep served: true in one version, or delete the objects in an earlier run.")
 	objects, read := p.now(kind, kube.Everywhere) // the definition may change before the plan deletes them
 	if !read {
-		return []plan.Effect{e}
+		return []plan.Effect{p.unlisted(e, kube.Everywhere, kind)}
 	}
 	for _, o := range objects {
 		e.Object = o.Title()

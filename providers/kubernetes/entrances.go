@@ -34,22 +34,35 @@ func entrances(o kube.Object) (all []string) {
 	return append(all, texts(o.Get("spec.externalIPs"))...)
 }
 
-// gained returns the effects for the entrances that one object has and another lacks.
-func gained(kind plan.EffectKind, with, without kube.Object) (effects []plan.Effect) {
+// furtherEntrances names the entrances that one object has and another lacks.
+func furtherEntrances(with, without kube.Object) (names []string) {
 	for _, name := range entrances(with) {
 		if !slices.Contains(entrances(without), name) {
-			effects = append(effects, plan.Effect{Kind: kind, Object: name + " of " + with.Title()})
+			names = append(names, name+" of "+with.Title())
 		}
 	}
-	return effects
+	return names
+}
+
+var entranceCloses = plan.Rule{Kind: plan.Closes,
+	When: "A Service loses its node ports, its load balancer or an external IP, or pods lose their host ports."}
+
+func closedEntrances(old, next kube.Object) []plan.Effect {
+	return providers.Map(furtherEntrances(old, next), func(name string) plan.Effect {
+		return entranceCloses.On(name, "", "")
+	})
 }
 
 const keepInside = "If only the cluster needs it, keep the type ClusterIP, and use no external IPs or host ports."
 
+var entranceOpens = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "A Service or its successor gets node ports, a load balancer, an external IP, or another port or protocol " +
+		"on one of them, or pods get their first host port."}
+
 // widened returns the entrances and the outside ports that an object gets, or that its successor has beyond it.
 func widened(old, next kube.Object) []plan.Effect {
-	effects := gained(plan.Opens, next, old)
-	if effects == nil && entrances(next) != nil {
+	opened := furtherEntrances(next, old)
+	if opened == nil && entrances(next) != nil {
 		for _, p := range next.Items("spec.ports") {
 			known := func(x kube.Object) bool {
 				return protocolOf(x) == protocolOf(p) &&
@@ -57,16 +70,13 @@ func widened(old, next kube.Object) []plan.Effect {
 			}
 			if !slices.ContainsFunc(old.Items("spec.ports"), known) {
 				name := strings.TrimSuffix(port(p["port"])+"/"+protocolOf(p), "/TCP")
-				effects = append(effects, plan.Effect{Kind: plan.Opens, Object: name + " of " + next.Title()})
+				opened = append(opened, name+" of "+next.Title())
 			}
 		}
 	}
-	for i := range effects {
-		effects[i].Detail = "so far, only the cluster reaches it"
-		effects[i].Needs = plan.AllowAccess
-		effects[i].Remedy = keepInside
-	}
-	return effects
+	return providers.Map(opened, func(name string) plan.Effect {
+		return entranceOpens.On(name, "so far, only the cluster reaches it", keepInside)
+	})
 }
 
 func protocolOf(port kube.Object) string { return cmp.Or(port.Text("protocol"), "TCP") }
@@ -77,6 +87,10 @@ func (p prospect) leadsTo(service, workload kube.Object) bool {
 	return links != nil && p.holds(links[0], workload)
 }
 
+var serviceIsPublished = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When:   "A new Service has node ports, a load balancer or an external IP.",
+	Unless: "None if the login can list the workloads, and the Service opens no running pods in a new way."}
+
 // published returns the entrances of a new Service. They need consent if they lead to pods that run without them.
 func (p prospect) published(service kube.Object) (effects []plan.Effect) {
 	for _, name := range entrances(service) {
@@ -86,33 +100,37 @@ func (p prospect) published(service kube.Object) (effects []plan.Effect) {
 			opens := func(x kube.Object) bool { return p.leadsTo(x, o) && slices.Contains(entrances(x), name) }
 			return p.leadsTo(service, o) && !slices.ContainsFunc(others, opens)
 		})
-		e := plan.Effect{Kind: plan.Opens, Object: name + " of " + service.Title(), Needs: plan.AllowAccess,
-			Remedy: keepInside}
+		e := serviceIsPublished.On(name+" of "+service.Title(), "", keepInside)
 		switch {
 		case found:
 			e.Detail = "it leads to the running pods of " + inside.Title()
 		case !readPods:
 			e.Detail = "it may lead to running pods, which can't be listed"
 			e.Remedy = mayList("workloads", namespaceOf(service))
+			e = p.unlisted(e, namespaceOf(service), workloadKinds...)
 		default:
-			e = plan.Effect{Kind: e.Kind, Object: e.Object}
+			e = e.Waived()
 		}
 		effects = append(effects, e)
 	}
 	return effects
 }
 
+var podsJoinService = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "New or relabelled pods match the selector of somebody else's Service, or the login can't list the " +
+		"Services."}
+
 // joined returns the Services of others that begin to send requests to the pods of a new or changed workload.
 func (p prospect) joined(t transition) (effects []plan.Effect) {
 	if podOf(t.after) == nil || t.before != nil && selectable(t.before).JSON() == selectable(t.after).JSON() {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Opens, Object: "the pods of " + t.after.Title(), Needs: plan.AllowAccess}
+	e := podsJoinService.On("the pods of "+t.after.Title(), "", "")
 	all, read := p.then(services, namespaceOf(t.after))
 	if !read {
 		e.Detail = "possibly, because the Services that may select them can't be listed"
 		e.Remedy = mayList("Services", namespaceOf(t.after))
-		return []plan.Effect{e}
+		return []plan.Effect{p.unlisted(e, namespaceOf(t.after), services)}
 	}
 	for _, service := range all {
 		if service.Label(OwnerLabel) == p.q.Name || !p.leadsTo(service, t.after) || p.leadsTo(service, t.before) {
@@ -129,15 +147,22 @@ func (p prospect) joined(t transition) (effects []plan.Effect) {
 	return effects
 }
 
+var balancerLosesProtection = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A load balancer or its successor admits more networks, loses its class or certificate, or changes an " +
+		"annotation that makes it internal or chooses its subnets or firewall."}
+
 func exposedBalancer(service kube.Object, lost []string) []plan.Effect {
 	if len(lost) == 0 {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: "the load balancer of " + service.Title(),
-		Needs: plan.AllowAccess, Detail: "it loses " + strings.Join(lost, ", "),
-		Remedy: "Declare the protections. An app has service_annotations; for networks, use " +
-			rangesAnnotation + "."}}
+	return []plan.Effect{balancerLosesProtection.On("the load balancer of "+service.Title(),
+		"it loses "+strings.Join(lost, ", "),
+		"Declare the protections. An app has service_annotations; for networks, use "+rangesAnnotation+".")}
 }
+
+var selectorMatchesMore = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When:   "The new selector of a Service matches further running pods.",
+	Unless: "None for pods of the same image, or if it only switches to a workload of this configuration."}
 
 // reselected returns the running workloads that get the requests of a Service because its selector changes. Another
 // version of the same image needs no consent, and neither does a switch between workloads of the configuration.
@@ -158,16 +183,23 @@ func (p prospect) reselected(t transition) (effects []plan.Effect) {
 		if p.leadsTo(t.before, o) || !p.leadsTo(t.after, o) {
 			continue
 		}
-		e := plan.Effect{Kind: plan.Opens, Detail: "its new selector matches them", Remedy: "Use a narrower selector.",
-			Object: fmt.Sprintf("the pods of %s to the clients of %s", o.Title(), t.after.Title())}
+		e := selectorMatchesMore.On(fmt.Sprintf("the pods of %s to the clients of %s", o.Title(), t.after.Title()),
+			"its new selector matches them", "Use a narrower selector.")
 		differs := slices.ContainsFunc(images(o), func(image string) bool { return !slices.Contains(known, image) })
-		if differs && (widens || o.Label(OwnerLabel) != p.q.Name) {
-			e.Needs = plan.AllowAccess
+		if !differs || !widens && o.Label(OwnerLabel) == p.q.Name {
+			e = e.Waived()
 		}
 		effects = append(effects, e)
 	}
 	return effects
 }
+
+var (
+	assignedAddressCloses = plan.Rule{Kind: plan.Closes,
+		When: "A deleted Service has node ports, or the address of a load balancer."}
+	balancerIsReaddressed = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+		When: "The successor of a Service gets a new load balancer, and doesn't declare the address of the old one."}
+)
 
 // readdressed returns the addresses that the cluster has assigned to a deleted Service. Those of a load balancer need
 // consent if a successor gets others: clients and DNS still have the old ones.
@@ -177,20 +209,20 @@ func readdressed(gone kube.Object, heirs []planned) (effects []plan.Effect) {
 	}
 	for _, assigned := range gone.Items("status.loadBalancer.ingress") {
 		address := cmp.Or(assigned.Text("ip"), assigned.Text("hostname"))
-		e := plan.Effect{Kind: plan.Closes, Object: address + " of " + gone.Title()}
+		e := assignedAddressCloses.On(address+" of "+gone.Title(), "", "")
 		for _, next := range heirs {
 			if next.after.Text("spec.type") == loadBalancer && !strings.Contains(next.declared.JSON(), address+`"`) {
-				e.Detail = next.after.Title() + " gets a new load balancer, with another address"
-				e.Needs = plan.AllowAccess
-				e.Remedy = "Keep the name, or run both until clients use the new address."
+				e = balancerIsReaddressed.On(e.Object,
+					next.after.Title()+" gets a new load balancer, with another address",
+					"Keep the name, or run both until clients use the new address.")
 			}
 		}
 		effects = append(effects, e)
 	}
 	for _, p := range gone.Items("spec.ports") {
 		if p["nodePort"] != nil {
-			effects = append(effects, plan.Effect{Kind: plan.Closes,
-				Object: fmt.Sprintf("the node port %d of %s", p.Int("nodePort"), gone.Title())})
+			object := fmt.Sprintf("the node port %d of %s", p.Int("nodePort"), gone.Title())
+			effects = append(effects, assignedAddressCloses.On(object, "", ""))
 		}
 	}
 	return effects

@@ -68,12 +68,17 @@ func displacing(block *[]object, f plan.Facts) string {
 	return ""
 }
 
+var workloadGoesFirst = plan.Rule{Kind: plan.Stops,
+	When: "A workload of a manifest ends before its successor is ready, because that is in another namespace, or " +
+		"because the manifest begins to use something that two may not share: a claim, a `hostPath`, a port or the " +
+		"network of a node, a fixed address, required anti-affinity, or the strategy `Recreate`."}
+
 // downtime returns the effect of a workload that doesn't wait for its successor in a manifest.
 func (p prospect) downtime(old kube.Object, next planned) []plan.Effect {
 	if next.block == nil || RolloutOf(old).Available == 0 || old.Ref() == next.after.Ref() {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Stops, Object: old.Title(), Detail: "it doesn't wait for " + next.after.Title()}
+	e := workloadGoesFirst.On(old.Title(), "it doesn't wait for "+next.after.Title(), "")
 	if other := displacing(next.block, p.q.Known[next.lane]); other != "" {
 		e.Detail += ", because the " + other + " may need the ports, volumes or nodes of an old object"
 	} else if namespaceOf(old) == namespaceOf(next.after) {
@@ -121,6 +126,9 @@ type redirection struct {
 	block         *[]object
 }
 
+var targetIsNotReady = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A changed Service or route leads only to pods that its manifest has yet to start."}
+
 // Effects implements plan.EffectFinder.
 func (r redirection) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	p := prospect{q, lane}
@@ -140,9 +148,9 @@ func (r redirection) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	for _, l := range slices.DeleteFunc(to, ready) {
 		for _, next := range *r.block {
 			if isWorkload(next.ref.Kind) && p.holds(l, next.declared()) {
-				return []plan.Effect{{Kind: plan.Breaks, Object: r.before.Title(), Needs: plan.AllowInUse,
-					Detail: "its requests fail until a new pod of the " + next.ref.String() + " is ready",
-					Remedy: "Start the new pods in an earlier run, or keep a target that old and new pods match."}}
+				return []plan.Effect{targetIsNotReady.On(r.before.Title(),
+					"its requests fail until a new pod of the "+next.ref.String()+" is ready",
+					"Start the new pods in an earlier run, or keep a target that old and new pods match.")}
 			}
 		}
 	}

@@ -19,6 +19,10 @@ var hookMarks = []struct {
 		[]string{"PreDelete", "PostDelete", "SyncFail"}},
 }
 
+var teardownHookRuns = plan.Rule{Kind: plan.Starts, Needs: plan.AllowDataLoss,
+	When: "A manifest creates a Job or a pod that is a hook of Helm or Argo CD only for deletions, rollbacks or " +
+		"failed syncs."}
+
 // teardownHook returns the effect of creating a Job or a pod that is meant only for a removal or a rollback. The output
 // of helm template includes such uninstallers.
 func teardownHook(o kube.Object) []plan.Effect {
@@ -29,9 +33,9 @@ func teardownHook(o kube.Object) []plan.Effect {
 		events := strings.Fields(strings.ReplaceAll(o.Annotation(mark.key), ",", " "))
 		runsAt := func(event string) bool { return slices.Contains(events, event) }
 		if slices.ContainsFunc(mark.teardown, runsAt) && !slices.ContainsFunc(mark.install, runsAt) {
-			return []plan.Effect{{Kind: plan.Starts, Object: o.Title(), Needs: plan.AllowDataLoss,
-				Detail: "it runs now and may delete data, but its " + mark.key + " is " + strings.Join(events, ","),
-				Remedy: "Remove the hook from the manifest. helm template --no-hooks omits all hooks."}}
+			return []plan.Effect{teardownHookRuns.On(o.Title(),
+				"it runs now and may delete data, but its "+mark.key+" is "+strings.Join(events, ","),
+				"Remove the hook from the manifest. helm template --no-hooks omits all hooks.")}
 		}
 	}
 	return nil

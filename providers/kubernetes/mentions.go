@@ -24,6 +24,12 @@ func isCustom(kind kube.Kind) bool {
 	return strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io") || slices.Contains(addOnGroups, group)
 }
 
+var mentionBreaks = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "A custom resource, a workload or an Ingress [names](../platforms/kubernetes.md#references) a deleted " +
+		"object in a field or an annotation, or a variable, a command or a ConfigMap has a deleted Service as a " +
+		"host.",
+	Unchecked: "kinds that the login can't list, and other namespaces"}
+
 // mentioned returns the objects that stay, and name a deleted one. around has the kinds to look at.
 func (p prospect) mentioned(gone kube.Object, around []kube.Object) (effects []plan.Effect) {
 	returns := func(next planned) bool {
@@ -58,9 +64,9 @@ func (p prospect) mentioned(gone kube.Object, around []kube.Object) (effects []p
 			places = settingsMatching(o, host)
 		}
 		if len(places) > 0 {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: o.Title(), Needs: plan.AllowInUse,
-				Detail: fmt.Sprintf("it names %s in %s", gone.Title(), slices.Min(places)),
-				Remedy: "Keep what it refers to, or change that " + o.Text("kind") + " first."})
+			effects = append(effects, mentionBreaks.On(o.Title(),
+				fmt.Sprintf("it names %s in %s", gone.Title(), slices.Min(places)),
+				"Keep what it refers to, or change that "+o.Text("kind")+" first."))
 		}
 	}
 	return effects

@@ -151,6 +151,19 @@ func (r remount) loses(old mount) string {
 	return "the new pods don't have it at " + old.path
 }
 
+var (
+	mountLosesData = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "A mount point of a workload or its successor stops showing its data: it gets another claim, " +
+			"directory, `subPath`, type of volume or path, or a new volume below it.",
+		Unless:    "None if [its data is disposable](../platforms/kubernetes.md#data-in-pods).",
+		Unchecked: "`emptyDir` and ephemeral volumes, ConfigMaps, Secrets, and paths such as `/run` or `/dev`"}
+	podStraysFromData = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "New pods may start on another node than their `hostPath`; for jobs and DaemonSets, only new " +
+			"constraints count.",
+		Unless:    "None if [any node will do](../platforms/kubernetes.md#data-in-pods).",
+		Unchecked: "`app restart`"}
+)
+
 // leftBehind returns the data that the pods of a workload have, and those of its next version or successor lack.
 func (p prospect) leftBehind(old kube.Object, next planned) (effects []plan.Effect) {
 	if podOf(old) == nil || old.Ref() == next.after.Ref() && podOf(old).JSON() == podOf(next.after).JSON() {
@@ -161,15 +174,13 @@ func (p prospect) leftBehind(old kube.Object, next planned) (effects []plan.Effe
 		if m.data == "" {
 			continue
 		}
-		e := plan.Effect{Kind: plan.LeavesBehind, Object: m.data, Needs: plan.AllowDataLoss, Detail: r.loses(m),
-			Remedy: "Keep the volume and its path, or copy the data first."}
+		e := mountLosesData.On(m.data, r.loses(m), "Keep the volume and its path, or copy the data first.")
 		if e.Detail == "" && m.dir != "" && !movable(next.declared, m.dir) {
-			e.Detail = p.strays(old, next, m)
-			e.Remedy = "Keep the pods on their node, with a constraint or a nodeSelector for " + hostnameLabel + ". " +
-				howToMove
+			e = podStraysFromData.On(m.data, p.strays(old, next, m),
+				"Keep the pods on their node, with a constraint or a nodeSelector for "+hostnameLabel+". "+howToMove)
 		}
 		if listsPath(next.declared.Annotation(DisposableAnnotation), m.path) {
-			e.Needs = ""
+			e = e.Waived()
 		}
 		if e.Detail != "" {
 			effects = append(effects, e)
@@ -194,12 +205,14 @@ func movable(workload kube.Object, dir string) bool {
 	})
 }
 
+var hostDataStays = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A deleted workload of a manifest has a writable `hostPath`."}
+
 // hostData returns the directories that the pods of a deleted workload leave on their nodes.
 func hostData(workload kube.Object) (effects []plan.Effect) {
 	for _, m := range mountsOf(workload) {
 		if m.dir != "" && !m.readOnly {
-			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: m.data,
-				Detail: "it stays on the nodes of the pods"})
+			effects = append(effects, hostDataStays.On(m.data, "it stays on the nodes of the pods", ""))
 		}
 	}
 	return distinct(effects)

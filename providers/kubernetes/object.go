@@ -236,18 +236,27 @@ func (o object) ran(in plan.Input) bool {
 	return o.expiring != "" && in.Made() && in.Owned.Data[ranKey] == o.expiring
 }
 
+var (
+	objectIsReplaced = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowInUse,
+		When: "An object of a manifest is deleted and created again, because Kubernetes can't change a field such " +
+			"as a selector or the image of a Job.",
+		Unless: "None for a finished Job or Pod."}
+	foreignObjectIsReplaced = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowTakeover,
+		When: "A manifest must replace an object that somebody else has made, or manages."}
+)
+
 // replacement deletes the object and creates it again. Only a finished Job or Pod of ours needs no consent.
 func (o object) replacement(d kube.DryRun, why string, in plan.Input) plan.Change {
 	want := o.declared() // a new object keeps no live values
 	applied := kube.DryRun{Live: d.Live.Extract(nil), Merged: want}
-	e := plan.Effect{Kind: plan.Deletes, Object: d.Live.Title(), Detail: "it is missing until it is created again",
-		Needs: plan.AllowInUse, Remedy: "Keep the values that can't change, or give the new object another name."}
+	const gap = "it is missing until it is created again"
+	const remedy = "Keep the values that can't change, or give the new object another name."
+	e := objectIsReplaced.On(d.Live.Title(), gap, remedy)
 	finished := runsOnce(d.Live) && hasFinished(d.Live)
 	if d.Live.Label(OwnerLabel) == "" || toolOf(d.Live) != "" || Foreign(d.Live) && !finished {
-		e.Needs = plan.AllowTakeover
-		e.Detail = "somebody else has made it; " + e.Detail
+		e = foreignObjectIsReplaced.On(d.Live.Title(), "somebody else has made it; "+gap, remedy)
 	} else if finished {
-		e = plan.Effect{Kind: e.Kind, Object: e.Object, Detail: "it has ended, and its logs go with it"}
+		e = objectIsReplaced.On(d.Live.Title(), "it has ended, and its logs go with it", "").Waived()
 	}
 	c := plan.Change{Action: plan.Replace, Why: []string{why}, Deltas: o.deltas(want, applied, in),
 		Effects: append(o.clusters.Namesake(d.Live), e), Ends: []plan.End{End(d.Live)},

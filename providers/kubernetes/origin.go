@@ -82,6 +82,15 @@ func predatesUs(live kube.Object) bool {
 	})
 }
 
+var (
+	objectIsAdopted = plan.Rule{Kind: plan.TakesOver,
+		When: "A declared object exists already, and nothing else claims it."}
+	objectIsTakenOver = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+		When: "A declared object exists already, and is managed by Helm, Argo CD, Flux, kapp, kpt, Terraform or a " +
+			"controller, has the label `app.kubernetes.io/managed-by`, is a Secret whose values change, or would " +
+			"become a part of an app or a job without coming from its export."}
+)
+
 // Takeover returns the effect of applying a declaration to an object that isn't ours. It needs consent if another
 // tool manages the object, or if the caller has a reason.
 func Takeover(live kube.Object, reason string) []plan.Effect {
@@ -93,14 +102,18 @@ func Takeover(live kube.Object, reason string) []plan.Effect {
 	if tool != "" {
 		reason = tool + " manages it"
 	}
-	e := plan.Effect{Kind: plan.TakesOver, Object: live.Title(), Detail: "it stays when it is no longer declared"}
-	if reason != "" {
-		e.Detail = reason + "; " + e.Detail
-		e.Needs = plan.AllowTakeover
-		e.Remedy = "Use another name or namespace."
+	const stays = "it stays when it is no longer declared"
+	if reason == "" {
+		return []plan.Effect{objectIsAdopted.On(live.Title(), stays, "")}
 	}
-	return []plan.Effect{e}
+	return []plan.Effect{objectIsTakenOver.On(live.Title(), reason+"; "+stays, "Use another name or namespace.")}
 }
+
+const declareSettings = "Declare the settings that must stay."
+
+var appliedFieldIsDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "A takeover removes a field that `kubectl apply`, Helm, Argo CD or Flux has applied, and that the " +
+		"configuration lacks."}
 
 // Pruned returns the effects of taking over the fields of the tool that has applied an object so far.
 func Pruned(d kube.DryRun) (effects []plan.Effect) {
@@ -110,9 +123,8 @@ func Pruned(d kube.DryRun) (effects []plan.Effect) {
 	before, after := flatten(map[string]string{}, "", d.Unpruned), flatten(map[string]string{}, "", d.Merged)
 	for _, path := range slices.Sorted(maps.Keys(before)) {
 		if before[path] != after[path] {
-			effects = append(effects, plan.Effect{Kind: plan.Drops, Object: path + " of " + d.Live.Title(),
-				Detail: "the earlier tool has applied it, and the configuration lacks it", Needs: plan.AllowDrops,
-				Remedy: "Declare the settings that must stay."})
+			effects = append(effects, appliedFieldIsDropped.On(path+" of "+d.Live.Title(),
+				"the earlier tool has applied it, and the configuration lacks it", declareSettings))
 		}
 	}
 	return effects
@@ -153,6 +165,10 @@ func (cs *Clusters) WithLedger(want kube.Object, lane string) kube.Object {
 	return want
 }
 
+var namesakeHasApplied = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "A changed object was last applied by a configuration of the same name with its ledger in another " +
+		"namespace (annotation `clusterform.ledger`)."}
+
 // Namesake returns the effect of changing an object that another configuration of this name has applied.
 func (cs *Clusters) Namesake(live kube.Object) []plan.Effect {
 	namespace := live.Annotation(ledgerAnnotation)
@@ -160,7 +176,7 @@ func (cs *Clusters) Namesake(live kube.Object) []plan.Effect {
 		slices.ContainsFunc(cs.sorted(), func(c *Cluster) bool { return c.Namespace == namespace }) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.TakesOver, Object: live.Title(), Needs: plan.AllowTakeover,
-		Detail: "a configuration of the same name, with its ledger in the namespace " + namespace + ", has applied it",
-		Remedy: "If they are two configurations, set another name in the clusterform block of this one."}}
+	return []plan.Effect{namesakeHasApplied.On(live.Title(),
+		"a configuration of the same name, with its ledger in the namespace "+namespace+", has applied it",
+		"If they are two configurations, set another name in the clusterform block of this one.")}
 }

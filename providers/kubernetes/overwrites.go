@@ -12,6 +12,14 @@ import (
 // An apply restores the declared fields, and leaves what others have added. This file finds the exceptions: the server
 // replaces most lists as a whole, and nobody can take a value of a Secret back from a plan.
 
+var (
+	listIsOverwritten = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+		When: "Somebody else has added an item to a list that the server replaces as a whole, such as the rules of " +
+			"an Ingress."}
+	secretIsOverwritten = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When: "Somebody else has changed a declared value of a Secret."}
+)
+
 // overwrites returns the work of other managers that an update destroys.
 func (t transition) overwrites() (effects []plan.Effect) {
 	// While the declaration is the same, a list of the same length has only been edited.
@@ -29,14 +37,12 @@ func (t transition) overwrites() (effects []plan.Effect) {
 			name, isData := strings.CutPrefix(path, "data.")
 			switch {
 			case len(had) > 0 && kube.AsObject(had[0]) != nil && (len(had) > len(has) || redeclared && f.loses()):
-				effects = append(effects, plan.Effect{Kind: plan.Drops, Needs: plan.AllowDrops,
-					Object: "items in " + path + " of " + t.before.Title(),
-					Detail: manager + " has written that list, and the declared one lacks some of it",
-					Remedy: "Declare the items that must stay."})
+				effects = append(effects, listIsOverwritten.On("items in "+path+" of "+t.before.Title(),
+					manager+" has written that list, and the declared one lacks some of it",
+					"Declare the items that must stay."))
 			case kindOf(t.before) == secretKind && isData && f.old != f.after && t.before.Label(OwnerLabel) != "":
-				effects = append(effects, plan.Effect{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
-					Object: "the value in " + key(name) + " of " + t.before.Title(), Detail: manager + " has set it",
-					Remedy: "Declare that value, or add " + path + " to ignore_fields."})
+				effects = append(effects, secretIsOverwritten.On("the value in "+key(name)+" of "+t.before.Title(),
+					manager+" has set it", "Declare that value, or add "+path+" to ignore_fields."))
 			}
 		}
 	}
@@ -57,6 +63,10 @@ func (f field) contested() (all []field) {
 	return all
 }
 
+var fieldRemains = plan.Rule{Kind: plan.Keeps, Needs: plan.AllowDrops,
+	When:   "Somebody else has also set a field that you stop declaring, as `kubectl create` does.",
+	Unless: "None unless that was kubectl."}
+
 // remnants returns the values that stay although they are no longer declared: the server removes a field only with
 // its last owner. Leaving one to a controller needs no consent.
 func (t transition) remnants() (effects []plan.Effect) {
@@ -69,11 +79,10 @@ func (t transition) remnants() (effects []plan.Effect) {
 			if records.MatchString(path) {
 				continue
 			}
-			e := plan.Effect{Kind: plan.Keeps, Object: path + " of " + t.before.Title(),
-				Detail: "it is no longer declared, but " + manager + " has set it too"}
-			if strings.HasPrefix(manager, "kubectl") {
-				e.Needs = plan.AllowDrops
-				e.Remedy = "Remove it with kubectl edit first."
+			e := fieldRemains.On(path+" of "+t.before.Title(),
+				"it is no longer declared, but "+manager+" has set it too", "Remove it with kubectl edit first.")
+			if !strings.HasPrefix(manager, "kubectl") {
+				e = e.Waived()
 			}
 			effects = append(effects, e)
 		}

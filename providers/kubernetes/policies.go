@@ -112,6 +112,16 @@ func coversPort(outer, inner kube.Object) bool {
 	return outer.Int("port") <= inner.Int("port") && last(inner) <= last(outer)
 }
 
+var (
+	podsGetTraffic = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When: "Pods get more traffic, in or out, because their labels or namespace change, or because a " +
+			"NetworkPolicy is created, changed or removed, if only during a rollout; or the login can't list the " +
+			"policies or workloads."}
+	podsLoseTraffic = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+		When: "Running pods lose traffic, in or out, because their labels or namespace change, or because a " +
+			"NetworkPolicy is created, changed or removed, if only during a rollout."}
+)
+
 // isolation returns the effects of a transition on the traffic of pods. heirs are the object itself or its successors.
 func (p prospect) isolation(t transition, heirs []planned) (effects []plan.Effect) {
 	if kindOf(t.before) == policyKind {
@@ -136,9 +146,9 @@ func (p prospect) policyChange(t transition) (effects []plan.Effect) {
 	after, _ := p.then(policies, namespace)
 	running, readPods := workloads(p.now, namespace)
 	if !readPolicies || !readPods {
-		return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + policy.Title(), Needs: plan.AllowAccess,
-			Detail: "possibly, because they or their policies can't be listed",
-			Remedy: mayList("NetworkPolicies and workloads", namespace)}}
+		e := podsGetTraffic.On("the pods of "+policy.Title(), "possibly, because they or their policies can't be listed",
+			mayList("NetworkPolicies and workloads", namespace))
+		return []plan.Effect{p.unlisted(e, namespace, append([]kube.Kind{policies}, workloadKinds...)...)}
 	}
 	remaining, _ := workloads(p.then, namespace)
 	changed := func(old, next kube.Object) []plan.Effect {
@@ -170,9 +180,9 @@ func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
 	before, read := p.now(policies, namespaceOf(old))
 	after, _ := prospect{p.q, next.lane}.then(policies, namespaceOf(next.after)) // without them, none protects it
 	if !read {
-		return []plan.Effect{{Kind: plan.Exposes, Object: "the pods of " + next.after.Title(), Needs: plan.AllowAccess,
-			Detail: "possibly, because network policies can't be listed",
-			Remedy: mayList("NetworkPolicies", namespaceOf(old))}}
+		e := podsGetTraffic.On("the pods of "+next.after.Title(), "possibly, because network policies can't be listed",
+			mayList("NetworkPolicies", namespaceOf(old)))
+		return []plan.Effect{p.unlisted(e, namespaceOf(old), policies)}
 	}
 	if effects := exposedPods(before, after, old, next.after); effects != nil {
 		return effects
@@ -187,9 +197,9 @@ func (p prospect) relabelling(old kube.Object, next planned) []plan.Effect {
 func isolatedPods(before, after []kube.Object, old, next kube.Object) []plan.Effect {
 	for _, d := range directions {
 		if will := d.traffic(after, next); d.traffic(before, old).exceeds(will) {
-			return []plan.Effect{{Kind: plan.Closes, Object: "the pods of " + next.Title(), Needs: plan.AllowInUse,
-				Detail: "they lose " + d.adjective + " traffic under " + strings.Join(will.policies, ", "),
-				Remedy: "Check that the policies admit all clients and servers that the pods need."}}
+			return []plan.Effect{podsLoseTraffic.On("the pods of "+next.Title(),
+				"they lose "+d.adjective+" traffic under "+strings.Join(will.policies, ", "),
+				"Check that the policies admit all clients and servers that the pods need.")}
 		}
 	}
 	return nil
@@ -203,9 +213,8 @@ func exposedPods(before, after []kube.Object, old, next kube.Object) []plan.Effe
 		if !will.exceeds(was) {
 			continue
 		}
-		e := plan.Effect{Kind: plan.Exposes, Object: "the pods of " + next.Title(), Needs: plan.AllowAccess,
-			Detail: "their " + d.adjective + " traffic is no longer limited by " + strings.Join(was.policies, ", "),
-			Remedy: keepPolicies}
+		e := podsGetTraffic.On("the pods of "+next.Title(),
+			"their "+d.adjective+" traffic is no longer limited by "+strings.Join(was.policies, ", "), keepPolicies)
 		if will.policies != nil {
 			e.Detail = "they get more " + d.adjective + " traffic under " + strings.Join(will.policies, ", ")
 		}

@@ -66,20 +66,28 @@ func (t traffic) at(p podPort) traffic {
 	return peers
 }
 
+var (
+	portLosesClients = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+		When: "A container's declared port gets a name or number for which its NetworkPolicies admit fewer " +
+			"clients.",
+		Unchecked: "the `egress` rules of clients"}
+	portGetsClients = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+		When:      "A container's declared port gets a name or number for which its NetworkPolicies admit more clients.",
+		Unchecked: "the `egress` rules of clients"}
+)
+
 // portTraffic returns the ports that gain or lose clients with their new name or number. before and after are policies.
 func portTraffic(before, after []kube.Object, old, next kube.Object) (effects []plan.Effect) {
 	for _, change := range changedPorts(old, next) {
 		was, will := incoming.traffic(before, old).at(change.before), incoming.traffic(after, next).at(change.after)
 		under := " incoming traffic under " + strings.Join(will.policies, ", ")
-		e := plan.Effect{Object: port(change.after.number) + " of " + next.Title(),
-			Remedy: "Keep the name and number of the port, or first change the policies."}
+		object := port(change.after.number) + " of " + next.Title()
+		const remedy = "Keep the name and number of the port, or first change the policies."
 		if was.exceeds(will) {
-			e.Kind, e.Needs, e.Detail = plan.Closes, plan.AllowInUse, "it loses"+under
-			effects = append(effects, e)
+			effects = append(effects, portLosesClients.On(object, "it loses"+under, remedy))
 		}
 		if will.exceeds(was) {
-			e.Kind, e.Needs, e.Detail = plan.Exposes, plan.AllowAccess, "it gets more"+under
-			effects = append(effects, e)
+			effects = append(effects, portGetsClients.On(object, "it gets more"+under, remedy))
 		}
 	}
 	return effects
@@ -87,6 +95,10 @@ func portTraffic(before, after []kube.Object, old, next kube.Object) (effects []
 
 // routePort is the field of a Route that selects endpoints. A number is a port of the pods, not of the Service.
 const routePort = "spec.port.targetPort"
+
+var routeLosesPort = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+	When:      "A Route has a number as `targetPort`, and the endpoints of its Service lack that port after the change.",
+	Unchecked: "Routes that the login can't list"}
 
 // misrouted returns the Routes whose port number no endpoint has after a change of a Route, a Service or a workload.
 func (p prospect) misrouted(old, next kube.Object) (effects []plan.Effect) {
@@ -108,10 +120,10 @@ func (p prospect) misrouted(old, next kube.Object) (effects []plan.Effect) {
 			behind := ref == next.Ref() || podOf(next) != nil && p.leadsTo(service, next)
 			affected := route.Ref() == next.Ref() || behind && p.forwards(p.now, withRef(before, ref), number)
 			if affected && !p.forwards(p.then, service, number) {
-				effects = append(effects, plan.Effect{Kind: plan.Closes, Object: l.address, Needs: plan.AllowInUse,
-					Detail: fmt.Sprintf("%s leads to the port %d, which the endpoints of %s lack",
+				effects = append(effects, routeLosesPort.On(l.address,
+					fmt.Sprintf("%s leads to the port %d, which the endpoints of %s lack",
 						route.Title(), number, service.Title()),
-					Remedy: "Set the targetPort of the Route to the name of the Service's port."})
+					"Set the targetPort of the Route to the name of the Service's port."))
 			}
 		}
 	}

@@ -182,12 +182,15 @@ const enforceLabel = "pod-security.kubernetes.io/enforce"
 // podSecurityLevels are the Pod Security Standards that forbid something, the strictest last.
 var podSecurityLevels = []string{"baseline", "restricted"}
 
+var namespaceIsUnconfined = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "A namespace enforces a weaker Pod Security Standard."}
+
 // unconfined returns the effect of a namespace that admits more pods than before.
 func (t transition) unconfined() []plan.Effect {
 	level := t.before.Label(enforceLabel)
 	if slices.Index(podSecurityLevels, t.after.Label(enforceLabel)) >= slices.Index(podSecurityLevels, level) {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Exposes, Object: t.before.Title(), Needs: plan.AllowAccess,
-		Detail: "it loses the Pod Security Standard " + level, Remedy: "Keep the label " + enforceLabel + "."}}
+	return []plan.Effect{namespaceIsUnconfined.On(t.before.Title(), "it loses the Pod Security Standard "+level,
+		"Keep the label "+enforceLabel+".")}
 }

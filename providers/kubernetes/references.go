@@ -135,6 +135,16 @@ func (p prospect) namespace(name string) kube.Object {
 	return o
 }
 
+var (
+	referenceBreaks = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+		When: "[A reference](../platforms/kubernetes.md#references) holds now and won't afterwards, and the " +
+			"referring object stays; or the login can't list a kind that may refer to the changed object.",
+		Unchecked: "Routes, bindings, webhooks, APIServices, routes of the Gateway API and other namespaces, if the " +
+			"login can't list them"}
+	addressLosesTarget = plan.Rule{Kind: plan.Closes, Needs: plan.AllowInUse,
+		When: "An Ingress or a route stays, and the Service or port behind one of its addresses goes."}
+)
+
 // broken returns the effects of the references to an object that no longer hold after the plan. heirs are the object
 // itself or its successors.
 func (p prospect) broken(t transition, heirs []planned) (effects []plan.Effect) {
@@ -147,11 +157,11 @@ func (p prospect) broken(t transition, heirs []planned) (effects []plan.Effect) 
 			continue
 		}
 		referrers, unread := p.referrers(r, namespaceOf(t.before))
-		if unread != "" {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse,
-				Object: "unknown references to " + t.before.Title(),
-				Detail: "possibly, because objects of the kind " + unread + " can't be listed",
-				Remedy: mayList("the kind "+unread, namespaceOf(t.before))})
+		if unread.Name != "" {
+			e := referenceBreaks.On("unknown references to "+t.before.Title(),
+				"possibly, because objects of the kind "+unread.Name+" can't be listed",
+				mayList("the kind "+unread.Name, namespaceOf(t.before)))
+			effects = append(effects, p.unlisted(e, namespaceOf(t.before), unread))
 		}
 		for _, o := range referrers {
 			for _, l := range r.links(o) {
@@ -164,14 +174,14 @@ func (p prospect) broken(t transition, heirs []planned) (effects []plan.Effect) 
 	return distinct(effects)
 }
 
-// referrers returns the objects after the plan that may refer to one in a namespace, "" for one without. unread names a
+// referrers returns the objects after the plan that may refer to one in a namespace, "" for one without. unread is a
 // kind that the login should be able to list, and can't.
-func (p prospect) referrers(r reference, namespace string) (all []kube.Object, unread string) {
+func (p prospect) referrers(r reference, namespace string) (all []kube.Object, unread kube.Kind) {
 	scope := cmp.Or(namespace, kube.Everywhere)
 	for _, kind := range r.from {
 		near, read := p.then(kind, scope)
 		if !read && !r.privileged && kind != replicationControllers && namespace != "" {
-			unread = cmp.Or(unread, kind.Name)
+			unread = cmp.Or(unread, kind)
 		}
 		all = append(all, near...)
 		if r.far {
@@ -207,13 +217,11 @@ func (r reference) effect(referrer kube.Object, l link, target kube.Object) plan
 	if l.part != "" {
 		what = l.part + " of " + what
 	}
-	e := plan.Effect{Kind: plan.Breaks, Object: referrer.Title(), Detail: fmt.Sprintf("it %s %s", r.verb, what),
-		Needs: plan.AllowInUse, Remedy: "Keep what it refers to, or change that " + referrer.Text("kind") + " first."}
+	remedy := "Keep what it refers to, or change that " + referrer.Text("kind") + " first."
 	if l.address != "" {
-		e.Kind, e.Object = plan.Closes, l.address
-		e.Detail = fmt.Sprintf("%s %s %s", referrer.Title(), r.verb, what)
+		return addressLosesTarget.On(l.address, fmt.Sprintf("%s %s %s", referrer.Title(), r.verb, what), remedy)
 	}
-	return e
+	return referenceBreaks.On(referrer.Title(), fmt.Sprintf("it %s %s", r.verb, what), remedy)
 }
 
 // distinct keeps the first of the effects with one name and one consent.

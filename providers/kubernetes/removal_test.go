@@ -72,6 +72,8 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 			want: "deletes the claim rows (in-use), deletes the Store orders (in-use)"},
 		"an operator's object": {live: store, around: objects{store, claim, owned},
 			want: "deletes the claim rows (data-loss)"},
+		"an operator's settings": {live: store, want: "deletes the ConfigMap conf ()",
+			around: objects{store, stored(t, configKind, "conf", "ownerReferences: [{uid: orders}]", "")}},
 		"a set": {live: set, around: objects{claim, stored(t, claimKind, "data-db-2-0", "", "")},
 			want: "leaves behind the claim data-db-0 ()"},
 		"a renamed set": {live: set, around: objects{claim},
@@ -174,7 +176,7 @@ func TestPolicyChangesWhileTheClaimGoes(t *testing.T) {
 		text := secret.New(`{"spec": {"persistentVolumeReclaimPolicy": "` + policy + `"}}`)
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"one": f},
 			Planned: []plan.Planned{{Resource: &plan.Resource{Spec: object{ref: volume.Ref(), text: text}}}}}
-		if e := (surroundings{q: q, lane: "one"}).released(claim, "")[0]; string(e.Kind)+":"+e.Needs != want {
+		if e := (surroundings{q: q, lane: "one"}).released(claim, true)[0]; string(e.Kind)+":"+e.Needs != want {
 			t.Errorf("%s: %+v", policy, e)
 		}
 	}

@@ -129,13 +129,24 @@ var records = regexp.MustCompile(`^metadata\.(finalizers|ownerReferences)|^spec\
 // confinements matches the fields of pods and namespaces that limit what a program can reach.
 var confinements = regexp.MustCompile(`securityContext|automountServiceAccountToken|pod-security\.kubernetes\.io/`)
 
+var (
+	successorLacksField = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+		When: "[The successor](../platforms/kubernetes.md#renames) of an object lacks a field, an item or a value " +
+			"that somebody else has set, also in `ignore_fields`."}
+	successorLacksConfinement = plan.Rule{Kind: plan.Drops, Needs: plan.AllowAccess,
+		When: "A successor lacks a security context, `automountServiceAccountToken` or a label for Pod Security " +
+			"that somebody else has set."}
+	successorLacksSecret = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDataLoss,
+		When: "The successor of a Secret lacks a value that somebody else has written to a declared key."}
+)
+
 // lacks returns the effects of this new object taking the place of another.
 func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 	var lost []string
 	switch kindOf(old) {
 	case ingressKind, routeKind:
 		lost = lostProtections(old, next.after)
-		effects = exposures(served(next.after), lost)
+		effects = exposures(ingressLosesProtection, served(next.after), lost)
 	case serviceKind:
 		lost = lostByBalancer(old, next.after)
 		effects = exposedBalancer(next.after, lost)
@@ -154,18 +165,17 @@ func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 			if records.MatchString(path) || slices.ContainsFunc(lost, names(path)) {
 				continue
 			}
-			e := plan.Effect{Kind: plan.Drops, Object: path + " of " + old.Title(), Needs: plan.AllowDrops,
-				Detail: manager + " has set it, and " + next.after.Title() + " lacks it",
-				Remedy: "Declare the settings that must stay."}
+			detail := manager + " has set it, and " + next.after.Title() + " lacks it"
 			if f.declared != nil {
-				e.Detail = manager + " has changed it, and " + next.after.Title() + " gets only what is declared"
+				detail = manager + " has changed it, and " + next.after.Title() + " gets only what is declared"
 			}
+			rule := successorLacksField
 			if confinements.MatchString(path) {
-				e.Needs = plan.AllowAccess
+				rule = successorLacksConfinement
 			} else if kindOf(old) == secretKind && strings.HasPrefix(path, "data.") && f.declared != nil {
-				e.Needs = plan.AllowDataLoss
+				rule = successorLacksSecret
 			}
-			effects = append(effects, e)
+			effects = append(effects, rule.On(path+" of "+old.Title(), detail, declareSettings))
 		}
 	}
 	return append(effects, next.fewerPods(old)...)
@@ -197,6 +207,9 @@ func names(path string) func(protection string) bool {
 	}
 }
 
+var successorHasFewerPods = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "The successor of a workload starts with fewer pods than an autoscaler or `kubectl scale` has set."}
+
 // fewerPods returns the effect of replacing a workload whose replicas the configuration doesn't decide.
 func (next planned) fewerPods(old kube.Object) []plan.Effect {
 	have, starts := old.Int("spec.replicas"), next.after.Int("spec.replicas")
@@ -214,9 +227,9 @@ func (next planned) fewerPods(old kube.Object) []plan.Effect {
 	if podOf(old) == nil || starts >= have || isDeclared && !ignored && scaledBy(old) == "" {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Drops, Object: "the replicas of " + old.Title(), Needs: plan.AllowDrops,
-		Detail: fmt.Sprintf("it has %d, and %s starts with %d", have, next.after.Title(), starts),
-		Remedy: fmt.Sprintf("Set instances or replicas to %d for this run.", have)}}
+	return []plan.Effect{successorHasFewerPods.On("the replicas of "+old.Title(),
+		fmt.Sprintf("it has %d, and %s starts with %d", have, next.after.Title(), starts),
+		fmt.Sprintf("Set instances or replicas to %d for this run.", have))}
 }
 
 // field is one place in an old object and in its successor.

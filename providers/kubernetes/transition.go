@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -63,7 +64,7 @@ func (p prospect) update(t transition) (effects []plan.Effect) {
 		effects = append(p.pruned(t), p.unserved(t)...)
 	}
 	self := planned{transition: t, lane: p.lane}
-	effects = slices.Concat(effects, gained(plan.Closes, t.before, t.after), p.succession(t.before, self),
+	effects = slices.Concat(effects, closedEntrances(t.before, t.after), p.succession(t.before, self),
 		t.overwrites(), t.remnants(), p.revoked(t.before, []planned{self}))
 	if !t.withdraws() {
 		return effects
@@ -172,6 +173,18 @@ func (p prospect) now(kind kube.Kind, namespace string) (objects []kube.Object, 
 	found, asked := list.In(f)
 	all := p.q.Once(p.lane+" "+list.Key(), func() any { return found.All() }).([]kube.Object)
 	return all, asked && !found.Unread
+}
+
+// unlisted returns an effect that stands for objects which now can't list. It is only assumed if the cluster didn't
+// answer, while a missing permission lasts.
+func (p prospect) unlisted(e plan.Effect, namespace string, kinds ...kube.Kind) plan.Effect {
+	for _, kind := range kinds {
+		found, asked := kube.List{Kind: kind, Namespace: namespace}.In(p.q.Known[p.lane])
+		if !asked || found.Silence != "" {
+			return e.Assumed(cmp.Or(found.Silence, noAnswer))
+		}
+	}
+	return e
 }
 
 // then lists the objects of a kind as they are after the plan.

@@ -60,8 +60,16 @@ func (s surroundings) ofEndedSet(claim kube.Object) bool {
 	return false
 }
 
-// released says what becomes of the volume of a deleted claim. needs is the consent for deleting its data.
-func (s surroundings) released(claim kube.Object, needs string) []plan.Effect {
+var (
+	volumeIsRetained = plan.Rule{Kind: plan.LeavesBehind,
+		When: "A PersistentVolume with the reclaim policy `Retain` is deleted, or its claim."}
+	volumeIsReclaimed = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When:   "A PersistentVolume is deleted, or its claim, and its reclaim policy isn't `Retain`.",
+		Unless: "None if you remove the volume itself, or a claim that needs no consent and whose policy stays."}
+)
+
+// released says what becomes of the volume of a deleted claim. intended says that the user asked to do without it.
+func (s surroundings) released(claim kube.Object, intended bool) []plan.Effect {
 	name := s.whole("v1", "PersistentVolumeClaim", claim.Ref().Namespace)[claim.Name()].Text("spec.volumeName")
 	if name == "" {
 		return nil
@@ -69,13 +77,16 @@ func (s surroundings) released(claim kube.Object, needs string) []plan.Effect {
 	policy := cmp.Or(s.whole("v1", "PersistentVolume", "")[name].Text(reclaimPolicy), "unknown")
 	if next := s.plannedPolicy(name); policy == "Retain" && next != "" && next != policy {
 		policy = next + " after this plan"
-		needs = plan.AllowDataLoss
+		intended = false
 	}
-	e := plan.Effect{Kind: plan.LeavesBehind, Object: "the PersistentVolume " + name,
-		Detail: "the data of the claim " + claim.Name() + "; its reclaim policy is " + policy}
-	if policy != "Retain" {
-		e.Kind = plan.Deletes
-		e.Needs = needs
+	object := "the PersistentVolume " + name
+	detail := "the data of the claim " + claim.Name() + "; its reclaim policy is " + policy
+	if policy == "Retain" {
+		return []plan.Effect{volumeIsRetained.On(object, detail, "")}
+	}
+	e := volumeIsReclaimed.On(object, detail, "")
+	if intended {
+		e = e.Waived()
 	}
 	return []plan.Effect{e}
 }
@@ -91,27 +102,36 @@ func (s surroundings) plannedPolicy(volume string) string {
 	return ""
 }
 
+var (
+	claimIsDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When: "A claim is no longer declared.",
+		Unless: "None unless the plan creates [a successor](../platforms/kubernetes.md#renames) or a volume of the " +
+			"same name, which starts empty."}
+	claimStays = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "A StatefulSet or an app with a volume is removed, or some of its replicas.",
+		Unless: "None unless the plan creates [a successor](../platforms/kubernetes.md#renames) or a volume of the " +
+			"same name, which starts empty."}
+)
+
 // data returns the effects of deleting a StatefulSet, a claim or a volume.
 func (d deletion) data(s surroundings) (out []plan.Effect) {
-	lose := func(kind plan.EffectKind, claim kube.Object) plan.Effect {
-		e := plan.Effect{Kind: kind, Object: claim.Title()}
+	lose := func(rule plan.Rule, claim kube.Object) plan.Effect {
 		next := d.clusters.successor(s.q, d.live)
 		for _, heir := range (prospect{s.q, s.lane}).successors(d.live) {
 			if volumesOf(heir.after) != nil {
 				next = cmp.Or(next, heir.after.Title())
 			}
 		}
-		if next != "" {
-			e.Detail = next + " starts with an empty volume instead"
-			e.Needs = plan.AllowDataLoss
-			e.Remedy = "Keep the earlier name, namespace and cluster, or declare both and copy the data first."
+		if next == "" {
+			return rule.On(claim.Title(), "", "").Waived()
 		}
-		return e
+		return rule.On(claim.Title(), next+" starts with an empty volume instead",
+			"Keep the earlier name, namespace and cluster, or declare both and copy the data first.")
 	}
 	switch kindOf(d.live) {
 	case claimKind:
-		e := lose(plan.Deletes, d.live)
-		return append([]plan.Effect{e}, s.released(d.live, e.Needs)...)
+		e := lose(claimIsDeleted, d.live)
+		return append([]plan.Effect{e}, s.released(d.live, e.Needs == "")...)
 	case volumeKind:
 		return s.volume(d.live)
 	}
@@ -123,7 +143,7 @@ func (d deletion) data(s surroundings) (out []plan.Effect) {
 		case owned || deletesClaims(d.live, "whenDeleted"):
 			out = append(out, s.unretained(o, "whenDeleted")...)
 		case !(prospect{s.q, s.lane}).remounted(d.live, o):
-			out = append(out, lose(plan.LeavesBehind, o))
+			out = append(out, lose(claimStays, o))
 		}
 	}
 	return out
@@ -137,28 +157,36 @@ func (p prospect) remounted(set, claim kube.Object) bool {
 	})
 }
 
+var claimIsNotRetained = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A StatefulSet is removed with `whenDeleted: Delete`, or loses replicas with `whenScaled: Delete`."}
+
 // unretained returns the effects of a StatefulSet's policy on a claim.
 func (s surroundings) unretained(claim kube.Object, when string) []plan.Effect {
-	e := plan.Effect{Kind: plan.Deletes, Object: claim.Title(), Needs: plan.AllowDataLoss,
-		Detail: "its StatefulSet has " + when + ": Delete",
-		Remedy: "To keep the claims, first apply " + when + ": Retain."}
-	return append([]plan.Effect{e}, s.released(claim, plan.AllowDataLoss)...)
+	e := claimIsNotRetained.On(claim.Title(), "its StatefulSet has "+when+": Delete",
+		"To keep the claims, first apply "+when+": Retain.")
+	return append([]plan.Effect{e}, s.released(claim, false)...)
 }
+
+var claimLosesVolume = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowInUse,
+	When: "A PersistentVolume is deleted, and its claim stays."}
 
 // volume returns the effects of deleting a PersistentVolume.
 func (s surroundings) volume(live kube.Object) []plan.Effect {
-	e := plan.Effect{Kind: plan.Deletes, Object: "the data of " + live.Title(),
-		Detail: "its reclaim policy is " + live.Text(reclaimPolicy)}
+	object, detail := "the data of "+live.Title(), "its reclaim policy is "+live.Text(reclaimPolicy)
+	e := volumeIsReclaimed.On(object, detail, "").Waived()
 	if live.Text(reclaimPolicy) == "Retain" {
-		e.Kind = plan.LeavesBehind
+		e = volumeIsRetained.On(object, detail, "")
 	}
 	claim := live.Part("spec.claimRef")
 	if live.Text("status.phase") != "Bound" || s.ended(claim.Text("uid")) {
 		return []plan.Effect{e}
 	}
-	return []plan.Effect{e, {Kind: plan.Deletes, Needs: plan.AllowInUse, Remedy: "Delete the claim first.",
-		Object: "the volume of the PersistentVolumeClaim " + claim.Text("namespace") + "/" + claim.Text("name")}}
+	bound := "the volume of the PersistentVolumeClaim " + claim.Text("namespace") + "/" + claim.Text("name")
+	return []plan.Effect{e, claimLosesVolume.On(bound, "", "Delete the claim first.")}
 }
+
+var retentionEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A released PersistentVolume loses the reclaim policy `Retain`."}
 
 // reclaimed returns the effect of a new reclaim policy on a volume whose claim is gone.
 func reclaimed(live, merged kube.Object) []plan.Effect {
@@ -167,8 +195,8 @@ func reclaimed(live, merged kube.Object) []plan.Effect {
 	if !retained || merged == nil || merged.Text(reclaimPolicy) == "Retain" {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.Deletes, Object: "the data of " + live.Title(), Needs: plan.AllowDataLoss,
-		Detail: "its claim is gone, so the new reclaim policy applies at once"}}
+	return []plan.Effect{retentionEnds.On("the data of "+live.Title(),
+		"its claim is gone, so the new reclaim policy applies at once", "")}
 }
 
 // Scaling returns the finders of what another number of pods does to data: a second pod may share it, and a
@@ -207,8 +235,7 @@ func (c scaling) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 	s := surroundingsOf(q, lane, c.before.Ref().Namespace)
 	deletes := deletesClaims(c.after, "whenScaled")
 	if why := cmp.Or(s.Unread["/"], s.Unread[claimKind]); why != "" && deletes {
-		return []plan.Effect{{Kind: plan.Deletes, Object: "unknown claims of " + c.before.Title(), Detail: why,
-			Needs: plan.AllowDataLoss}}
+		return []plan.Effect{claimIsNotRetained.On("unknown claims of "+c.before.Title(), why, "").Assumed(s.Silence)}
 	}
 	for _, o := range s.Objects {
 		switch n, is := ordinal(c.before, o); {
@@ -216,11 +243,14 @@ func (c scaling) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 		case deletes:
 			out = append(out, s.unretained(o, "whenScaled")...)
 		default:
-			out = append(out, plan.Effect{Kind: plan.LeavesBehind, Object: o.Title()})
+			out = append(out, claimStays.On(o.Title(), "", "").Waived())
 		}
 	}
 	return out
 }
+
+var claimsKeepTheirSize = plan.Rule{Kind: plan.Keeps,
+	When: "A StatefulSet is replaced by one whose claim templates have another size or class."}
 
 // unchangedClaims returns the effects of replacing a StatefulSet by one with other claim templates.
 func unchangedClaims(live, want kube.Object) (effects []plan.Effect) {
@@ -229,9 +259,9 @@ func unchangedClaims(live, want kube.Object) (effects []plan.Effect) {
 			if old.Name() != next.Name() || contains(old["spec"], next["spec"]) || deletesClaims(live, "whenDeleted") {
 				continue
 			}
-			effects = append(effects, plan.Effect{Kind: plan.Keeps,
-				Object: "the size and class of the claims " + old.Name() + "-" + live.Name() + "-*",
-				Detail: "only new claims get the new template; grow the others with kubectl edit pvc"})
+			effects = append(effects, claimsKeepTheirSize.On(
+				"the size and class of the claims "+old.Name()+"-"+live.Name()+"-*",
+				"only new claims get the new template; grow the others with kubectl edit pvc", ""))
 		}
 	}
 	return effects

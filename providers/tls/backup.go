@@ -40,6 +40,9 @@ func (s Certificate) keepOriginals(in plan.Input) []plan.Operation {
 	return append(ops, steps.WriteFile{Path: complete(s.Originals), Mode: 0o600})
 }
 
+var certificateIsDeleted = plan.Rule{Kind: plan.Deletes,
+	When: "A `certificate` block is removed, and clusterform made its files."}
+
 // removeCertificate removes a certificate with its key, or brings back what stood there.
 func removeCertificate(c plan.Orphan) plan.Spec {
 	originals := ""
@@ -75,7 +78,7 @@ func removeCertificate(c plan.Orphan) plan.Spec {
 				out.Ops = append(out.Ops, steps.Copy{From: original(originals, p), To: p, Backup: true})
 			} else if kind(p) != steps.Absent {
 				out.Ops = append(out.Ops, steps.Remove{Path: p, Backup: true})
-				out.Effects = append(out.Effects, plan.Effect{Kind: plan.Deletes, Object: p})
+				out.Effects = append(out.Effects, certificateIsDeleted.On(p, "", ""))
 			}
 		}
 		if originals != "" {

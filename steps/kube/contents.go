@@ -24,6 +24,8 @@ type Inventory struct {
 	Objects []Object
 	// Unread says why objects are missing, by group/kind, or by group/ if its kinds are unknown.
 	Unread map[string]string
+	// Silence is one of these reasons if the server didn't answer a list.
+	Silence string
 }
 
 func (q Contents) Key() string { return "kube contents:" + q.Namespace }
@@ -107,6 +109,7 @@ func (r *reading) contents(q Contents) Inventory {
 			out.Objects = append(out.Objects, objects...)
 			if err != nil {
 				out.Unread[kind.InGroup()] = err.Error()
+				out.Silence = max(out.Silence, silenceOf(err))
 			}
 			return nil
 		})

@@ -73,3 +73,24 @@ func TestLedgerIsWrittenAfterAnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestOptionalListTellsSilenceFromRefusal(t *testing.T) {
+	for status, silent := range map[int]bool{http.StatusForbidden: false, http.StatusGatewayTimeout: true} {
+		l := servedLane(t, "k", func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == "/api/v1":
+				_, _ = io.WriteString(w, `{"resources": [{"name": "pods", "kind": "Pod"}]}`)
+			case strings.HasSuffix(r.URL.Path, "/pods"):
+				w.WriteHeader(status)
+			default:
+				w.WriteHeader(http.StatusNotFound)
+			}
+		})
+		pods := List{Kind: Kind{"v1", "Pod"}, Optional: true}
+		r, err := l.Read(t.Context(), []plan.Query{pods})
+		found, _ := pods.In(r.Facts)
+		if err != nil || !found.Unread || (found.Silence != "") != silent || !(NoLedger{}).In(r.Facts) {
+			t.Errorf("status %d: %+v, %v", status, r.Facts, err)
+		}
+	}
+}

@@ -55,6 +55,8 @@ type Objects struct {
 	ByLabel map[string][]Object
 	// Unread says that an Optional list failed, so there may be objects.
 	Unread bool
+	// Silence is the reason if the server didn't answer. Unlike a refusal, that may pass.
+	Silence string
 }
 
 // All returns the objects, also those that share a name.

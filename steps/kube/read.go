@@ -66,12 +66,26 @@ func (l *lane) pages(ctx context.Context, q steps.Ask, selectors url.Values) (al
 
 // decoded reads an answer into v. It leaves v as it is if the server has no such path.
 func decoded(f steps.HTTPFact, v any) error {
-	if f.Status == http.StatusNotFound {
+	switch why := Refusal(f); {
+	case f.Status == http.StatusNotFound:
 		return nil
-	} else if why := Refusal(f); why != "" {
+	case f.Error != "" || undecided(f):
+		return silence(why)
+	case why != "":
 		return errors.New(why)
 	}
 	return json.Unmarshal(f.Body, v)
+}
+
+// silence is the error of a request that got no answer, or that timed out in the server.
+type silence string
+
+func (s silence) Error() string { return string(s) }
+
+// silenceOf returns "" for other errors.
+func silenceOf(err error) string {
+	s, _ := errors.AsType[silence](err)
+	return string(s)
 }
 
 // resource is a kind as the server's discovery describes it.
@@ -156,7 +170,7 @@ func (r *reading) list(q List) (Objects, error) {
 		items, err = r.pages(r.ctx, steps.Ask{Path: out.Path}, selectors)
 	}
 	if out.index(q.Kind, items); q.Optional {
-		out.Unread = err != nil
+		out.Unread, out.Silence = err != nil, silenceOf(err)
 		err = nil
 	}
 	return out, err

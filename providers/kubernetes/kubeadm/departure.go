@@ -35,7 +35,7 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	if own.foreign {
 		return plan.Change{Action: plan.Forget, Why: []string{"somebody else has run kubeadm there, so the node stays"}}
 	}
-	c.Effects = m.resetEffects(in.Facts, "")
+	c.Effects = m.resetEffects(in.Facts, false)
 	reset := m.command("reset the host", "reset")
 	reset.Long = true
 	// Destroy has no other lanes, and neither has a verification.

@@ -93,21 +93,34 @@ func (m member) busyPorts(f plan.Facts) string {
 		"To find it, run on the host: ss -ltnp", strings.Join(busy, ", "), m.role())
 }
 
-// resetEffects returns what the function reset of node.sh does to data. needs is the consent for going on without
-// the data of etcd.
-func (m member) resetEffects(f plan.Facts, needs string) []plan.Effect {
+var (
+	nodeFilesAreSetAside = plan.Rule{Kind: plan.SetsAside,
+		When: "A node is [reset](../platforms/kubernetes-clusters.md#resets), and has keys and settings."}
+	resetDeletesScratch = plan.Rule{Kind: plan.Deletes,
+		When: "A node is reset, and its remaining pods lose their `emptyDir` volumes."}
+	etcdIsSetAside = plan.Rule{Kind: plan.SetsAside, Needs: plan.AllowDataLoss,
+		When:   "A control plane is reset, and has the data of etcd.",
+		Unless: "None unless the host then begins a new cluster in place of one that has run."}
+)
+
+// resetEffects returns what the function reset of node.sh does to data. endsCluster says that a cluster which should
+// stay goes on without the data of etcd.
+func (m member) resetEffects(f plan.Facts, endsCluster bool) []plan.Effect {
 	if m.findings(f, started) == nil {
 		return nil
 	}
 	const place = ", in a new directory below " + asideDir
 	effects := []plan.Effect{
-		{Kind: plan.SetsAside, Object: etc, Detail: "the keys and settings of the node" + place},
-		{Kind: plan.Deletes, Object: "/var/lib/kubelet/pods", Detail: "the emptyDir volumes of its remaining pods"},
+		nodeFilesAreSetAside.On(etc, "the keys and settings of the node"+place, ""),
+		resetDeletesScratch.On("/var/lib/kubelet/pods", "the emptyDir volumes of its remaining pods", ""),
 	}
 	for _, dir := range m.findings(f, ownEtcd) {
-		effects = append(effects, plan.Effect{Kind: plan.SetsAside, Object: dir, Needs: needs,
-			Detail: "etcd's copy of all objects of the cluster" + place,
-			Remedy: "To keep the cluster, put " + kubeletFile.Path + " back, or run clusterform restore."})
+		e := etcdIsSetAside.On(dir, "etcd's copy of all objects of the cluster"+place,
+			"To keep the cluster, put "+kubeletFile.Path+" back, or run clusterform restore.")
+		if !endsCluster {
+			e = e.Waived()
+		}
+		effects = append(effects, e)
 	}
 	return effects
 }
@@ -120,15 +133,17 @@ type namesake struct {
 
 var addressesTable = table("nodes", `.status.addresses[?(@.type=="InternalIP")].address`, isReady)
 
+var nodeNameIsTaken = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "A joining host has the name of a ready node with another address."}
+
 // Effects implements plan.EffectFinder. A cluster that doesn't answer deletes nothing either.
 func (n namesake) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	f, _ := q.Facts(n.admin, addressesTable)
 	nodes, _ := rows(f, addressesTable)
 	for _, row := range nodes {
 		if row[0] == "/"+n.node.name() && row[2] == "True" && !slices.Contains(strings.Fields(row[1]), n.node.Address) {
-			return []plan.Effect{{Kind: plan.TakesOver, Object: "the Node " + n.node.name(), Needs: plan.AllowTakeover,
-				Detail: "the machine at " + row[1] + " has this name, and loses its pods",
-				Remedy: "Give the host another name."}}
+			return []plan.Effect{nodeNameIsTaken.On("the Node "+n.node.name(),
+				"the machine at "+row[1]+" has this name, and loses its pods", "Give the host another name.")}
 		}
 	}
 	return nil

@@ -114,11 +114,8 @@ func (m member) Diff(in plan.Input) plan.Change {
 		{Field: addressKey, After: m.Address}, {Field: "version", After: m.version.String()}}}
 	if own.begun {
 		c.Why = []string{"kubeadm didn't finish there, or somebody has reset the host; it starts again"}
-		needs := ""
-		if own.Name != "" && !cluster.joined { // the cluster has worked, and no other member has its data
-			needs = plan.AllowDataLoss
-		}
-		c.Effects = m.resetEffects(in.Facts, needs)
+		lastCopy := own.Name != "" && !cluster.joined // the cluster has worked, and no other member has its data
+		c.Effects = m.resetEffects(in.Facts, lastCopy)
 	}
 	if !cluster.joined && m.Host == admin {
 		if why := m.exists(in.Lanes); why != "" {

@@ -21,6 +21,11 @@ type obstacles struct {
 	restarted []string
 }
 
+var drainIsHeldUp = plan.Rule{Kind: plan.WaitsFor,
+	When: "A drained node has a pod that selects no other node, or whose PodDisruptionBudget never allows an " +
+		"eviction.",
+	Unchecked: "taints, capacity, and affinities between pods"}
+
 // Effects implements plan.EffectFinder.
 func (o obstacles) Effects(q *plan.Inquiry, _ string) (out []plan.Effect) {
 	f, _ := q.Facts(o.admin, podsOn(o.node), budgetsList, nodesList)
@@ -32,7 +37,7 @@ func (o obstacles) Effects(q *plan.Inquiry, _ string) (out []plan.Effect) {
 		if kind == "DaemonSet" || kind == "Node" { // a drain leaves them
 			continue
 		}
-		e := plan.Effect{Kind: plan.WaitsFor, Object: "the " + kind + " " + name}
+		e := drainIsHeldUp.On("the "+kind+" "+name, "", "")
 		evicted := kind != "Deployment" || !slices.Contains(o.restarted, name)
 		budget, held := providers.First(budgets, func(b object) bool { return holds(b, pod) })
 		switch {

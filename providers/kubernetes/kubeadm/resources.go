@@ -198,7 +198,8 @@ func (m member) describeBalancer(d *daemon.Daemon) *plan.Resource {
 // Network adds the service with which a host reaches the pods of the bridge network, and returns it. The daemon is
 // in no group: all hosts need the route to a new node before it gets pods.
 func (c *Cluster) Network(d *daemon.Daemon, needs ...string) *plan.Resource {
-	d.Needs, d.Service.Name, d.Service.Settle = nil, "clusterform-pods", 200*time.Millisecond
+	d.Needs = nil
+	d.Service.Name, d.Service.Settle = "clusterform-pods", 200*time.Millisecond
 	script := d.Settings("script", linux.File{Path: networkPath, Content: c.networkScript(d.Host), Parents: true})
 	d.Service.ReloadOn, d.Service.ReloadWatch, d.Service.Watch = []string{script.Key()}, d.Service.Watch, nil
 	unit := d.Unit(linux.File{Path: unitPath(d.Service.Name), Content: networkUnit})

@@ -143,6 +143,14 @@ func answer(f plan.Facts, q steps.Output) (text, why string) {
 	return got.String(), ""
 }
 
+// silence is why of answer if the command wasn't run or didn't end in time, otherwise "".
+func silence(f plan.Facts, q steps.Output) string {
+	if got, asked := q.In(f); !asked || got.Late {
+		return "no answer"
+	}
+	return ""
+}
+
 // node returns the Node object, or nil and why it is unknown.
 func (s state) node() (o kube.Object, why string) {
 	text, why := answer(s.facts, ownNode)

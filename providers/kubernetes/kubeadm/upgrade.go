@@ -130,19 +130,24 @@ type handEdits struct{}
 
 var editedFiles = steps.Output{Script: hostLibrary + "edited"}
 
+var editsAreOverwritten = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "An upgrade, new settings or a restore write a static pod manifest or the kubelet's `config.yaml` again, " +
+		"and somebody has edited it.",
+	Unchecked: "edits of the ConfigMaps `kubeadm-config` and `kubelet-config`, which new settings replace"}
+
 // Effects implements plan.EffectFinder.
 func (handEdits) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f, _ := q.Facts(lane, editedFiles)
 	text, why := answer(f, editedFiles)
 	if why != "" {
-		return []plan.Effect{{Kind: plan.Drops, Object: "any edits of kubeadm's files", Needs: plan.AllowDrops,
-			Detail: "they are unknown: " + why}}
+		return []plan.Effect{editsAreOverwritten.On("any edits of kubeadm's files", "they are unknown: "+why, "").
+			Assumed(silence(f, editedFiles))}
 	}
 	for _, file := range strings.Fields(text) {
-		effects = append(effects, plan.Effect{Kind: plan.Drops, Object: "the edits of " + file, Needs: plan.AllowDrops,
-			Detail: "somebody has changed or deleted it since kubeadm wrote it",
-			Remedy: "Declare the settings that must stay in the kubeadm block. Unless an early release wrote the " +
-				"files, " + etc + "/clusterform.written has them without the edits."})
+		effects = append(effects, editsAreOverwritten.On("the edits of "+file,
+			"somebody has changed or deleted it since kubeadm wrote it",
+			"Declare the settings that must stay in the kubeadm block. Unless an early release wrote the "+
+				"files, "+etc+"/clusterform.written has them without the edits."))
 	}
 	return effects
 }

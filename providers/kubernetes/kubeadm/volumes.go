@@ -43,14 +43,17 @@ func items(f plan.Facts, q steps.Output) (_ []object, why string) {
 	return list.Items, ""
 }
 
+var localDataIsUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A node is drained, and its pods or the volumes of the cluster can't be listed."}
+
 // Effects implements plan.EffectFinder.
 func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 	f, _ := q.Facts(d.admin, podsOn(d.node), volumesList, appsTable)
 	pods, noPods := items(f, podsOn(d.node))
 	volumes, noVolumes := items(f, volumesList)
 	if why := cmp.Or(noPods, noVolumes); why != "" {
-		return []plan.Effect{{Kind: plan.Deletes, Object: "the local data of the pods on " + d.node.Host,
-			Detail: "it is unknown: " + why, Needs: plan.AllowDataLoss}}
+		e := localDataIsUnknown.On("the local data of the pods on "+d.node.Host, "it is unknown: "+why, "")
+		return []plan.Effect{e.Assumed(cmp.Or(silence(f, podsOn(d.node)), silence(f, volumesList)))}
 	}
 	apps, _ := rows(f, appsTable)
 	mounted := map[string]bool{} // by namespace/claim
@@ -92,26 +95,36 @@ func controllerOf(pod object) (kind, name string) {
 // safeToEvict is the annotation with which pods tell the cluster autoscaler that their local data may go.
 const safeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 
+var (
+	drainDeletesScratch = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+		When: "A drain evicts a pod with an `emptyDir` volume.",
+		Unless: "None if that is in memory, if the pod belongs to a Job or to this configuration, or if it is [safe " +
+			"to evict](../platforms/kubernetes-clusters.md#local-data)."}
+	drainLeavesDirectory = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+		When: "A drain evicts a pod with a writable `hostPath`, and no `volume` block sets `data` for it.",
+		Unless: "None if the pod waits for a node that returns, or if it is [safe to " +
+			"evict](../platforms/kubernetes-clusters.md#local-data)."}
+)
+
 // podVolume returns what becomes of a volume in the spec of a pod. The configuration's own workloads lose their
 // emptyDir volumes with every deployment, and Jobs with every run, so that needs no consent.
 func (d localData) podVolume(pod, v object, ours bool) (e plan.Effect, has bool) {
 	kind, name := controllerOf(pod)
+	const remedy = "If a pod can do without its local data, give it the annotation " + safeToEvict + "=true."
 	lost := false
 	switch dir := pod.WrittenHostPath(v); {
 	case v["emptyDir"] != nil:
-		e = plan.Effect{Kind: plan.Deletes,
-			Object: fmt.Sprintf("the emptyDir volume %s of the %s %s", v["name"], kind, name)}
+		e = drainDeletesScratch.On(fmt.Sprintf("the emptyDir volume %s of the %s %s", v["name"], kind, name), "", remedy)
 		lost = !ours && kind != "Job" && v.Text("emptyDir.medium") == ""
 	case dir != "" && app.HoldsData(dir):
-		e = plan.Effect{Kind: plan.LeavesBehind, Object: dir + " on " + d.node.Host,
-			Detail: fmt.Sprintf("a hostPath volume of the %s %s; other nodes don't have its data", kind, name)}
+		e = drainLeavesDirectory.On(dir+" on "+d.node.Host,
+			fmt.Sprintf("a hostPath volume of the %s %s; other nodes don't have its data", kind, name), remedy)
 		lost = d.moves || d.leaves
 	default:
 		return e, false
 	}
-	if lost && !strings.HasPrefix(name, systemPrefix) && pod.Annotation(safeToEvict) != "true" {
-		e.Needs = plan.AllowDataLoss
-		e.Remedy = "If a pod can do without its local data, give it the annotation " + safeToEvict + "=true."
+	if !lost || strings.HasPrefix(name, systemPrefix) || pod.Annotation(safeToEvict) == "true" {
+		e = e.Waived()
 	}
 	return e, true
 }
@@ -124,9 +137,13 @@ func pathOf(volume object) string {
 	return cmp.Or(volume.Text("spec.local.path"), volume.Text("spec.hostPath.path"))
 }
 
+var volumeStaysOnNode = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When:   "A drained or removed node has the data of a PersistentVolume.",
+	Unless: "None if its pod waits for a node that returns, or if the whole cluster is removed."}
+
 func leftBehind(volume object) plan.Effect {
-	e := plan.Effect{Kind: plan.LeavesBehind, Object: "the PersistentVolume " + volume.Name(),
-		Detail: "the data of the claim " + claimOf(volume)}
+	e := volumeStaysOnNode.On("the PersistentVolume "+volume.Name(), "the data of the claim "+claimOf(volume),
+		"Move the data to a volume that other nodes reach.")
 	if dir := pathOf(volume); dir != "" {
 		e.Detail += ", in " + dir
 	}
@@ -136,18 +153,16 @@ func leftBehind(volume object) plan.Effect {
 // persistent returns what becomes of a PersistentVolume. mounted says that a drained pod has it.
 func (d localData) persistent(v, node object, mounted bool) (e plan.Effect, has bool) {
 	e = leftBehind(v)
-	e.Remedy = "Move the data to a volume that other nodes reach."
 	pinned := d.pins(v, node)
 	switch here := pinned || mounted && pathOf(v) != ""; {
 	case !here || v.Text("status.phase") != "Bound":
 		return e, false
 	case d.leaves || d.moves && !pinned:
 		e.Detail += "; other nodes don't have it"
-		e.Needs = plan.AllowDataLoss
 		return e, true
 	}
 	e.Detail += "; its pod waits until " + d.node.Host + " is back"
-	return e, mounted
+	return e.Waived(), mounted
 }
 
 // pins reports whether the affinity of a volume selects the node: by its name, or for a directory by any label.
@@ -173,7 +188,7 @@ func (abandoned) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 	volumes, _ := items(f, volumesList) // the plan notes that the users of the cluster are unknown
 	for _, v := range volumes {
 		if v.Text("status.phase") == "Bound" {
-			out = append(out, leftBehind(v))
+			out = append(out, leftBehind(v).Waived())
 		}
 	}
 	return out

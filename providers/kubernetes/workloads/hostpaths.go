@@ -74,20 +74,25 @@ type missingPaths struct {
 	replaces bool // another workload, which has the files
 }
 
+var pathIsMissing = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "A new app or job mounts or fetches a path that one of its nodes lacks.",
+	Unless:    "None unless it replaces another one, or is the second side of a move.",
+	Unchecked: "nodes that aren't declared hosts"}
+
 // Effects implements plan.EffectFinder. It reads only the nodes that are declared hosts.
 func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	hosts := m.hostsFor(q, lane, m.pod)
 	for _, source := range slices.Concat(m.expected, m.fetched) {
 		lacking := providers.Filter(hosts, func(host string) bool { return lacks(q, host, source) })
-		e := plan.Effect{Kind: plan.Breaks, Object: "the mount of " + source,
-			Detail: "the path is missing on " + diag.Listed(lacking, 5) + ", where a pod gets an empty directory",
-			Remedy: "First put the files on these nodes, or add constraints that exclude them."}
+		e := pathIsMissing.On("the mount of "+source,
+			"the path is missing on "+diag.Listed(lacking, 5)+", where a pod gets an empty directory",
+			"First put the files on these nodes, or add constraints that exclude them.")
 		if slices.Contains(m.fetched, source) {
 			e.Object = "the fetch of " + source
 			e.Detail = "the file is missing on " + diag.Listed(lacking, 5) + ", where no pod can start"
 		}
-		if m.replaces || app.IsSecondSide(q, m.claim) {
-			e.Needs = plan.AllowInUse
+		if !m.replaces && !app.IsSecondSide(q, m.claim) {
+			e = e.Waived()
 		}
 		if len(lacking) > 0 {
 			effects = append(effects, e)

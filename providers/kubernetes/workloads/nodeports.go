@@ -27,6 +27,10 @@ func hiddenPort(of object, hostPorts []string) string {
 	return ""
 }
 
+var nodePortHidesHostPort = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "An app gets a host port that a Service has as a node port.",
+	Unchecked: "later Services of others, Mesos' tasks on a node, and namespaces that the login can't list"}
+
 // hiddenPorts returns an effect for each Service of others that hides one of the app's host ports.
 func (w workload) hiddenPorts(services kube.Objects, hostPorts []string) (effects []plan.Effect) {
 	if len(hostPorts) == 0 {
@@ -34,9 +38,9 @@ func (w workload) hiddenPorts(services kube.Objects, hostPorts []string) (effect
 	}
 	for _, other := range services.All() {
 		if name := hiddenPort(other, hostPorts); name != "" && other.Ref() != w.ref(service) {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: "the host port " + name,
-				Detail: other.Title() + " has it as a node port, and gets its connections", Needs: plan.AllowInUse,
-				Remedy: "First give that Service another nodePort, with kubectl edit."})
+			effects = append(effects, nodePortHidesHostPort.On("the host port "+name,
+				other.Title()+" has it as a node port, and gets its connections",
+				"First give that Service another nodePort, with kubectl edit."))
 		}
 	}
 	return effects

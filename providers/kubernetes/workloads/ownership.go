@@ -147,23 +147,31 @@ func (w workload) Removal(f plan.Facts) (app.Consequences, bool) {
 	return w.pruning(v), kubernetes.Foreign(v.main)
 }
 
+var (
+	partIsDeleted = plan.Rule{Kind: plan.Deletes,
+		When: "An app or a job is removed, or no longer needs one of its objects."}
+	foreignPartStays = plan.Rule{Kind: plan.LeavesBehind,
+		When: "An app or a job no longer needs an object that somebody else has made, or manages."}
+	foreignWorkloadEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowTakeover,
+		When: "An app or a job moves away, and somebody else has made or manages the object with its pods."}
+)
+
 // pruning returns what becomes of the unwanted objects.
 func (w workload) pruning(v view) (c app.Consequences) {
 	for _, o := range w.unwanted(v) {
 		c.IfKept = append(c.IfKept, kubernetes.Release(o))
-		e := plan.Effect{Kind: plan.Deletes, Object: o.Title()}
+		const foreign = "somebody else has made it, or manages it"
+		e := partIsDeleted.On(o.Title(), "", "")
 		switch {
 		case stays(o):
-			c.Effects = append(c.Effects, plan.Effect{Kind: plan.LeavesBehind, Object: o.Title(),
-				Detail: "somebody else has made it, or manages it"})
+			c.Effects = append(c.Effects, foreignPartStays.On(o.Title(), foreign, ""))
 			c.Finders = append(c.Finders, kubernetes.Release(o))
 			continue
 		case o["kind"] == secretKind.Name && v.wantMain != nil: // the variables show its change
 			c.Finders = append(c.Finders, kubernetes.Transition(nil, kube.DryRun{Live: o}))
 			continue
 		case kubernetes.Foreign(o):
-			e.Detail = "somebody else has made it, or manages it"
-			e.Needs = plan.AllowTakeover
+			e = foreignWorkloadEnds.On(o.Title(), foreign, "")
 		}
 		c.Effects = append(c.Effects, e)
 		c.Ends = append(c.Ends, kubernetes.End(o))

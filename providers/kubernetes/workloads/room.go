@@ -24,6 +24,11 @@ type pendingRuns struct {
 	replaces bool // another job, which can run
 }
 
+var runsStayPending = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "None of the present nodes can take a run of a new or changed job.",
+	Unless:    "None unless it replaces another job.",
+	Unchecked: "the pods of apps, and everything if the login can't list nodes and all pods"}
+
 // Effects implements plan.EffectFinder. It finds nothing if the login can't list the nodes.
 func (p pendingRuns) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	f, _ := q.Facts(lane, allNodes, allPods)
@@ -35,15 +40,14 @@ func (p pendingRuns) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if len(nodes.All()) == 0 || slices.ContainsFunc(admitted, hasRoom) {
 		return nil
 	}
-	e := plan.Effect{Kind: plan.Breaks, Object: "its runs",
-		Detail: "they stay pending, because no node has enough CPUs, memory and disk left",
-		Remedy: "Lower cpus, memory or disk, or first add a node."}
+	e := runsStayPending.On("its runs", "they stay pending, because no node has enough CPUs, memory and disk left",
+		"Lower cpus, memory or disk, or first add a node.")
 	if len(admitted) == 0 {
 		e.Detail = "they stay pending, because a taint or a constraint keeps them from every node"
 		e.Remedy = "Change its constraints, or first add a node that meets them."
 	}
-	if p.replaces {
-		e.Needs = plan.AllowInUse
+	if !p.replaces {
+		e = e.Waived()
 	}
 	return []plan.Effect{e}
 }
