@@ -160,7 +160,7 @@ func TestSuccessorOfObjectThatStays(t *testing.T) {
 		removed := remove(declaring(), old, plan.Facts{})
 		q := &plan.Inquiry{Planned: []plan.Planned{{Resource: &plan.Resource{Addr: "manifest.a"}, Change: removed},
 			{Resource: &plan.Resource{Addr: "manifest.b"},
-				Change: plan.Change{Finders: []plan.EffectFinder{Transition(next, kube.DryRun{})}}}}}
+				Change: plan.Change{Transition: Transitions{TransitionTo(next, kube.DryRun{})}}}}}
 		if got := removed.Finders[0].Effects(q, ""); removed.Action != plan.Forget || len(got) != want {
 			t.Errorf("%s: %s, %v", spec, removed.Action, got)
 		}
@@ -211,9 +211,9 @@ func TestAppThatLeavesHasNoSuccessorInAnotherBlock(t *testing.T) {
 	for leaves, want := range map[bool]int{false: 1, true: 0} {
 		q := &plan.Inquiry{Planned: []plan.Planned{
 			{Resource: &plan.Resource{Addr: "app.a"}, Replaced: leaves,
-				Change: plan.Change{Finders: []plan.EffectFinder{deletion{live: old}}}},
+				Change: plan.Change{Transition: Transitions{deletion{live: old}}}},
 			{Resource: &plan.Resource{Addr: "app.b"},
-				Change: plan.Change{Finders: []plan.EffectFinder{Transition(next, kube.DryRun{})}}}}}
+				Change: plan.Change{Transition: Transitions{TransitionTo(next, kube.DryRun{})}}}}}
 		if got := (prospect{q, ""}).successors(old); len(got) != want {
 			t.Errorf("it leaves: %v; its successors are %v", leaves, got)
 		}

@@ -39,12 +39,16 @@ func kindOf(o kube.Object) string { return o.Ref().Kind.InGroup() }
 // End tells the finders of other changes that the plan deletes an object.
 func End(live kube.Object) plan.End { return plan.End{Kind: objectKind, ID: live.UID(), Shared: true} }
 
-// Deletion returns the finder of what goes with an object.
-func (cs *Clusters) Deletion(live kube.Object) plan.EffectFinder { return deletion{cs, live} }
+// Deletion returns the transition that also finds what goes with an object.
+func (cs *Clusters) Deletion(live kube.Object) Transition { return deletion{cs, live} }
 
 type deletion struct {
 	clusters *Clusters
 	live     kube.Object
+}
+
+func (d deletion) asPlanned() planned {
+	return planned{transition: transition{before: d.live}, cascades: true}
 }
 
 // surroundings are the objects of a namespace or a cluster.

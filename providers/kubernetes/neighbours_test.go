@@ -20,7 +20,13 @@ func changing(before, after kube.Object) transition { return transition{before, 
 // consents returns the effects that need consent, in a plan of some finders on a cluster with some objects.
 func consents(live objects, change plan.Planned, finders ...plan.EffectFinder) []plan.Effect {
 	change.Resource = &plan.Resource{Addr: "manifest.a", Lane: "k"}
-	change.Change.Finders = finders
+	var transitions Transitions
+	for _, finder := range finders {
+		if t, is := finder.(Transition); is {
+			transitions = append(transitions, t)
+		}
+	}
+	change.Change.Transition = transitions
 	return plan.Unannounced(nil, effectsIn(live, plan.Inquiry{Planned: []plan.Planned{change}}, finders...))
 }
 

@@ -194,7 +194,9 @@ func (o object) Diff(in plan.Input) plan.Change {
 	case sends:
 		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged),
 			Pruned(d))
-		c.Finders = append(Scaling(d.Live, d.Merged), Transition(want, d), redirection{d.Live, d.Merged, o.block})
+		c.Finders = Scaling(d.Live, d.Merged)
+		Transitions{TransitionTo(want, d)}.addTo(&c)
+		c.Finders = append(c.Finders, redirection{d.Live, d.Merged, o.block})
 		if d.Live == nil && in.Owned == nil {
 			c.Finders = append(c.Finders, o.clusters.Creation(want, true))
 		}
@@ -259,8 +261,8 @@ func (o object) replacement(d kube.DryRun, why string, in plan.Input) plan.Chang
 		e = objectIsReplaced.On(d.Live.Title(), "it has ended, and its logs go with it", "").Waived()
 	}
 	c := plan.Change{Action: plan.Replace, Why: []string{why}, Deltas: o.deltas(want, applied, in),
-		Effects: append(o.clusters.Namesake(d.Live), e), Ends: []plan.End{End(d.Live)},
-		Finders: []plan.EffectFinder{o.clusters.Deletion(d.Live), Transition(want, kube.DryRun{})}}
+		Effects: append(o.clusters.Namesake(d.Live), e), Ends: []plan.End{End(d.Live)}}
+	Transitions{o.clusters.Deletion(d.Live), TransitionTo(want, kube.DryRun{})}.addTo(&c)
 	c.Effects = append(c.Effects, unchangedClaims(d.Live, want)...)
 	if n := RolloutOf(d.Live).Available; n > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: n}, true

@@ -116,13 +116,14 @@ var appliedFieldIsDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
 		"configuration lacks."}
 
 // Pruned returns the effects of taking over the fields of the tool that has applied an object so far.
-func Pruned(d kube.DryRun) (effects []plan.Effect) {
+// except has the paths of fields that stay.
+func Pruned(d kube.DryRun, except ...string) (effects []plan.Effect) {
 	if d.Unpruned == nil || d.Merged == nil {
 		return nil
 	}
 	before, after := flatten(map[string]string{}, "", d.Unpruned), flatten(map[string]string{}, "", d.Merged)
 	for _, path := range slices.Sorted(maps.Keys(before)) {
-		if before[path] != after[path] {
+		if before[path] != after[path] && !slices.Contains(except, path) {
 			effects = append(effects, appliedFieldIsDropped.On(path+" of "+d.Live.Title(),
 				"the earlier tool has applied it, and the configuration lacks it", declareSettings))
 		}

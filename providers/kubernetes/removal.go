@@ -31,10 +31,13 @@ func (r removal) Queries() []plan.Query {
 func (r removal) Diff(in plan.Input) plan.Change {
 	o := r.object
 	found, asked := o.list().In(in.Facts)
-	leave := func(why string, finders ...plan.EffectFinder) plan.Change {
-		return plan.Change{Action: plan.Forget, Why: []string{why}, Finders: finders}
-	}
 	live := found.ByName[o.ref.Name]
+	leave := func(why string) plan.Change { return plan.Change{Action: plan.Forget, Why: []string{why}} }
+	release := func(why string) plan.Change {
+		c := leave(why)
+		Transitions{Release(live)}.addTo(&c)
+		return c
+	}
 	inherited, unread := o.clusters.Inherited(in.Facts, found, o.ref, o.id)
 	switch {
 	case !asked:
@@ -44,11 +47,11 @@ func (r removal) Diff(in plan.Input) plan.Change {
 	case live == nil:
 		return leave("it is gone, or no longer has the label of this configuration")
 	case toolOf(live) != "":
-		return leave(toolOf(live)+" manages it, so it stays", Release(live))
+		return release(toolOf(live) + " manages it, so it stays")
 	case r.existed || Foreign(live):
-		return leave("it existed before clusterform, and stays", Release(live))
+		return release("it existed before clusterform, and stays")
 	case keptBy(live) != "":
-		return leave("it has the annotation "+keptBy(live)+", and stays", Release(live))
+		return release("it has the annotation " + keptBy(live) + ", and stays")
 	case unread != "":
 		return plan.Change{Action: plan.Unknown, Notes: []string{"it stays for now: " + unread}}
 	}
@@ -56,8 +59,8 @@ func (r removal) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("Deleting the %s would also delete "+
 			"%s, which is still declared. Remove that too, or keep the %[1]s.", o.ref, user)}
 	}
-	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)}, Effects: hostData(live),
-		Finders: []plan.EffectFinder{o.clusters.Deletion(live)}}
+	c := plan.Change{Action: plan.Delete, Ends: []plan.End{End(live)}, Effects: hostData(live)}
+	Transitions{o.clusters.Deletion(live)}.addTo(&c)
 	planned := live.UID()
 	o.ref.Kind = live.Ref().Kind // the recorded version may no longer be served
 	if irreplaceable[kindOf(live)] {

@@ -91,11 +91,10 @@ func (o object) obstacles(failure *plan.Failure) (all []string) {
 	}
 	displaces := slices.ContainsFunc(*o.block, func(one object) bool { return one.displaces(failure.Input.Facts) })
 	for _, change := range failure.Beside {
-		for _, finder := range change.Finders {
-			if d, ok := finder.(deletion); ok && displaces && outside(d.live) {
-				all = append(all, "deletes the "+d.live.Ref().String())
+		for _, t := range transitionsOf(change) {
+			if t.cascades && displaces && outside(t.before) {
+				all = append(all, "deletes the "+t.before.Ref().String())
 			}
-			t, _ := finder.(transition)
 			if t.after != nil && outside(t.after) && (t.reliesOn(targets) || slices.ContainsFunc(earlier, t.cuts)) {
 				all = append(all, "applies the "+t.after.Ref().String())
 			}

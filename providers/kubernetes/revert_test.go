@@ -94,7 +94,7 @@ func TestOtherBlocksMayKeepAManifestFromGoingBack(t *testing.T) {
 	ingress := func(to string) kube.Object {
 		return stored(t, ingressKind, "site", "", "defaultBackend: {service: {name: "+to+"}}")
 	}
-	for want, finder := range map[string]plan.EffectFinder{
+	for want, beside := range map[string]Transition{
 		"applies the Ingress site":    changing(nil, ingress("front")),
 		"applies the NetworkPolicy a": changing(nil, stored(t, policyKind, "a", "", "")),
 		"applies the ConfigMap a":     changing(settings, stored(t, configKind, "a", "", "")),
@@ -102,7 +102,7 @@ func TestOtherBlocksMayKeepAManifestFromGoingBack(t *testing.T) {
 		"":                            changing(nil, ingress("another")),
 	} {
 		failure := plan.Failure{Input: plan.Input{Facts: f},
-			Beside: []plan.Change{{Finders: []plan.EffectFinder{finder}}}}
+			Beside: []plan.Change{{Transition: Transitions{beside}}}}
 		if got := strings.Join(o.obstacles(&failure), ", "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

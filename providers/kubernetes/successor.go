@@ -181,11 +181,15 @@ func (next planned) lacks(old kube.Object) (effects []plan.Effect) {
 	return append(effects, next.fewerPods(old)...)
 }
 
-// Release returns the finder of the protections and data that an object has, and its successor lacks, if the object
-// stays although it is no longer declared.
-func Release(live kube.Object) plan.EffectFinder { return release{live} }
+// Release returns the transition of an object that stays although it is no longer declared. It finds the protections
+// and data that the successor lacks.
+func Release(live kube.Object) Transition { return release{live} }
 
 type release struct{ live kube.Object }
+
+func (r release) asPlanned() planned {
+	return planned{transition: transition{before: r.live}, stays: true}
+}
 
 // Effects implements plan.EffectFinder.
 func (r release) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {

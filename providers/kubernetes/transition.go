@@ -12,20 +12,57 @@ import (
 // Every change carries a transition for each object that it applies or deletes. Together they tell how the cluster
 // will be after the plan, which references.go, policies.go and mounts.go compare with how it is.
 
-// transition is what a change does to one object.
+// Transition is what a change does to one object: it applies, deletes or releases it. It finds the effects on other
+// objects and on access.
+type Transition interface {
+	plan.EffectFinder
+	// asPlanned leaves out what only the plan knows.
+	asPlanned() planned
+}
+
+// Transitions are those of one change: its plan.Change.Transition, and one of its finders.
+type Transitions []Transition
+
+// Effects implements plan.EffectFinder.
+func (all Transitions) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	for _, t := range all {
+		effects = append(effects, t.Effects(q, lane)...)
+	}
+	return effects
+}
+
+// addTo completes the change of a manifest's object.
+func (all Transitions) addTo(c *plan.Change) {
+	c.Transition = all
+	c.Finders = append(c.Finders, all)
+}
+
+// transitionsOf returns what a change does to objects. Apps and jobs have their transitions only among their finders.
+func transitionsOf(c plan.Change) []planned {
+	all, _ := c.Transition.(Transitions)
+	for _, finder := range c.Finders {
+		if ofApp, is := finder.(Transitions); is {
+			all = ofApp
+		}
+	}
+	return providers.Map(all, Transition.asPlanned)
+}
+
+// transition has an object before and after a change.
 type transition struct {
 	before, after kube.Object // nil if it doesn't exist then
 	declared      kube.Object // after, without defaults and the fields of others
 }
 
-// Transition returns the finder of what an apply of want does to other objects and to access. Without want, the live
-// object is deleted.
-func Transition(want kube.Object, d kube.DryRun) plan.EffectFinder {
+// TransitionTo returns an apply of want. Without want, the live object is deleted.
+func TransitionTo(want kube.Object, d kube.DryRun) Transition {
 	if d.Merged == nil {
 		return transition{d.Live, want, want}
 	}
 	return transition{d.Live, d.Merged, want}
 }
+
+func (t transition) asPlanned() planned { return planned{transition: t} }
 
 // Effects implements plan.EffectFinder.
 func (t transition) Effects(q *plan.Inquiry, lane string) []plan.Effect {
@@ -120,6 +157,7 @@ type planned struct {
 	block      *[]object // its manifest, if that declares it
 	replaced   bool      // its app or job goes on under another name, or on another platform
 	stays      bool      // the object is only no longer declared
+	cascades   bool      // its deletion may take other objects along
 }
 
 // prospect shows a cluster before and after a plan.
@@ -133,25 +171,14 @@ func (p prospect) transitions() []planned {
 	return p.q.Once("kubernetes transitions", func() any {
 		var all []planned
 		for _, change := range p.q.Planned {
-			one := planned{lane: change.Lane, addr: change.Addr, replaced: change.Replaced}
-			switch spec := change.Spec.(type) {
-			case object:
-				one.ofManifest, one.block = true, spec.block
-			case removal:
-				one.ofManifest = true
-			}
-			for _, finder := range change.Change.Finders {
-				switch finder := finder.(type) {
-				case transition:
-					one.transition = finder
-				case deletion:
-					one.transition = transition{before: finder.live}
-				case release:
-					one.transition = transition{before: finder.live}
-				default:
-					continue
+			for _, one := range transitionsOf(change.Change) {
+				one.lane, one.addr, one.replaced = change.Lane, change.Addr, change.Replaced
+				switch spec := change.Spec.(type) {
+				case object:
+					one.ofManifest, one.block = true, spec.block
+				case removal:
+					one.ofManifest = true
 				}
-				_, one.stays = finder.(release)
 				all = append(all, one)
 			}
 		}

@@ -155,7 +155,8 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		s.Impossible = fmt.Sprintf("The app is a %s, and a change of its persistent volumes would make it a %s. "+
 			"Declare the new app in another block, with another name.", v.main["kind"], v.wantMain["kind"])
 	}
-	s.Consequences = w.pruning(v)
+	var transitions kubernetes.Transitions
+	s.Consequences, transitions = w.pruning(v)
 	if !s.Exists && in.Owned == nil {
 		s.Consequences.Finders = append(s.Consequences.Finders, w.clusters.Creation(v.wantMain, false))
 	}
@@ -176,8 +177,8 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			s.Owner = owner
 		}
 		s.Consequences.Effects = slices.Concat(s.Consequences.Effects, w.takeover(d.Live), w.clusters.Namesake(d.Live),
-			pruned(d))
-		s.Consequences.Finders = append(s.Consequences.Finders, w.transition(want, d))
+			kubernetes.Pruned(d, "spec.replicas")) // an app sets these apart from its dry run
+		transitions = append(transitions, w.transition(want, d))
 		switch kind := want.Text("kind"); {
 		case kind == secretKind.Name && !s.Submitted: // the variables show its change
 		case templateOf(want) != nil:
@@ -192,6 +193,9 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			}
 		}
 	}
+	if transitions != nil {
+		s.Consequences.Finders = append(s.Consequences.Finders, transitions)
+	}
 	for _, o := range w.surplus(v) {
 		if o["kind"] != secretKind.Name && !o.Deleting() {
 			s.Deltas = append(s.Deltas, plan.Delta{Field: o.Text("kind"), Before: o.Name()})
@@ -204,19 +208,12 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 	return s, v
 }
 
-// pruned leaves out the replicas, which an app sets apart from its dry run.
-func pruned(d kube.DryRun) []plan.Effect {
-	return slices.DeleteFunc(kubernetes.Pruned(d), func(e plan.Effect) bool {
-		return strings.HasPrefix(e.Object, "spec.replicas ")
-	})
-}
-
 // transition completes the main object of an app.
-func (w workload) transition(want object, d kube.DryRun) plan.EffectFinder {
+func (w workload) transition(want object, d kube.DryRun) kubernetes.Transition {
 	if w.kind == app.Apps && templateOf(want) != nil {
 		want = w.completed(want, w.instances)
 	}
-	return kubernetes.Transition(want, d)
+	return kubernetes.TransitionTo(want, d)
 }
 
 // completed returns a copy of an app's main object with the settings that a dry run doesn't have.

@@ -144,7 +144,10 @@ func (w workload) compareRemoved(s *app.State, v view) {
 func (w workload) Removal(f plan.Facts) (app.Consequences, bool) {
 	w.text = secret.Text{}
 	v := w.view(f, w.owned)
-	return w.pruning(v), kubernetes.Foreign(v.main)
+	c, transitions := w.pruning(v)
+	c.Finders = []plan.EffectFinder{transitions}
+	c.IfKept = []plan.EffectFinder{kubernetes.Transitions(providers.Map(w.unwanted(v), kubernetes.Release))}
+	return c, kubernetes.Foreign(v.main)
 }
 
 var (
@@ -157,25 +160,24 @@ var (
 )
 
 // pruning returns what becomes of the unwanted objects.
-func (w workload) pruning(v view) (c app.Consequences) {
+func (w workload) pruning(v view) (c app.Consequences, transitions kubernetes.Transitions) {
 	for _, o := range w.unwanted(v) {
-		c.IfKept = append(c.IfKept, kubernetes.Release(o))
 		const foreign = "somebody else has made it, or manages it"
 		e := partIsDeleted.On(o.Title(), "", "")
 		switch {
 		case stays(o):
 			c.Effects = append(c.Effects, foreignPartStays.On(o.Title(), foreign, ""))
-			c.Finders = append(c.Finders, kubernetes.Release(o))
+			transitions = append(transitions, kubernetes.Release(o))
 			continue
 		case o["kind"] == secretKind.Name && v.wantMain != nil: // the variables show its change
-			c.Finders = append(c.Finders, kubernetes.Transition(nil, kube.DryRun{Live: o}))
+			transitions = append(transitions, kubernetes.TransitionTo(nil, kube.DryRun{Live: o}))
 			continue
 		case kubernetes.Foreign(o):
 			e = foreignWorkloadEnds.On(o.Title(), foreign, "")
 		}
 		c.Effects = append(c.Effects, e)
 		c.Ends = append(c.Ends, kubernetes.End(o))
-		c.Finders = append(c.Finders, w.clusters.Deletion(o))
+		transitions = append(transitions, w.clusters.Deletion(o))
 	}
-	return c
+	return c, transitions
 }
