@@ -104,7 +104,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.Unknown}
 	case (found || m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in) && !losesVolumes:
 		c := leave("it existed before clusterform, and stays")
-		c.Finders = consequences.IfKept
+		c.Finders, c.Transition = consequences.IfKept, consequences.Transition
 		return c
 	case s.Declared:
 		return leave("another block declares it now")

@@ -1,30 +1,69 @@
 package kubernetes
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
 // Every change carries a transition for each object that it applies or deletes. Together they tell how the cluster
 // will be after the plan, which references.go, policies.go and mounts.go compare with how it is.
 
-// transition is what a change does to one object.
+// Transition is what a change does to one object: it applies, deletes or releases it. It finds the effects on other
+// objects and on access.
+type Transition interface {
+	plan.EffectFinder
+	// asPlanned leaves out what only the plan knows.
+	asPlanned() planned
+}
+
+// Transitions are those of one change: its plan.Change.Transition, and one of its finders.
+type Transitions []Transition
+
+// Effects implements plan.EffectFinder.
+func (all Transitions) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
+	for _, t := range all {
+		effects = append(effects, t.Effects(q, lane)...)
+	}
+	return effects
+}
+
+// addTo completes the change of a manifest's object.
+func (all Transitions) addTo(c *plan.Change) {
+	c.Transition = all
+	c.Finders = append(c.Finders, all)
+}
+
+// transitionsOf returns what a change does to objects. The objects of a forgotten app stay.
+func transitionsOf(c plan.Change) []planned {
+	all, _ := app.OwnTransition(c).(Transitions)
+	return providers.Map(all, func(t Transition) planned {
+		if c.Action == plan.Forget {
+			t = Release(t.asPlanned().before)
+		}
+		return t.asPlanned()
+	})
+}
+
+// transition has an object before and after a change.
 type transition struct {
 	before, after kube.Object // nil if it doesn't exist then
 	declared      kube.Object // after, without defaults and the fields of others
 }
 
-// Transition returns the finder of what an apply of want does to other objects and to access. Without want, the live
-// object is deleted.
-func Transition(want kube.Object, d kube.DryRun) plan.EffectFinder {
+// TransitionTo returns an apply of want. Without want, the live object is deleted.
+func TransitionTo(want kube.Object, d kube.DryRun) Transition {
 	if d.Merged == nil {
 		return transition{d.Live, want, want}
 	}
 	return transition{d.Live, d.Merged, want}
 }
+
+func (t transition) asPlanned() planned { return planned{transition: t} }
 
 // Effects implements plan.EffectFinder.
 func (t transition) Effects(q *plan.Inquiry, lane string) []plan.Effect {
@@ -63,7 +102,7 @@ func (p prospect) update(t transition) (effects []plan.Effect) {
 		effects = append(p.pruned(t), p.unserved(t)...)
 	}
 	self := planned{transition: t, lane: p.lane}
-	effects = slices.Concat(effects, gained(plan.Closes, t.before, t.after), p.succession(t.before, self),
+	effects = slices.Concat(effects, closedEntrances(t.before, t.after), p.succession(t.before, self),
 		t.overwrites(), t.remnants(), p.revoked(t.before, []planned{self}))
 	if !t.withdraws() {
 		return effects
@@ -119,6 +158,7 @@ type planned struct {
 	block      *[]object // its manifest, if that declares it
 	replaced   bool      // its app or job goes on under another name, or on another platform
 	stays      bool      // the object is only no longer declared
+	cascades   bool      // its deletion may take other objects along
 }
 
 // prospect shows a cluster before and after a plan.
@@ -132,25 +172,14 @@ func (p prospect) transitions() []planned {
 	return p.q.Once("kubernetes transitions", func() any {
 		var all []planned
 		for _, change := range p.q.Planned {
-			one := planned{lane: change.Lane, addr: change.Addr, replaced: change.Replaced}
-			switch spec := change.Spec.(type) {
-			case object:
-				one.ofManifest, one.block = true, spec.block
-			case removal:
-				one.ofManifest = true
-			}
-			for _, finder := range change.Change.Finders {
-				switch finder := finder.(type) {
-				case transition:
-					one.transition = finder
-				case deletion:
-					one.transition = transition{before: finder.live}
-				case release:
-					one.transition = transition{before: finder.live}
-				default:
-					continue
+			for _, one := range transitionsOf(change.Change) {
+				one.lane, one.addr, one.replaced = change.Lane, change.Addr, change.Replaced
+				switch spec := change.Spec.(type) {
+				case object:
+					one.ofManifest, one.block = true, spec.block
+				case removal:
+					one.ofManifest = true
 				}
-				_, one.stays = finder.(release)
 				all = append(all, one)
 			}
 		}
@@ -172,6 +201,18 @@ func (p prospect) now(kind kube.Kind, namespace string) (objects []kube.Object, 
 	found, asked := list.In(f)
 	all := p.q.Once(p.lane+" "+list.Key(), func() any { return found.All() }).([]kube.Object)
 	return all, asked && !found.Unread
+}
+
+// unlisted returns an effect that stands for objects which now can't list. It is only assumed if the cluster didn't
+// answer, while a missing permission lasts.
+func (p prospect) unlisted(e plan.Effect, namespace string, kinds ...kube.Kind) plan.Effect {
+	for _, kind := range kinds {
+		found, asked := kube.List{Kind: kind, Namespace: namespace}.In(p.q.Known[p.lane])
+		if !asked || found.Silence != "" {
+			return e.Assumed(cmp.Or(found.Silence, noAnswer))
+		}
+	}
+	return e
 }
 
 // then lists the objects of a kind as they are after the plan.

@@ -75,7 +75,7 @@ func TestNamesOnNetworks(t *testing.T) {
 			}
 			n := naming{transition{app: a, before: one.before, after: one.after}, f}
 			q.Planned = append(q.Planned, plan.Planned{Replaced: one.replaced,
-				Change: plan.Change{Finders: []plan.EffectFinder{n}}})
+				Change: plan.Change{Finders: []plan.EffectFinder{n}, Transition: n.transition}})
 		}
 		var effects []plan.Effect
 		for _, p := range q.Planned {
@@ -109,7 +109,7 @@ func TestContainersUseAndHoldNames(t *testing.T) {
 		for range 3 { // the list of containers, their details, the result
 			known, _ := e.ask(asked...)
 			q := &plan.Inquiry{Known: map[string]plan.Facts{"w1": known}, Missing: map[string][]plan.Query{},
-				Planned: []plan.Planned{{Change: plan.Change{Finders: []plan.EffectFinder{n}}}}}
+				Planned: []plan.Planned{{Change: plan.Change{Finders: []plan.EffectFinder{n}, Transition: n.transition}}}}
 			got = needed(n.Effects(q, ""))
 			asked = append(asked, q.Missing["w1"]...)
 		}
@@ -147,7 +147,7 @@ func TestMovingCallerFindsAServiceByAShortName(t *testing.T) {
 		f, _ := e.ask(a.Queries()...)
 		finder := naming{transition{app: a, after: on(a.name, "URL=http://vault:7200")}, f}
 		q := &plan.Inquiry{Missing: map[string][]plan.Query{}, Planned: []plan.Planned{
-			{Predecessors: predecessors, Change: plan.Change{Finders: []plan.EffectFinder{finder}}}}}
+			{Predecessors: predecessors, Change: plan.Change{Transition: finder.transition}}}}
 		if effects := finder.Effects(q, ""); (len(effects) == 1) != moves {
 			t.Errorf("if it moves (%t): %v", moves, effects)
 		}

@@ -60,10 +60,11 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	u := v.update(s, want)
 	u.AfterNodes = slices.Contains(in.Earlier, a.swarm.Ready)
 	if s.Unread == "" {
-		c.Effects = a.effects(in, s, v, want)
+		change := transition{a, v.Spec, want, u}
+		c.Effects, c.Transition = a.effects(in, s, v, want), change
 		c.Finders = append(a.unnamedVolumes(s, v),
 			deployment{a.swarm.Deployment(in.Facts, u, a.writers(in, v, u)), a.swarm},
-			a.listeners(in.Facts, s, v, want), naming{transition{a, v.Spec, want, u}, in.Facts},
+			a.listeners(in.Facts, s, v, want), naming{change, in.Facts},
 			a.swarm.DivertedRoutes(u))
 		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
 	}

@@ -189,9 +189,9 @@ func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
 // Removal implements app.Composite.
 func (a App) Removal(f plan.Facts) (_ app.Ending, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
-	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)),
-		naming{transition{app: a, before: v.Spec}, f}, fewerTasks{v.Spec})
-	return app.Ending{Consequences: plan.Consequences{Finders: finders},
+	removal := transition{app: a, before: v.Spec}
+	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{removal, f}, fewerTasks{v.Spec})
+	return app.Ending{Consequences: plan.Consequences{Finders: finders, Transition: removal},
 		IfKept: []plan.EffectFinder{keptData{a}}}, false
 }
 

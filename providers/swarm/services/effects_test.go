@@ -236,7 +236,8 @@ func TestNewAppsSeeEachOthersVolumes(t *testing.T) {
 	second.name, second.text = "two", declare(t, "name = \"two\"\nswarm {\n"+orders+onS1+"}").text
 	q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
 	for _, a := range []App{first, second} {
-		change := plan.Change{Finders: e.state(a, plan.Input{}).Finders}
+		var change plan.Change
+		e.state(a, plan.Input{}).AddTo(&change)
 		resource := &plan.Resource{Spec: app.Resource{App: a}}
 		q.Planned = append(q.Planned, plan.Planned{Resource: resource, Change: change})
 	}

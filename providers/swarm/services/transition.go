@@ -2,6 +2,7 @@ package services
 
 import (
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
 
@@ -21,14 +22,11 @@ type plannedTransition struct {
 	change plan.Planned
 }
 
-// plannedTransitions returns those of all services that the run changes. It is the only reader of other changes'
-// finders: each deployment and each removal has one naming.
+// plannedTransitions returns those of all services that the run changes. A forgotten service stays as it is.
 func plannedTransitions(q *plan.Inquiry) (all []plannedTransition) {
 	for _, p := range q.Planned {
-		for _, finder := range p.Change.Finders {
-			if n, is := finder.(naming); is {
-				all = append(all, plannedTransition{n.transition, p})
-			}
+		if t, is := app.OwnTransition(p.Change).(transition); is && p.Change.Action != plan.Forget {
+			all = append(all, plannedTransition{t, p})
 		}
 	}
 	return all
