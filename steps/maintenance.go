@@ -200,13 +200,16 @@ func (o Upgrade) KeptBack(f plan.Facts) (names []string) {
 	return names
 }
 
+var obsoletedByPatch = plan.Rule{Kind: plan.Deletes,
+	When: "`patch` installs a package that obsoletes another one, with dnf or yum."}
+
 // Obsolete reads the answer to Query: the packages that others replace.
 func (o Upgrade) Obsolete(f plan.Facts) (list []plan.Effect) {
 	answer, _ := o.Query().In(f)
 	for line := range strings.Lines(string(answer.Stdout)) {
 		if w := strings.Fields(line); len(w) == 5 && w[0] == obsolete {
-			list = append(list, plan.Effect{Kind: plan.Deletes, Object: "the package " + w[1],
-				Detail: fmt.Sprintf("%s %s obsoletes version %s", w[3], w[4], w[2])})
+			list = append(list, obsoletedByPatch.On("the package "+w[1],
+				fmt.Sprintf("%s %s obsoletes version %s", w[3], w[4], w[2]), ""))
 		}
 	}
 	return list

@@ -9,6 +9,10 @@ import (
 	"github.com/clusterform/clusterform/plan"
 )
 
+var settingDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
+	When: "A change replaces the settings of something that clusterform didn't make, and the configuration lacks " +
+		"one of them or has had another value from the start."}
+
 // audit names the found settings that the configuration lacks: as effects that need consent if the
 // item's change replaces them, and otherwise in notes.
 func (p *Plan) audit(it *Item, in plan.Input) {
@@ -37,7 +41,7 @@ func (p *Plan) audit(it *Item, in plan.Input) {
 		if s.Coverage == plan.Overridden {
 			detail = "it is in " + s.Place + ", and the configuration has another value"
 		}
-		drop := plan.Effect{Kind: plan.Drops, Object: s.Text, Detail: detail, Needs: plan.AllowDrops, Remedy: a.Remedy}
+		drop := settingDropped.On(s.Text, detail, a.Remedy)
 		if !slices.ContainsFunc(it.Change.Effects, drop.Equal) {
 			it.Change.Effects = append(it.Change.Effects, drop)
 		}

@@ -18,6 +18,9 @@ func (p *Plan) clusters() (out map[string]plan.Identity) {
 	return out
 }
 
+var copiedLedger = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "An object is removed because of a ledger that somebody has copied from another cluster."}
+
 // doubtCopiedLedger asks for consent to a removal that rests on the ledger of another cluster. Tools that copy
 // namespaces also copy ledgers.
 func (p *Plan) doubtCopiedLedger(it *Item) {
@@ -26,8 +29,7 @@ func (p *Plan) doubtCopiedLedger(it *Item) {
 		return
 	}
 	if now, _ := (plan.Identity{}).In(p.Read.Facts[it.Lane]); now.ID != "" && now.ID != l.Cluster {
-		it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
-			Object: "the ledger of the cluster " + l.Cluster, Detail: "somebody has copied it to " + now.String(),
-			Remedy: "Check that " + it.Lane + " names the right cluster."})
+		it.Change.Effects = append(it.Change.Effects, copiedLedger.On("the ledger of the cluster "+l.Cluster,
+			"somebody has copied it to "+now.String(), "Check that "+it.Lane+" names the right cluster."))
 	}
 }

@@ -170,6 +170,9 @@ func (p *Plan) removal(c plan.Orphan) plan.Spec {
 	return forget{c.Claim, "its block was removed"}
 }
 
+var dataForgotten = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A daemon's data leaves the ledger and stays on the host, for example when the daemon gets another directory."}
+
 // forget is a removal that only drops the ledger entry.
 type forget struct {
 	claim plan.Claim
@@ -181,7 +184,7 @@ func (f forget) Claim() plan.Claim     { return f.claim }
 func (f forget) Diff(plan.Input) plan.Change {
 	c := plan.Change{Action: plan.Forget, Why: []string{f.why}}
 	if f.claim.HoldsData {
-		c.Effects = []plan.Effect{{Kind: plan.LeavesBehind, Object: f.claim.ID}}
+		c.Effects = []plan.Effect{dataForgotten.On(f.claim.ID, "", "")}
 	}
 	return c
 }

@@ -31,23 +31,35 @@ func declaredPaths(q *plan.Inquiry, lane string) []string {
 	}).(map[string][]string)[lane]
 }
 
+var addedFilesGo = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "An `exclusive` archive is replaced or rolled back, and files in its directory were added or changed " +
+		"since it was unpacked.",
+	Unchecked: "Python's caches; if an early release unpacked the archive, files that are older than it"}
+
 // replacedTree finds what is lost when the whole directory of an archive is replaced.
 type replacedTree struct{ dir string }
 
 func (t replacedTree) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f, read := q.Facts(lane, additions(t.dir))
 	if !read {
-		return []plan.Effect{{Kind: plan.Deletes, Object: t.dir, Detail: "its contents are unknown",
-			Needs: plan.AllowDataLoss}}
+		return []plan.Effect{addedFilesGo.On(t.dir, "its contents are unknown", "").Assumed(noAnswer(lane))}
 	}
 	if files := addedFiles(t.dir, f, declaredPaths(q, lane)); len(files) > 0 {
-		names := lasting(t.dir, files)
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: t.dir, Needs: plan.AllowDataLoss,
-			Detail: "with files that were added or changed since it was unpacked: " + relative(t.dir, files),
-			Remedy: "Move these files out of the archive's directory.", Contents: names, OnlyTransient: len(names) == 0})
+		e := addedFilesGo.On(t.dir, "with files that were added or changed since it was unpacked: "+
+			relative(t.dir, files), "Move these files out of the archive's directory.")
+		e.Contents = lasting(t.dir, files)
+		e.OnlyTransient = len(e.Contents) == 0
+		effects = append(effects, e)
 	}
 	return effects
 }
+
+var filesOverlaid = plan.Rule{Kind: plan.SetsAside,
+	When: "An archive that isn't `exclusive` is unpacked among other files. Those that it replaces are copied " +
+		"below `/var/backups/clusterform`, except for unchanged files of an earlier version."}
+
+var filesGetOwner = plan.Rule{Kind: plan.TakesOver,
+	When: "An archive with `owner` or `group` is unpacked among other files, which get that owner too."}
 
 // overlay finds what an archive does to the other files in its directory. Only the host can tell which
 // of them it replaces, once it has the archive.
@@ -58,11 +70,10 @@ func (s overlay) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if read && len(addedFiles(s.Dir, f, declaredPaths(q, lane))) == 0 {
 		return nil
 	}
-	effects := []plan.Effect{{Kind: plan.SetsAside, Object: "the files in " + s.Dir + " that the archive replaces",
-		Detail: "to " + s.aside()}}
+	effects := []plan.Effect{
+		filesOverlaid.On("the files in "+s.Dir+" that the archive replaces", "to "+s.aside(), "")}
 	if s.Owner != "" || s.Group != "" {
-		effects = append(effects, plan.Effect{Kind: plan.TakesOver, Object: s.Dir,
-			Detail: "its other files also get the archive's owner and group"})
+		effects = append(effects, filesGetOwner.On(s.Dir, "its other files also get the archive's owner and group", ""))
 	}
 	return effects
 }
@@ -70,6 +81,10 @@ func (s overlay) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 func (s Archive) aside() string {
 	return path.Join(asideDir, "before-"+s.digest()[:min(12, len(s.digest()))], s.Dir)
 }
+
+var archiveTakesDirectory = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowDataLoss,
+	When: "An archive becomes `exclusive`, so its next version or its removal deletes all files in its " +
+		"directory."}
 
 // becomesExclusive returns the effect of an archive that has shared its directory until now. Nothing
 // tells its files from those that were there before it.
@@ -79,7 +94,7 @@ func (s Archive) becomesExclusive(in plan.Input) []plan.Effect {
 	}
 	list, _ := steps.Listing{Path: s.Dir}.In(in.Facts)
 	names := providers.Map(list.Entries, func(e steps.Entry) string { return e.Name })
-	return []plan.Effect{{Kind: plan.TakesOver, Object: s.Dir, Needs: plan.AllowDataLoss,
-		Detail: "another archive, or the removal of this one, deletes " + relative(s.Dir, names),
-		Remedy: "Give the archive a new path instead."}}
+	return []plan.Effect{archiveTakesDirectory.On(s.Dir,
+		"another archive, or the removal of this one, deletes "+relative(s.Dir, names),
+		"Give the archive a new path instead.")}
 }

@@ -45,6 +45,22 @@ func lasting(dir string, paths []string) []string {
 	return names
 }
 
+// noAnswer is the reason for an effect that is assumed because a query of a host has no answer.
+func noAnswer(lane string) string { return "no answer from " + lane }
+
+var directoryGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A directory with files is deleted: its block or module leaves the host, a rollback takes it back, " +
+		"it is a home that existed before its user, it is unknown in a daemon's settings, or the script of a " +
+		"purged package removes it below `/var/lib`, `/srv` or a similar place.",
+	Unless: "None if it has no files, or if you asked for it: with `remove_unknown`, or by removing or destroying " +
+		"a block with `remove_all` or `remove_home`, or a daemon. A `destroy` also asks for the data of its " +
+		"packages.",
+	Unchecked: "paths that a package's script computes; whether a home existed before, in the ledgers of early " +
+		"releases"}
+
+var unlistedDirectoryGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A directory is deleted whose entries the login can't list."}
+
 // deletion finds what goes with a directory.
 type deletion struct {
 	dir string
@@ -59,27 +75,27 @@ type deletion struct {
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	list := steps.Listing{Path: d.dir}
 	f, _ := q.Facts(lane, list)
-	e := plan.Effect{Kind: plan.Deletes, Object: d.dir, Remedy: "Move the data away first."}
+	const remedy = "Move the data away first."
 	have, read := list.In(f)
 	have.Entries = providers.Filter(have.Entries, func(e steps.Entry) bool {
 		return e.Kind == steps.Dir || !slices.Contains(d.undone, path.Join(d.dir, e.Name))
 	})
 	switch {
 	case !read || have.Error != "":
-		e.Detail, e.Needs = "its contents are unknown", plan.AllowDataLoss
-		return []plan.Effect{e}
+		return []plan.Effect{unlistedDirectoryGoes.On(d.dir, "its contents are unknown", remedy)}
 	case len(have.Entries) == 0:
 		return nil
 	}
 	names := providers.Map(have.Entries, func(e steps.Entry) string { return e.Name })
-	e.Detail, e.Contents = "with "+relative(d.dir, names), lasting(d.dir, names)
+	e := directoryGoes.On(d.dir, "with "+relative(d.dir, names), remedy)
+	e.Contents = lasting(d.dir, names)
 	if d.unasked || d.staysDeclared(q) {
 		files := steps.Search{Dir: d.dir}
 		if f, read := q.Facts(lane, files); !read || len(files.Holders(f)) > 0 {
-			e.Needs = plan.AllowDataLoss
+			return []plan.Effect{e}
 		}
 	}
-	return []plan.Effect{e}
+	return []plan.Effect{e.Waived()}
 }
 
 // staysDeclared reports whether the user's block only leaves this host. For a block in a module, that
@@ -106,6 +122,10 @@ func (d deletion) change() plan.Change {
 // directory, which therefore can't be set aside.
 const dockerDir, dockerPackage = "/var/lib/docker", "docker.io"
 
+var dockerVolumeGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When:   "Docker's directory is deleted, or its package is purged, while a volume has files.",
+	Unless: "None in a `destroy`."}
+
 // dockerVolumes finds the volumes that go with dockerDir.
 type dockerVolumes struct{}
 
@@ -113,27 +133,34 @@ func (dockerVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	search := steps.Search{Dir: dockerDir + "/volumes", Depth: 2} // NAME/_data
 	f, read := q.Facts(lane, search)
 	dirs := providers.SortedSet(providers.Map(search.Holders(f), path.Dir))
+	detail := "a volume with data"
 	if !read {
-		dirs = []string{search.Dir}
+		dirs, detail = []string{search.Dir}, "it is unknown whether it has volumes"
 	}
 	return providers.Map(dirs, func(dir string) plan.Effect {
-		e := plan.Effect{Kind: plan.Deletes, Object: dir, Detail: "a volume with data",
-			Remedy: "Keep the engine in a docker block, or remove its volumes first."}
-		if !q.Destroy {
-			e.Needs = plan.AllowDataLoss
+		e := dockerVolumeGoes.On(dir, detail, "Keep the engine in a docker block, or remove its volumes first.")
+		if q.Destroy {
+			return e.Waived()
 		}
 		return e
 	})
 }
 
+var oldDirectoryStays = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A block with `remove_all` or `remove_home` gets another path or name, and the old directory isn't " +
+		"empty."}
+
 // leftBehind is the effect of a block that would delete its directory if it were removed, and only changes.
 func leftBehind(dir string) []plan.Effect {
-	return []plan.Effect{{Kind: plan.LeavesBehind, Object: dir,
-		Detail: "remove it by hand when it is no longer needed"}}
+	return []plan.Effect{oldDirectoryStays.On(dir, "remove it by hand when it is no longer needed", "")}
 }
 
 // siblings is what setAside must know.
 func siblings(dir string) steps.Listing { return steps.Listing{Path: path.Dir(dir)} }
+
+var directoryRenamed = plan.Rule{Kind: plan.SetsAside,
+	When: "The directory of a removed daemon or `exclusive` archive has files of others, or persistent volumes. " +
+		"It is renamed to `DIR.removed`."}
 
 // setAside renames a directory instead of removing it, for the sake of some paths in it.
 func setAside(dir string, precious []string, f plan.Facts) plan.Change {
@@ -145,8 +172,8 @@ func setAside(dir string, precious []string, f plan.Facts) plan.Change {
 	}
 	return plan.Change{Risk: plan.Risk{Level: plan.Restart}, Ends: deletes(dir),
 		Ops: []plan.Operation{steps.SetAside{Path: dir, To: to}},
-		Effects: []plan.Effect{{Kind: plan.SetsAside, Object: dir,
-			Detail: fmt.Sprintf("to %s, because it holds %s", to, relative(dir, precious))}}}
+		Effects: []plan.Effect{
+			directoryRenamed.On(dir, fmt.Sprintf("to %s, because it holds %s", to, relative(dir, precious)), "")}}
 }
 
 // DataLayout says what a daemon keeps in a directory that goes with it.
@@ -156,6 +183,9 @@ type DataLayout struct {
 	// Volumes finds the data of the daemon's clients. Its Dir is relative, and "" for none.
 	Volumes steps.Search
 }
+
+var volumeDestroyed = plan.Rule{Kind: plan.Deletes,
+	When: "`destroy` removes a daemon whose directory has persistent volumes."}
 
 // Remove makes the removal of such a directory. It is set aside if it has other entries, or if it has
 // volumes and the user didn't ask to destroy everything.
@@ -183,7 +213,7 @@ func (l DataLayout) Remove(c plan.Orphan) plan.Spec {
 			return setAside(c.ID, precious, f)
 		}
 		for _, v := range volumes.Holders(f) {
-			out.Effects = append(out.Effects, plan.Effect{Kind: plan.Deletes, Object: v, Detail: "a volume with data"})
+			out.Effects = append(out.Effects, volumeDestroyed.On(v, "a volume with data", ""))
 		}
 		return out
 	}

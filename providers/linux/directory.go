@@ -104,6 +104,9 @@ func (s Directory) sweep(in plan.Input, c *plan.Change) {
 // fewNames is how many unknown entries a sentence names.
 const fewNames = 5
 
+var unknownFileGoes = plan.Rule{Kind: plan.Deletes,
+	When: "A directory with `remove_unknown` has a file that no block declares."}
+
 // unknown deals with entries nobody declared.
 func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 	if !s.Exclusive {
@@ -137,7 +140,7 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 			c.Risk, c.Ends = plan.Risk{Level: plan.Irreversible}, append(c.Ends, deletes(p)...)
 			c.Finders = append(c.Finders, deletion{dir: p, unasked: !s.block})
 		} else {
-			c.Effects = append(c.Effects, plan.Effect{Kind: plan.Deletes, Object: p})
+			c.Effects = append(c.Effects, unknownFileGoes.On(p, "", ""))
 		}
 	}
 }

@@ -26,6 +26,12 @@ for dir in "$top"/*/; do
 done`}
 }
 
+var othersPathGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A deleted directory has paths of another configuration, also in a `destroy`."}
+
+var ownersUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A directory is deleted on a host with a ledger that can't be read, also in a `destroy`."}
+
 // otherOwners finds what other configurations keep in a directory that goes with its contents.
 type otherOwners struct{ dir string }
 
@@ -39,16 +45,17 @@ func (o otherOwners) Effects(q *plan.Inquiry, lane string) (effects []plan.Effec
 		}
 		for _, addr := range slices.Sorted(maps.Keys(l.Owned)) {
 			if c := l.Owned[addr]; inside(c.ID, o.dir) && c.Data["absent"] != "true" {
-				effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: c.ID, Needs: plan.AllowDataLoss,
-					Detail: "it is " + addr + " of the configuration " + strconv.Quote(l.Name),
-					Remedy: "Remove it from that configuration first."})
+				effects = append(effects, othersPathGoes.On(c.ID,
+					"it is "+addr+" of the configuration "+strconv.Quote(l.Name),
+					"Remove it from that configuration first."))
 			}
 		}
 	}
 	if !read || found.Late || err != nil {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: o.dir, Needs: plan.AllowDataLoss,
-			Detail: "it is unknown whether another configuration has files there", Contents: []string{},
-			Remedy: "Check that the login can read all files /var/lib/clusterform/*/ledger.json."})
+		e := ownersUnknown.On(o.dir, "it is unknown whether another configuration has files there",
+			"Check that the login can read all files /var/lib/clusterform/*/ledger.json.")
+		e.Contents = []string{}
+		effects = append(effects, e)
 	}
 	return effects
 }

@@ -22,6 +22,17 @@ func uninstall(c *plan.Change, op steps.Uninstall) {
 // dataDirs are where programs keep data, as opposed to settings, logs and caches (FHS 3.0).
 var dataDirs = []string{"/var/lib", "/var/opt", "/var/spool", "/var/www", "/srv", "/home", "/opt"}
 
+var declaredPackageGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A package of the configuration depends on a package that is removed."}
+
+var foreignPackageInTheWay = plan.Rule{Kind: plan.Deletes,
+	When: "A package that somebody else installed depends on a removed package, or conflicts with a new one. " +
+		"Apply stops before that step."}
+
+var dependenciesGo = plan.Rule{Kind: plan.Deletes,
+	When:      "Automatically installed packages go with a removed package.",
+	Unchecked: "with dnf and yum, dependencies that are no longer needed"}
+
 // casualties finds the packages and directories that go with a package.
 type casualties steps.Casualties
 
@@ -31,22 +42,21 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	f, _ := q.Facts(lane, ask)
 	found, read := ask.In(f)
 	if !read {
-		return []plan.Effect{{Kind: plan.Deletes, Object: "the packages that depend on " + c.Name,
-			Detail: "they are unknown", Needs: plan.AllowDataLoss}}
+		e := declaredPackageGoes.On("the packages that depend on "+c.Name, "they are unknown", "")
+		return []plan.Effect{e.Assumed(noAnswer(lane))}
 	}
 	unplanned := func(name string) bool { return !q.Ends(plan.Ident{Lane: lane, Kind: "package", ID: name}) }
 	for _, name := range providers.Filter(found.Managed, unplanned) {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the package " + name,
-			Detail: "it goes with " + c.Name, Needs: plan.AllowDataLoss,
-			Remedy: "Keep " + c.Name + " in a package block."})
+		effects = append(effects, declaredPackageGoes.On("the package "+name, "it goes with "+c.Name,
+			"Keep "+c.Name+" in a package block."))
 	}
 	for _, name := range providers.Filter(found.Explicit, unplanned) {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "the package " + name,
-			Detail: "somebody else installed it, so apply stops before this step; remove it by hand first"})
+		effects = append(effects, foreignPackageInTheWay.On("the package "+name,
+			"somebody else installed it, so apply stops before this step; remove it by hand first", ""))
 	}
 	if len(found.Automatic) > 0 {
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: "automatically installed packages",
-			Detail: strings.Join(providers.SortedSet(found.Automatic), ", ")})
+		effects = append(effects, dependenciesGo.On("automatically installed packages",
+			strings.Join(providers.SortedSet(found.Automatic), ", "), ""))
 	}
 	if c.Purge && c.Name == dockerPackage && !deleted(q, lane, dockerDir) {
 		effects = append(effects, dockerVolumes{}.Effects(q, lane)...)
@@ -62,6 +72,11 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 	return effects
 }
 
+var packageDisplaced = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When:      "A new package conflicts with an installed one, with apt, or obsoletes it, with dnf and yum.",
+	Unless:    "None unless the configuration declares both.",
+	Unchecked: "packages from a file, or from a repository that the host doesn't know yet"}
+
 // displaced finds the packages that conflict with one that is installed from a repository, or that it obsoletes.
 type displaced struct {
 	by      Package
@@ -74,19 +89,20 @@ func (d displaced) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 	found, _ := ask.In(f) // a host that doesn't answer fails the plan
 	all := slices.Concat(found.Managed, found.Explicit, found.Automatic, found.Obsolete)
 	for _, name := range providers.SortedSet(all) {
-		e := plan.Effect{Kind: plan.Deletes, Object: "the package " + name, Detail: "it conflicts with " + d.by.Name}
+		object, detail := "the package "+name, "it conflicts with "+d.by.Name
 		if slices.Contains(found.Obsolete, name) {
-			e.Detail = d.by.Name + " obsoletes it"
+			detail = d.by.Name + " obsoletes it"
 		}
 		switch {
 		case q.Ends(plan.Ident{Lane: lane, Kind: "package", ID: name}), slices.Contains(d.by.Alternatives, name):
-			continue
 		case slices.Contains(found.Explicit, name):
-			e.Detail += ". Somebody else installed it, so apply stops at this step; remove it by hand first"
+			effects = append(effects, foreignPackageInTheWay.On(object,
+				detail+". Somebody else installed it, so apply stops at this step; remove it by hand first", ""))
 		case declaresPackage(q, lane, name):
-			e.Needs, e.Remedy = plan.AllowDataLoss, "Declare only one of the two packages."
+			effects = append(effects, packageDisplaced.On(object, detail, "Declare only one of the two packages."))
+		default:
+			effects = append(effects, packageDisplaced.On(object, detail, "").Waived())
 		}
-		effects = append(effects, e)
 	}
 	return effects
 }

@@ -69,6 +69,10 @@ func (s survivor) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+var originalSetAside = plan.Rule{Kind: plan.SetsAside,
+	When: "An adopted daemon leaves the configuration and keeps running. The files from before clusterform are " +
+		"copied below `/var/backups/clusterform`."}
+
 // Keep implements plan.Survivor. The files from before clusterform may no longer fit the daemon's data
 // or its peers, so they aren't restored. They would go with the ledger, so they are set aside.
 func (survivor) Keep(c plan.Orphan) plan.Spec {
@@ -88,7 +92,7 @@ func (survivor) Keep(c plan.Orphan) plan.Spec {
 		default:
 			out.Ops = []plan.Operation{steps.Copy{From: original.Path, To: to, IfAbsent: true}}
 		}
-		out.Effects = []plan.Effect{{Kind: plan.SetsAside, Object: "the original of " + at, Detail: "to " + to}}
+		out.Effects = []plan.Effect{originalSetAside.On("the original of "+at, "to "+to, "")}
 		return out
 	}}
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+var declaredPathGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When: "A removed path is still declared, as a user's `home` or through a link such as `/lib`."}
+
 // stillDeclared finds declared things that go with a removed path. The planner spares those that it sees
 // by their paths, but it knows neither the homes of users nor links on the way, such as /lib.
 type stillDeclared struct {
@@ -25,8 +28,7 @@ func (s stillDeclared) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		if s.tree {
 			remedy = "Keep the earlier block, or move the data away first."
 		}
-		effects = append(effects, plan.Effect{Kind: plan.Deletes, Object: p, Detail: why,
-			Needs: plan.AllowDataLoss, Remedy: remedy})
+		effects = append(effects, declaredPathGoes.On(p, why, remedy))
 	}
 	for _, r := range q.Declared {
 		if u, is := r.Spec.(User); is && r.Lane == lane && !u.Absent && inside(u.Home, s.path) {

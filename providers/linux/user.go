@@ -41,6 +41,9 @@ func (s User) Claim() plan.Claim {
 	return plan.Claim{Kind: "user", ID: s.Name, Data: kept(map[string]string{"absent": yes(s.Absent), "home": home})}
 }
 
+var oldHomeStays = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A user gets another `home`. The files don't move."}
+
 func (s User) Diff(in plan.Input) plan.Change {
 	have, ok := steps.User{Name: s.Name}.In(in.Facts)
 	if !ok {
@@ -93,7 +96,7 @@ func (s User) Diff(in plan.Input) plan.Change {
 			c.Notes = []string{"files that belong to the old uid " + uid + " keep it"}
 		}
 		if s.Home != "" && s.Home != have.Home {
-			c.Effects = []plan.Effect{{Kind: plan.LeavesBehind, Object: have.Home, Detail: "its files don't move"}}
+			c.Effects = []plan.Effect{oldHomeStays.On(have.Home, "its files don't move", "")}
 		}
 	}
 	if s.Home != have.Home && s.findsHome(in) {

@@ -199,7 +199,8 @@ func (h *host) resources() (list []*plan.Resource) {
 		done := add("done", h.finish)
 		done.Gate, done.Return, done.OtherGroups, done.In = true, true, nil, []string{finished}
 		tidy := add("end", h.forget)
-		tidy.Gate, tidy.Group, tidy.OtherGroups, tidy.Needs = true, "", nil, []string{finished}
+		tidy.Gate, tidy.Group, tidy.OtherGroups = true, "", nil
+		tidy.Needs = []string{finished}
 	}
 	return list
 }

@@ -34,6 +34,10 @@ func (e *ensemble) copies(me member, cfg string) func(plan.Input) []plan.EffectF
 	}
 }
 
+var copyIncomplete = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A server of ZooKeeper gets another directory whose copy of the data lacks the newest snapshot or " +
+		"log, or was made while the server runs."}
+
 // dataCopy finds whether the new directory of a server has the newest snapshot or log of the old one.
 type dataCopy struct {
 	kind, from, to string
@@ -64,6 +68,6 @@ func (c dataCopy) lost(answer string) []plan.Effect {
 	case answer == "copy":
 		detail = "the server still writes there, so the copy in " + c.to + " may lack transactions"
 	}
-	return []plan.Effect{{Kind: plan.LeavesBehind, Object: "the " + c.kind + "s of ZooKeeper in " + c.from,
-		Detail: detail, Needs: plan.AllowDataLoss, Remedy: "Stop the server, then copy its data again."}}
+	return []plan.Effect{copyIncomplete.On("the "+c.kind+"s of ZooKeeper in "+c.from, detail,
+		"Stop the server, then copy its data again.")}
 }

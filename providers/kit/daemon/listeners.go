@@ -55,14 +55,18 @@ func (p Port) RequireFree() steps.Command {
 	return steps.Command{Label: fmt.Sprintf("check that %s is free", p), Script: script}
 }
 
+var portTaken = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When:      "An app gets a port of a host on which a program listens.",
+	Unchecked: "nodes that aren't declared hosts"}
+
 // TakenPorts returns an effect for each of these ports on which a program of a host listens. The consequence
 // completes a sentence.
 func TakenPorts(q *plan.Inquiry, host string, ports []Port, consequence string) (effects []plan.Effect) {
 	for _, port := range ports {
 		f, _ := q.FactsBeyond(host, port.Sockets())
 		if sockets, _ := port.Sockets().In(f); ListeningOn(sockets, port.Number) != nil {
-			effects = append(effects, plan.Effect{Kind: plan.Breaks, Needs: plan.AllowInUse, Remedy: takenRemedy,
-				Object: fmt.Sprintf("%s on %s", port, host), Detail: "a program listens on it, and " + consequence})
+			effects = append(effects, portTaken.On(fmt.Sprintf("%s on %s", port, host),
+				"a program listens on it, and "+consequence, takenRemedy))
 		}
 	}
 	return effects

@@ -45,25 +45,35 @@ func IsOneAddress(value string) bool {
 // Protections is the table of a daemon.
 type Protections []Protection
 
+var protectionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
+	When: "An address of Mesos, ZooKeeper, Marathon, Metronome or Docker loses a login, access rules, TLS or " +
+		"its limit to one address.",
+	Unless: "None for the [protections](../operate/plan.md#protections-of-daemons) that only an explicit edit can " +
+		"end.",
+	Unchecked: "Kubernetes' API server, and programs in `service` and `container` blocks"}
+
 // Lost returns an effect for each address that loses a protection when the settings change.
 func (table Protections) Lost(before, after setting.List) (effects []plan.Effect) {
-	holds := map[string]bool{"": true}
+	holds, lost := map[string]bool{"": true}, map[string][]Protection{}
+	var addresses []string
 	for _, p := range table {
 		had, has := p.compare(before, after)
 		holds[p.Setting] = had && has
 		if !had || has || !holds[p.Refines] || p.What == "" {
 			continue
 		}
-		at := slices.IndexFunc(effects, func(e plan.Effect) bool { return e.Object == p.Address })
-		if at < 0 {
-			at = len(effects)
-			effects = append(effects, plan.Effect{Kind: plan.Exposes, Object: p.Address, Detail: "it loses " + p.What})
-		} else {
-			effects[at].Detail += ", " + p.What
+		if lost[p.Address] == nil {
+			addresses = append(addresses, p.Address)
 		}
-		if !p.Asked {
-			effects[at].Needs = plan.AllowAccess
-			effects[at].Remedy = "To keep a protection, declare it."
+		lost[p.Address] = append(lost[p.Address], p)
+	}
+	for _, address := range addresses {
+		whats := providers.Map(lost[address], func(p Protection) string { return p.What })
+		detail := "it loses " + strings.Join(whats, ", ")
+		if slices.ContainsFunc(lost[address], func(p Protection) bool { return !p.Asked }) {
+			effects = append(effects, protectionLost.On(address, detail, "To keep a protection, declare it."))
+		} else {
+			effects = append(effects, protectionLost.On(address, detail, "").Waived())
 		}
 	}
 	return effects

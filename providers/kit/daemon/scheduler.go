@@ -179,10 +179,13 @@ func HostsWith(q *plan.Inquiry, matches func(*Worker, Task) bool) (hosts []strin
 	return hosts
 }
 
+var tasksForgotten = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A cluster or a scheduler has lost its state while its tasks still run, so it would start them a " +
+		"second time."}
+
 // Forgotten is the effect of going on without the state that knows some tasks.
 func Forgotten(object, why string, hosts []string) plan.Effect {
-	return plan.Effect{Kind: plan.LeavesBehind, Object: object, Needs: plan.AllowDataLoss,
-		Detail: fmt.Sprintf("%s, but tasks still run on %s", why, diag.Listed(hosts, 5)),
-		Remedy: "A cluster that has lost its state starts apps a second time, with empty volumes. " +
-			"If you have a backup, run clusterform restore."}
+	return tasksForgotten.On(object, fmt.Sprintf("%s, but tasks still run on %s", why, diag.Listed(hosts, 5)),
+		"A cluster that has lost its state starts apps a second time, with empty volumes. "+
+			"If you have a backup, run clusterform restore.")
 }

@@ -91,7 +91,8 @@ func (d declared) KeepSecret(lanes map[string]plan.Facts, write bool) map[string
 			others[r.Key()] = nil
 			if write {
 				last := *r
-				last.Group, last.Needs = "", append(slices.Clip(r.Needs), d.Ready())
+				last.Group = ""
+				last.Needs = append(slices.Clip(r.Needs), d.Ready())
 				others[r.Key()] = &last
 			}
 		}

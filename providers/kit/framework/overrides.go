@@ -16,6 +16,10 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
+var settingOverridden = plan.Rule{Kind: plan.Keeps, Needs: plan.AllowDrops,
+	When:   "Somebody else's unit, drop-in or file of variables overrides a setting of Marathon or Metronome.",
+	Unless: "None unless this plan gives that setting a new value."}
+
 // overrides finds the settings that an instance takes from other people's units, drop-ins and files of variables,
 // whatever the configuration says. These files stay in place.
 type overrides struct {
@@ -31,8 +35,8 @@ func (o overrides) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 	query := daemon.Start{Service: o.f.Name}.Query("")
 	facts, read := q.Facts(lane, query)
 	if answer, _ := query.In(facts); !read || answer.Late {
-		return []plan.Effect{{Kind: plan.Keeps, Object: "the settings of other drop-ins", Needs: plan.AllowDrops,
-			Detail: "possibly, because they can't be read", Remedy: "Plan again."}}
+		e := settingOverridden.On("the settings of other drop-ins", "possibly, because they can't be read", "")
+		return []plan.Effect{e.Assumed("no answer from " + lane)}
 	}
 	started := daemon.StartedIn(query, facts)
 	present := maps.Clone(started.Files)
@@ -45,10 +49,10 @@ func (o overrides) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 		if own[s.Place] != "" || coverage == plan.Covered || !isDeclared && s.Kind != setting.OfProgram {
 			continue
 		}
-		e := plan.Effect{Kind: plan.Keeps, Object: s.Name, Detail: s.Place + " sets it, whatever the configuration says"}
-		if coverage == plan.Overridden && !before.Contains(wanted) {
-			e.Needs = plan.AllowDrops
-			e.Remedy = "Remove the setting from that file, so that the declared value applies."
+		e := settingOverridden.On(s.Name, s.Place+" sets it, whatever the configuration says",
+			"Remove the setting from that file, so that the declared value applies.")
+		if coverage != plan.Overridden || before.Contains(wanted) {
+			e = e.Waived()
 		}
 		effects = append(effects, e)
 	}

@@ -98,6 +98,10 @@ func (p formerPath) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		fmt.Sprintf("To keep them, set zk_path = %q.", p.path))
 }
 
+var workloadsForgotten = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "Marathon or Metronome gets another `zk_path`, or a ZooKeeper with none of the former servers, while " +
+		"it has apps or jobs, or is down."}
+
 // forgotten is the effect of a start without the apps or jobs in a place.
 func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []plan.Effect {
 	api := f.API
@@ -113,11 +117,9 @@ func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []pla
 	if len(names) == 0 {
 		return nil
 	}
-	return []plan.Effect{{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-		Object: fmt.Sprintf("the %s %s", f.Keeps, place),
-		Detail: fmt.Sprintf("%s starts without %s; their tasks lose their routes, and end after failover_timeout",
-			f.Title, diag.Listed(names, 10)),
-		Remedy: remedy}}
+	return []plan.Effect{workloadsForgotten.On(fmt.Sprintf("the %s %s", f.Keeps, place),
+		fmt.Sprintf("%s starts without %s; their tasks lose their routes, and end after failover_timeout",
+			f.Title, diag.Listed(names, 10)), remedy)}
 }
 
 // refusePast refuses a change of the principal, and changes that the framework's Former

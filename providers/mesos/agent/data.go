@@ -45,6 +45,10 @@ func (a State) findData(c *plan.Change, now process.Running, in plan.Input) {
 	c.Finders = append(c.Finders, volumes)
 }
 
+var volumeStranded = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When:   "An agent leaves, or gets a new id or `work_dir`, while a persistent volume has files.",
+	Unless: "None in a `destroy`."}
+
 // strandedVolumes finds the persistent volumes of an agent whose id ends.
 type strandedVolumes struct {
 	workDir, id string
@@ -57,10 +61,14 @@ func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.E
 		return nil
 	}
 	for _, search := range append([]steps.Search{volumesIn(s.workDir)}, s.disks(q.Known)...) {
-		for _, dir := range withData(q, lane, search) {
-			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: dir, Needs: plan.AllowDataLoss,
-				Detail: "a persistent volume with data; " + s.why,
-				Remedy: "Copy the data, and remove the volume or its app first."})
+		const remedy = "Copy the data, and remove the volume or its app first."
+		f, read := q.Facts(lane, search)
+		if !read {
+			e := volumeStranded.On(search.Dir, "it is unknown whether it has persistent volumes; "+s.why, remedy)
+			effects = append(effects, e.Assumed("no answer from "+lane))
+		}
+		for _, dir := range search.Holders(f) {
+			effects = append(effects, volumeStranded.On(dir, "a persistent volume with data; "+s.why, remedy))
 		}
 	}
 	return effects
@@ -80,14 +88,12 @@ func (s strandedVolumes) disks(lanes map[string]plan.Facts) []steps.Search {
 	return slices.Compact(all)
 }
 
-// withData returns the directories in which a search finds files; its own one if it has no answer.
-func withData(q *plan.Inquiry, lane string, search steps.Search) []string {
-	f, read := q.Facts(lane, search)
-	if !read {
-		return []string{search.Dir}
-	}
-	return search.Holders(f)
-}
+var hostDataStays = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "The tasks of an agent move, also in `patch`, `reboot` and `drain`, and may write to a host directory " +
+		"that has files.",
+	Unless: "None if the task can only return to this agent, or if its volume is `shared` or `disposable`.",
+	Unchecked: "network file systems; directories for logs, sockets and settings, such as `/var/log`, `/run`, `/tmp` " +
+		"and `/etc`; agents before Mesos 1.1"}
 
 // hostData finds the directories of the host to which tasks write that may start again on another host.
 type hostData struct {
@@ -123,12 +129,13 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(writers)) {
-		if len(withData(q, lane, steps.Search{Dir: dir, Local: true})) > 0 {
-			effects = append(effects, plan.Effect{Kind: plan.LeavesBehind, Object: dir, Needs: plan.AllowDataLoss,
-				Detail: fmt.Sprintf("tasks of %s write there, and may start on another host without it",
+		search := steps.Search{Dir: dir, Local: true}
+		if f, read := q.Facts(lane, search); !read || len(search.Holders(f)) > 0 {
+			effects = append(effects, hostDataStays.On(dir,
+				fmt.Sprintf("tasks of %s write there, and may start on another host without it",
 					diag.Listed(providers.SortedSet(writers[dir]), 5)),
-				Remedy: "Move the data first, or bind the app to a host that stays with a constraint. " +
-					`If the app can do without the files, set data = "disposable" in its volume block.`})
+				"Move the data first, or bind the app to a host that stays with a constraint. "+
+					`If the app can do without the files, set data = "disposable" in its volume block.`))
 		}
 	}
 	return effects

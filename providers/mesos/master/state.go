@@ -91,6 +91,9 @@ func (m State) Return(past plan.Snapshot, was, declared map[string]string) (proc
 	return m, ""
 }
 
+var registryRebuilt = plan.Rule{Kind: plan.Deletes,
+	When: "A master gives up its registry, because the configuration asks to rebuild it."}
+
 // rebuild makes a change give up the master's registry, if the user agreed to that.
 func (m State) rebuild(s process.Daemon, c *plan.Change, now process.Running, f plan.Facts) {
 	r := m.Rebuild
@@ -114,7 +117,7 @@ func (m State) rebuild(s process.Daemon, c *plan.Change, now process.Running, f 
 	default:
 		return
 	}
-	c.Effects = append(c.Effects, plan.Effect{Kind: plan.Deletes, Object: m.Log().Path, Detail: "the old registry"})
+	c.Effects = append(c.Effects, registryRebuilt.On(m.Log().Path, "the old registry", ""))
 	if !c.IsChange() {
 		c.Action = plan.Update
 	}

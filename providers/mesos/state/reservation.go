@@ -245,6 +245,9 @@ func (s reservation) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+var volumeDestroyed = plan.Rule{Kind: plan.Deletes,
+	When: "A persistent volume with `on_removal = \"destroy\"` is removed from its reservation."}
+
 func (s reservation) diff(in plan.Input) plan.Change {
 	at, why, asked := s.have(in.Facts)
 	if !asked {
@@ -288,8 +291,7 @@ func (s reservation) diff(in plan.Input) plan.Change {
 			c.Deltas = append(c.Deltas, plan.Delta{Field: "volume." + id, Before: v.String()})
 			c.Risk = plan.Risk{Level: plan.Irreversible}
 			c.Why = append(c.Why, "a volume is destroyed with its data, because of its on_removal")
-			c.Effects = append(c.Effects,
-				plan.Effect{Kind: plan.Deletes, Object: "the volume " + id, Detail: "on " + s.Host})
+			c.Effects = append(c.Effects, volumeDestroyed.On("the volume "+id, "on "+s.Host, ""))
 			c.Ops = append(c.Ops, s.destroyVolume(v))
 			at = at.without(v)
 		default:

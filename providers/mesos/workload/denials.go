@@ -42,6 +42,9 @@ func (c *Cluster) writesRules(p plan.Planned) bool {
 	return file.ID != "" && claim.Kind == file.Kind && claim.ID == file.ID && slices.Contains(c.Lanes, p.Lane)
 }
 
+var rightDenied = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+	When: "New access rules deny a running framework or task what it needs to register or start again."}
+
 // denied returns an effect for each right that is in use, and that the declared rules don't grant.
 func (c *Cluster) denied(facts plan.Facts) (effects []plan.Effect) {
 	require := func(object, detail string, need acl.Need) {
@@ -49,8 +52,7 @@ func (c *Cluster) denied(facts plan.Facts) (effects []plan.Effect) {
 		if listed || c.Access.Rules.Allow(need) {
 			return
 		}
-		effects = append(effects, plan.Effect{Kind: plan.Breaks, Object: object, Detail: detail,
-			Needs: plan.AllowInUse, Remedy: need.Remedy()})
+		effects = append(effects, rightDenied.On(object, detail, need.Remedy()))
 	}
 	var now census
 	for _, f := range now.readMasters(c, facts) {
