@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/steps"
 )
 
 func TestQuorumIsNotRolledBack(t *testing.T) {
@@ -13,5 +15,16 @@ func TestQuorumIsNotRolledBack(t *testing.T) {
 		if strings.Contains(why, "changed the quorum") != refused {
 			t.Errorf("back to the quorum %q: %q", was, why)
 		}
+	}
+}
+
+func TestInterruptedRebuildNamesTheOldRegistry(t *testing.T) {
+	m := State{WorkDir: "/work", Rebuild: &SoleRegistry{Marker: steps.File{Path: "/work/rebuild"}}}
+	facts := plan.Facts{m.Rebuild.Marker.Key(): steps.FileFact{Kind: steps.Regular},
+		m.Log().Key(): steps.FileFact{Kind: steps.Dir}}
+	var c plan.Change
+	m.rebuild(process.Daemon{}, &c, process.Running{}, facts)
+	if len(c.Effects) != 1 || c.Effects[0].Name() != "deletes /work/replicated_log" || c.Effects[0].Needs != "" {
+		t.Errorf("%+v", c.Effects)
 	}
 }
