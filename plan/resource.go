@@ -198,9 +198,9 @@ type Resource struct {
 	// taken over by then. If it fails, all of them are restored. It doesn't run on the way back.
 	Trial bool
 	// Refuse looks at what was read of other lanes when this resource changes,
-	// and says in a full sentence why the plan cannot be carried out; "" where it
+	// and says why the plan cannot be carried out; nil where it
 	// can, or where those lanes were not read. May be nil.
-	Refuse func(facts map[string]Facts) string
+	Refuse func(facts map[string]Facts) *Refusal
 	// Verify returns operations that follow those of a change, and fail it if it brought something
 	// unfit. It is for what no plan can read, such as the files of a download. It is pure, and may be nil.
 	Verify func(Input) []Operation
@@ -226,13 +226,13 @@ type Resource struct {
 }
 
 // AlsoRefuse adds a check to Refuse, with the queries that it needs. Earlier checks come first.
-func (r *Resource) AlsoRefuse(check func(facts map[string]Facts) string, asks ...Query) {
+func (r *Resource) AlsoRefuse(check func(facts map[string]Facts) *Refusal, asks ...Query) {
 	earlier := r.Refuse
 	r.Asks = append(r.Asks, asks...)
-	r.Refuse = func(facts map[string]Facts) string {
+	r.Refuse = func(facts map[string]Facts) *Refusal {
 		if earlier != nil {
-			if why := earlier(facts); why != "" {
-				return why
+			if refusal := earlier(facts); refusal != nil {
+				return refusal
 			}
 		}
 		return check(facts)

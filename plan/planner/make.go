@@ -147,7 +147,7 @@ func (p *Plan) prove() diag.List {
 	}
 	for _, it := range p.Items {
 		if it.Refuse != nil && it.Change.IsChange() && it.Change.Refusal == nil {
-			it.Change.Refusal = plan.Impossible(it.Refuse(p.Read.Facts))
+			it.Change.Refusal = it.Refuse(p.Read.Facts)
 		}
 		if p.Options.Rollback && it.Change.IsChange() && p.Read.Pauses(it.Lane, it.Spec.Claim()) {
 			it.Change.Refusal = plan.Unsafe("The host is drained. First run: clusterform undrain " + it.Lane)

@@ -19,15 +19,15 @@ func TestRefuse(t *testing.T) {
 	r := NewThing("a", "here", "v")
 	other := NewThing("b", "there", "v")
 	asked := 0
-	r.Refuse = func(facts map[string]Facts) string {
+	r.Refuse = func(facts map[string]Facts) *Refusal {
 		asked++
 		if facts["b"] == nil {
-			return ""
+			return nil
 		}
 		if _, ok := facts["b"]["there"].(string); !ok {
-			return "There is nothing there."
+			return Impossible("There is nothing there.")
 		}
-		return ""
+		return nil
 	}
 	p, ds := planner.Make(context.Background(), Declare(r, other), w, Options{})
 	if !ds.HasErrors() || !strings.Contains(ds[0].Detail, "There is nothing there.") {

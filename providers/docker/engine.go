@@ -95,7 +95,9 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 	}
 	pkg := d.Install(e.source, e.source.Package(e.pkg, e.version))
 	if e.pkg == debianPackage {
-		pkg.Refuse = func(facts map[string]plan.Facts) string { return notDebian(facts[d.Host]) }
+		pkg.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+			return plan.Impossible(notDebian(facts[d.Host]))
+		}
 	}
 	if e.settings != nil {
 		e.auditSettings(d.Settings("daemon", *e.settings))

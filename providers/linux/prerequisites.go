@@ -161,13 +161,13 @@ func prerequisites(rs []*plan.Resource) {
 		if len(missing) == 0 {
 			continue
 		}
-		r.Refuse = func(facts map[string]plan.Facts) string {
+		r.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
 			for _, m := range missing {
 				if why := m(facts[r.Lane]); why != "" && !mayBring(r, others, facts) {
-					return why
+					return plan.Impossible(why)
 				}
 			}
-			return ""
+			return nil
 		}
 	}
 }

@@ -129,7 +129,7 @@ func TestLibraryMovesBeforeTheMasters(t *testing.T) {
 		h := conformance.NewHost()
 		h.Files[software.EnvironmentPath()] = conformance.Node{Kind: steps.Regular,
 			Content: "MESOS_NATIVE_JAVA_LIBRARY=" + loads}
-		why := resourceAt(t, all, packageOfM1).Refuse(factsOn(h, "m1", all))
+		why := resourceAt(t, all, packageOfM1).Refuse(factsOn(h, "m1", all)).Change().Problem()
 		if strings.Contains(why, "Apply its change first") != refused {
 			t.Errorf("with %s: %q", loads, why)
 		}

@@ -127,8 +127,9 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	svc, gate := c.run(r, ro)
 	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
 	svc.In, svc.Asks = append(svc.In, c.mastersRestarted()), append(svc.Asks, c.askSecrets()...)
-	svc.Refuse = func(facts map[string]plan.Facts) string {
-		return cmp.Or(state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts)), c.tooOld(facts))
+	svc.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+		losesLog := state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts))
+		return plan.Impossible(cmp.Or(losesLog, c.tooOld(facts)))
 	}
 	if state.Rebuild != nil {
 		res := ro.d.Add("registry", *state.Rebuild, ro.ready)

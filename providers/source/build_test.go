@@ -139,12 +139,12 @@ func TestBuilt(t *testing.T) {
 		"": {"h": of(debian12()), "b1": of(ubuntu1604()), "b2": of(debian12())},
 		"This host is debian-12-amd64; the builders are b1 (ubuntu-16.04-amd64), b2 (ubuntu-16.04-amd64)": {"h": of(debian12()), "b1": of(ubuntu1604()), "b2": of(ubuntu1604())},
 	} {
-		if got := refuse(all); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := refuse(all).Change().Problem(); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	if got := refuse(map[string]plan.Facts{"h": of(debian12()), "b1": of(ubuntu1604())}); got != "" {
-		t.Errorf("refused although a builder was not read: %s", got)
+	if got := refuse(map[string]plan.Facts{"h": of(debian12()), "b1": of(ubuntu1604())}); got != nil {
+		t.Errorf("refused although a builder was not read: %v", got)
 	}
 }
 

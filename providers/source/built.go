@@ -96,20 +96,20 @@ func (s Built) missing(sys steps.SystemFact, f plan.Facts) []string {
 }
 
 // refuse says that no builder is of a host's kind.
-func (s Built) refuse(lane string) func(map[string]plan.Facts) string {
-	return func(facts map[string]plan.Facts) string {
+func (s Built) refuse(lane string) func(map[string]plan.Facts) *plan.Refusal {
+	return func(facts map[string]plan.Facts) *plan.Refusal {
 		here, ok := steps.System{}.In(facts[lane])
 		if !ok {
-			return ""
+			return nil
 		}
 		var kinds []string
 		for _, b := range s.Builders {
 			sys, ok := steps.System{}.In(facts[b])
 			if !ok || sys.Kind() == here.Kind() {
-				return ""
+				return nil
 			}
 			kinds = append(kinds, fmt.Sprintf("%s (%s)", b, sys.Kind()))
 		}
-		return fmt.Sprintf("Programs run only on the kind of host they were built on. This host is %s; the builders are %s. Add a host of this kind to builders.", here.Kind(), strings.Join(kinds, ", "))
+		return plan.Impossiblef("Programs run only on the kind of host they were built on. This host is %s; the builders are %s. Add a host of this kind to builders.", here.Kind(), strings.Join(kinds, ", "))
 	}
 }

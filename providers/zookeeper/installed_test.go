@@ -22,8 +22,8 @@ func TestNoSecondServerOnAPort(t *testing.T) {
 		f := answers(e, c.mode)
 		f[askProcesses.Key()] = steps.OutputFact{Stdout: []byte(c.runs + "|root|/opt/zk/zoo.cfg\n")}
 		f[e.asksService().Key()] = steps.ServiceFact{Active: c.unit}
-		if why := service.Refuse(map[string]plan.Facts{"s0": f}); (why != "") != c.refused {
-			t.Errorf("%s: refused with %q", c.name, why)
+		if why := service.Refuse(map[string]plan.Facts{"s0": f}); (why != nil) != c.refused {
+			t.Errorf("%s: refused with %v", c.name, why)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/clusterform/clusterform/plan"
@@ -21,16 +20,15 @@ var newerKeys = []struct{ key, from string }{
 // guardKeys refuses a zoo.cfg that gains a protection which its server would ignore. Without pkg, the version is that
 // of the running server.
 func (e *ensemble) guardKeys(cfg, pkg *plan.Resource, me member) {
-	other := cfg.Refuse
-	cfg.Refuse = func(facts map[string]plan.Facts) string {
+	cfg.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		f := facts[me.host]
 		status, _ := srvr(me.client).In(f)
 		version := release(status.Answer)
 		if pkg != nil {
 			version = pkg.Spec.(linux.Package).Expected(f, len(pkg.Triggers) > 0)
 		}
-		return cmp.Or(other(facts), e.ignoredKey(f, me, version))
-	}
+		return plan.Impossible(e.ignoredKey(f, me, version))
+	})
 }
 
 func (e *ensemble) ignoredKey(f plan.Facts, me member, version string) string {

@@ -26,7 +26,7 @@ func TestProtectionsThatAServerIgnores(t *testing.T) {
 		why := cfg.Refuse(map[string]plan.Facts{"s0": {
 			e.running().Key():     steps.FileFact{Kind: steps.Regular, Content: []byte(c.present)},
 			srvr("s0:2181").Key(): steps.TCPFact{Answer: []byte("Zookeeper version: " + c.version + "-4c25, built\n")},
-		}})
+		}}).Change().Problem()
 		if strings.Contains(why, "ignores "+c.key) != c.refused {
 			t.Errorf("%+v: refused with %q", c, why)
 		}

@@ -15,10 +15,10 @@ import (
 
 // refuse says why the zoo.cfg of a server can't change to what is declared, given its current
 // content and the other servers.
-func (e *ensemble) refuse(host string) func(map[string]plan.Facts) string {
+func (e *ensemble) refuse(host string) func(map[string]plan.Facts) *plan.Refusal {
 	moves := e.refuseMoves(host)
-	return func(facts map[string]plan.Facts) string {
-		return cmp.Or(e.deafens(facts[host]), e.empties(host, facts), moves(facts))
+	return func(facts map[string]plan.Facts) *plan.Refusal {
+		return plan.Impossible(cmp.Or(e.deafens(facts[host]), e.empties(host, facts), moves(facts)))
 	}
 }
 

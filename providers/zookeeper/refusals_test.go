@@ -59,7 +59,8 @@ func TestServerKeepsItsData(t *testing.T) {
 			}
 			facts[s.host] = f
 		}
-		if why := e.refuse("s0")(facts); (why != "") != (c.refused != "") || !strings.Contains(why, c.refused) {
+		why := e.refuse("s0")(facts).Change().Problem()
+		if (why != "") != (c.refused != "") || !strings.Contains(why, c.refused) {
 			t.Errorf("%s: refused with %q, want %q", c.name, why, c.refused)
 		}
 	}

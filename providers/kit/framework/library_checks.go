@@ -44,11 +44,11 @@ func (l library) validate(at diag.Range) diag.List {
 // guardLibrary checks the changes of an instance's library l, and of the cluster's if it leaves that.
 func (f *Framework) guardLibrary(host string, l library) {
 	if l.bring != nil {
-		l.bring.AlsoRefuse(func(facts map[string]plan.Facts) string {
+		l.bring.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
 			if coming := l.coming(facts[host]); coming.Bindings == source.WithoutJava {
-				return minimum.JavaBindings.Refusal(coming.Why)
+				return plan.Impossible(minimum.JavaBindings.Refusal(coming.Why))
 			}
-			return ""
+			return nil
 		}, steps.System{})
 		l.bring.AlsoVerify(l.verify)
 	}
@@ -61,13 +61,14 @@ func (f *Framework) guardLibrary(host string, l library) {
 // before the framework does, so one run can't do both.
 func (f *Framework) guardFormerLibrary(host string, old, l library) {
 	inUse := func(facts plan.Facts) bool { return f.loads(facts) == old.path && old.path != l.path }
-	old.bring.AlsoRefuse(func(facts map[string]plan.Facts) string {
+	old.bring.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		coming := old.coming(facts[host])
 		if coming.Bindings != source.WithoutJava || !inUse(facts[host]) {
-			return ""
+			return nil
 		}
-		return minimum.JavaBindings.Problem(coming.Why) + fmt.Sprintf(" %s still loads %s on this host. "+
-			"Apply its change first, with the old source of Mesos.", f.Addr, old.path)
+		return plan.Impossiblef("%s %s still loads %s on this host. "+
+			"Apply its change first, with the old source of Mesos.",
+			minimum.JavaBindings.Problem(coming.Why), f.Addr, old.path)
 	}, append(f.asksLibrary(), steps.System{})...)
 	old.bring.AlsoVerify(func(in plan.Input) []plan.Operation {
 		if !inUse(in.Facts) {

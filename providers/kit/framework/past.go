@@ -124,22 +124,22 @@ func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []pla
 
 // refusePast refuses a change of the principal, and changes that the framework's Former
 // refuses.
-func (f *Framework) refusePast(facts map[string]plan.Facts) string {
+func (f *Framework) refusePast(facts map[string]plan.Facts) *plan.Refusal {
 	for _, host := range slices.Sorted(maps.Keys(facts)) {
 		was := f.past(facts[host])
 		if !slices.Contains(f.Hosts(), host) || was == nil || f.beginsAnew(facts[host]) {
 			continue
 		}
 		if p := was["mesos_authentication_principal"]; p != f.principal {
-			return fmt.Sprintf("Mesos doesn't allow a framework to change its principal, and %s would end with status 106: it runs %s, and %s is declared. Keep it with principal = %q, or let a new %[1]s begin without %[5]s under another zk_path.", f.Title, orNone(p), orNone(f.principal), p, f.Keeps)
+			return plan.Impossiblef("Mesos doesn't allow a framework to change its principal, and %s would end with status 106: it runs %s, and %s is declared. Keep it with principal = %q, or let a new %[1]s begin without %[5]s under another zk_path.", f.Title, orNone(p), orNone(f.principal), p, f.Keeps)
 		}
 		if f.Former != nil {
 			if why := f.Former(was); why != "" {
-				return why
+				return plan.Impossible(why)
 			}
 		}
 	}
-	return ""
+	return nil
 }
 
 func orNone(principal string) string {

@@ -154,16 +154,16 @@ func (s *Software) Settle(rs []*plan.Resource) diag.List {
 				others = append(others, o)
 			}
 		}
-		r.AlsoRefuse(func(all map[string]plan.Facts) string {
+		r.AlsoRefuse(func(all map[string]plan.Facts) *plan.Refusal {
 			facts := all[r.Lane]
 			mayBring := slices.ContainsFunc(others, func(o *plan.Resource) bool { return changes(o, facts) })
 			if why := own.f.lacks(r.Lane, facts); why != "" && !mayBring {
-				return why
+				return plan.Impossible(why)
 			}
 			if changes(lib.bring, facts) || lib.way == foreign && mayBring {
-				return ""
+				return nil
 			}
-			return own.RefuseStart(facts)
+			return plan.Impossible(own.RefuseStart(facts))
 		})
 	}
 	return nil
@@ -186,16 +186,16 @@ func (s *Software) runs(facts plan.Facts) string {
 }
 
 // refuseVersion refuses versions that can't read what is stored.
-func (f *Framework) refuseVersion(facts map[string]plan.Facts) string {
+func (f *Framework) refuseVersion(facts map[string]plan.Facts) *plan.Refusal {
 	for _, i := range f.Instances {
 		if f.beginsAnew(facts[i.Host.Name]) {
 			continue
 		}
 		if have := upstream(f.runs(facts[i.Host.Name])); have != nil && f.Older != nil {
 			if why := f.Older(i.Host.Name, have); why != "" {
-				return why
+				return plan.Impossible(why)
 			}
 		}
 	}
-	return ""
+	return nil
 }

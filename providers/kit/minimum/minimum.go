@@ -4,8 +4,6 @@
 package minimum
 
 import (
-	"fmt"
-
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
@@ -79,15 +77,15 @@ func (r Row) Guard(guarded, pkg *plan.Resource) {
 		guarded.Asks = append(guarded.Asks, where)
 		purpose = " for " + r.For
 	}
-	guarded.AlsoRefuse(func(facts map[string]plan.Facts) string {
+	guarded.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		if answer, _ := where.In(facts[pkg.Lane]); r.Where != "" && len(answer.Stdout) == 0 {
-			return ""
+			return nil
 		}
 		expected := linux.UpstreamVersion(spec.Expected(facts[pkg.Lane], hasRepository))
 		if v, err := version.NewVersion(expected); err == nil && !r.Met(v) {
-			return fmt.Sprintf("A %s block needs %s %s or later%s, and this host has or offers %s. %s",
+			return plan.Impossiblef("A %s block needs %s %s or later%s, and this host has or offers %s. %s",
 				r.Block, r.Program, r.From, purpose, expected, r.Remedy)
 		}
-		return ""
+		return nil
 	})
 }

@@ -78,8 +78,8 @@ func TestGuard(t *testing.T) {
 			pkg.Triggers = []string{"repository"}
 		}
 		Swarm.Guard(pkg, pkg)
-		if why := pkg.Refuse(map[string]plan.Facts{"w1": facts}); (why != "") != c.refused {
-			t.Errorf("%+v: %q", c, why)
+		if why := pkg.Refuse(map[string]plan.Facts{"w1": facts}); (why != nil) != c.refused {
+			t.Errorf("%+v: %v", c, why)
 		}
 	}
 }

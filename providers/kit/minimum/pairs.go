@@ -205,12 +205,12 @@ func (l limit) expected(f plan.Facts) string {
 
 func (l limit) broken(f plan.Facts) bool { return l.role.HadLimit(f) && l.exceeds(l.installed(f)) }
 
-func (l limit) refuse(facts map[string]plan.Facts) string {
+func (l limit) refuse(facts map[string]plan.Facts) *plan.Refusal {
 	f := facts[l.lane]
 	if v := l.expected(f); l.exceeds(v) && !l.broken(f) {
-		return l.Refusal("This host has or would get version " + linux.UpstreamVersion(v) + ".")
+		return plan.Impossible(l.Refusal("This host has or would get version " + linux.UpstreamVersion(v) + "."))
 	}
-	return ""
+	return nil
 }
 
 // verify checks a version that only new lists of packages decide.

@@ -244,7 +244,7 @@ func TestPin(t *testing.T) {
 			t.Fatal(ds)
 		}
 		got := member(r.Spec.(app.Resource).App.(App).def, "container", "docker")["image"]
-		if refused := r.Refuse != nil && strings.Contains(r.Refuse(nil), "no such image"); got != want || refused != (image == "other:1") {
+		if refused := r.Refuse != nil && strings.Contains(r.Refuse(nil).Problem, "no such image"); got != want || refused != (image == "other:1") {
 			t.Errorf("%s: %s, refused %v", image, got, refused)
 		}
 	}
