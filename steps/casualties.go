@@ -37,21 +37,50 @@ type CasualtiesFact struct {
 }
 
 func (r *reader) compileCasualties() {
+	var installs []Casualties
 	for _, q := range asked[Casualties](r) {
-		call := fmt.Sprintf("cf_casualties %s %s %s", word(q.Name), flag(q.Auto), flag(q.Purge))
 		if q.Install {
-			call = fmt.Sprintf("cf_displaced %s %s", word(q.Name), word(q.Version))
+			installs = append(installs, q)
+			continue
 		}
-		script := "cf_state=$cf_root" + word(path.Join("/var/lib/clusterform", q.Configuration)) + "\n" + call
-		r.add("what depends on "+q.Name, script, func(res Result, out *plan.Reading) error {
-			rows := map[string][]string{}
-			for line := range strings.SplitSeq(string(res.Stdout), "\n") {
-				kind, name, _ := strings.Cut(line, " ")
-				rows[kind] = append(rows[kind], name)
-			}
-			out.Facts[q.Key()] = CasualtiesFact{Managed: rows["managed"], Explicit: rows["explicit"],
-				Automatic: rows["automatic"], Obsolete: rows["obsolete"], Directories: rows["directory"]}
+		call := fmt.Sprintf("cf_casualties %s %s %s", word(q.Name), flag(q.Auto), flag(q.Purge))
+		r.add("what depends on "+q.Name, q.script(call), func(res Result, out *plan.Reading) error {
+			out.Facts[q.Key()] = parseCasualties(string(res.Stdout))
 			return nil
 		})
 	}
+	if len(installs) > 0 {
+		r.compileInstalls(installs)
+	}
+}
+
+// compileInstalls asks about all installations in one item, so that it can start the package manager once.
+func (r *reader) compileInstalls(qs []Casualties) {
+	call := "cf_each_displaced"
+	for _, q := range qs {
+		call += " " + word(q.Name) + " " + word(q.Version)
+	}
+	r.add("what new packages displace", qs[0].script(call), func(res Result, out *plan.Reading) error {
+		rest := string(res.Stdout)
+		for _, q := range qs {
+			var own string
+			own, rest, _ = strings.Cut(rest, "#end\n")
+			out.Facts[q.Key()] = parseCasualties(own)
+		}
+		return nil
+	})
+}
+
+func (q Casualties) script(call string) string {
+	return "cf_state=$cf_root" + word(path.Join("/var/lib/clusterform", q.Configuration)) + "\n" + call
+}
+
+func parseCasualties(text string) CasualtiesFact {
+	rows := map[string][]string{}
+	for line := range strings.SplitSeq(text, "\n") {
+		kind, name, _ := strings.Cut(line, " ")
+		rows[kind] = append(rows[kind], name)
+	}
+	return CasualtiesFact{Managed: rows["managed"], Explicit: rows["explicit"], Automatic: rows["automatic"],
+		Obsolete: rows["obsolete"], Directories: rows["directory"]}
 }

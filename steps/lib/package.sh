@@ -221,6 +221,41 @@ cf_displaced() {
   done
 }
 
+# cf_each_displaced NAME VERSION...: cf_displaced for each pair, and a line that ends its answer. Apt takes seconds
+# to start on a slow host, so it is asked about single packages only if all together displace something.
+cf_each_displaced() {
+  cf_packager
+  if [ "$cf_i" = apt ] && [ $# -gt 2 ] && (cf_displace_nothing "$@"); then return 0; fi
+  while [ $# -gt 0 ]; do
+    (cf_displaced "$1" "$2")
+    echo '#end'
+    shift 2
+  done
+}
+
+# cf_displace_nothing NAME VERSION...: whether apt can install all of these without a removal. Those that it doesn't
+# know don't count: their repository comes with the same run. It needs a shell of its own.
+cf_displace_nothing() {
+  set -f
+  cf_l=
+  while [ $# -gt 0 ]; do
+    cf_l="$cf_l $1${2:+=$(cf_apt_version "$1" "$2")}"
+    shift 2
+  done
+  # shellcheck disable=SC2086 # names and versions have no blanks
+  if ! cf_o=$(LC_ALL=C apt-get -s -q -o Debug::NoLocking=1 install $cf_l 2>&1); then
+    cf_u=" $(printf '%s\n' "$cf_o" | sed -n -e 's/^E: Unable to locate package //p' \
+      -e "s/^E: Package '\(.*\)' has no installation candidate/\1/p" \
+      -e "s/^E: Version '.*' for '\(.*\)' was not found/\1/p" | tr '\n' ' ')"
+    for cf_q in $cf_l; do
+      case $cf_u in *" ${cf_q%%=*} "*) ;; *) set -- "$@" "$cf_q" ;; esac
+    done
+    [ $# -gt 0 ] || return 0
+    cf_o=$(LC_ALL=C apt-get -s -q -o Debug::NoLocking=1 install "$@" 2>&1) || return 1
+  fi
+  ! printf '%s\n' "$cf_o" | grep -q -e '^Remv ' -e '^Purg '
+}
+
 # cf_purged NAME TEST...: the directories that the package's script names after rm -r, if they have
 # files that pass the tests of find.
 cf_purged() {
