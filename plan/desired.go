@@ -26,6 +26,8 @@ type Desired struct {
 	// instances and hosts that they no longer name. A block that was itself removed protects
 	// nothing.
 	Protected []Protected
+	// Allowed has the dangers that each block accepts, by Addr.Block. It has a key for every block that could.
+	Allowed map[string][]string
 	// Orphan returns the spec that removes an owned object whose block is gone, nil for a kind
 	// that needs no removal.
 	Orphan func(Orphan) Spec

@@ -73,8 +73,8 @@ func (e Effect) String() string {
 // contents of a directory. It is a value and performs no I/O.
 type EffectFinder interface {
 	// Effects is called again once the facts that it asked the Inquiry for are read. If they can't be
-	// read, its last result counts, and the plan notes the hosts that didn't answer. If a loss is likely
-	// without them, it must return an effect that needs consent.
+	// read, its last result counts as Assumed, and the plan notes the hosts that didn't answer. If a loss is
+	// likely without them, it must return an effect that needs consent.
 	Effects(q *Inquiry, lane string) []Effect
 }
 

@@ -74,15 +74,32 @@ type Inquiry struct {
 	// Beyond has the lanes that are read for FactsBeyond.
 	Beyond map[string]bool
 
-	memo map[string]any
+	memo map[string]memo
+	// vain has the lanes that were asked in vain within Unanswered, late those with an answer that timed out.
+	vain, late map[string]bool
 }
 
-// Facts returns the facts of a lane, and whether they answer the queries.
+// memo is a result of Once, with the lanes that it has asked in vain.
+type memo struct {
+	value any
+	vain  []string
+}
+
+// Expirer is a fact that may only say that its query took too long.
+type Expirer interface{ TimedOut() bool }
+
+// Facts returns the facts of a lane, and whether they answer the queries. An answer that has timed out is among
+// them, but its query counts as asked in vain.
 func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
 	f, all := q.Known[lane], true
 	for _, x := range qs {
-		if _, known := f[x.Key()]; !known {
-			all, q.Missing[lane] = false, append(q.Missing[lane], x)
+		fact, known := f[x.Key()]
+		if !known {
+			all = false
+			q.Reject(lane, x)
+		} else if e, expires := fact.(Expirer); expires && e.TimedOut() {
+			mark(&q.late, lane)
+			mark(&q.vain, lane)
 		}
 	}
 	return f, all
@@ -91,26 +108,37 @@ func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
 // FactsBeyond is like Facts, and also reads a host that -limit or -target leaves out. That host may be
 // down without failing the plan.
 func (q *Inquiry) FactsBeyond(lane string, qs ...Query) (Facts, bool) {
-	if q.Beyond == nil {
-		q.Beyond = map[string]bool{}
-	}
-	q.Beyond[lane] = true
+	mark(&q.Beyond, lane)
 	return q.Facts(lane, qs...)
 }
 
 // Reject records that a finder can't use the answer to a query, as if there were none.
-func (q *Inquiry) Reject(lane string, x Query) { q.Missing[lane] = append(q.Missing[lane], x) }
+func (q *Inquiry) Reject(lane string, x Query) {
+	q.Missing[lane] = append(q.Missing[lane], x)
+	mark(&q.vain, lane)
+}
+
+// TimedOut reports whether a finder has asked for an answer of a lane that timed out.
+func (q *Inquiry) TimedOut(lane string) bool { return q.late[lane] }
 
 // Unanswered calls find, and returns the sorted lanes that it has asked in vain.
 func (q *Inquiry) Unanswered(find func()) []string {
-	earlier, own := q.Missing, map[string][]Query{}
-	q.Missing = own
+	earlier := q.vain
+	q.vain = nil
 	find()
-	q.Missing = earlier
-	for lane, queries := range own {
-		q.Missing[lane] = append(q.Missing[lane], queries...)
+	own := slices.Sorted(maps.Keys(q.vain))
+	q.vain = earlier
+	mark(&q.vain, own...)
+	return own
+}
+
+func mark(set *map[string]bool, lanes ...string) {
+	for _, lane := range lanes {
+		if *set == nil {
+			*set = map[string]bool{}
+		}
+		(*set)[lane] = true
 	}
-	return slices.Sorted(maps.Keys(own))
 }
 
 // Transitions returns those of the planned changes that have the type T.
@@ -138,13 +166,17 @@ func (q *Inquiry) Owned(name, owner string) string {
 	return fmt.Sprintf("%s of the configuration %q", name, owner)
 }
 
-// Once computes a value from the facts once for all finders that ask with this key.
+// Once computes a value from the facts once for all finders that ask with this key. Each of them misses the answers
+// that compute has missed.
 func (q *Inquiry) Once(key string, compute func() any) any {
 	if q.memo == nil {
-		q.memo = map[string]any{}
+		q.memo = map[string]memo{}
 	}
-	if _, done := q.memo[key]; !done {
-		q.memo[key] = compute()
+	m, done := q.memo[key]
+	if !done {
+		m.vain = q.Unanswered(func() { m.value = compute() })
+		q.memo[key] = m
 	}
-	return q.memo[key]
+	mark(&q.vain, m.vain...)
+	return m.value
 }

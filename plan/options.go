@@ -1,9 +1,6 @@
 package plan
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Options say which plan to make.
 type Options struct {
@@ -20,7 +17,7 @@ type Options struct {
 	Forget []string
 	// Destroy plans the removal of everything the configuration owns.
 	Destroy bool
-	// Allow names dangers that this run agrees to, of Dangers.
+	// Allow has the consents of this run; see ParseConsent.
 	Allow []string
 	// Force lets changes cancel those that others are making to the same object, instead of waiting.
 	Force bool
@@ -47,12 +44,6 @@ type Options struct {
 	Now func() time.Time
 }
 
-// Dangers returns all values of Options.Allow.
-func Dangers() []string {
-	return []string{AllowKills, AllowInUse, AllowDataLoss, AllowAccess, AllowDrops, AllowTakeover, AllowReruns,
-		AllowShrink}
-}
-
 func (o Options) Emit(e Event) {
 	if o.Events == nil {
 		return
@@ -74,42 +65,3 @@ func (o Options) Workers() int {
 
 // Partial reports whether the plan is of a part of what is declared.
 func (o Options) Partial() bool { return len(o.Targets)+len(o.Limit) > 0 }
-
-// AllowKills is the value of Options.Allow that permits a run to kill tasks.
-const AllowKills = "kills"
-
-// AllowsKills reports whether the run may kill tasks, whatever the blocks say.
-func (o Options) AllowsKills() bool { return o.Destroy || slices.Contains(o.Allow, AllowKills) }
-
-// RefusesKills reports whether a change would end tasks without consent.
-func (o Options) RefusesKills(c Change) bool {
-	return c.Risk.Level == Kills && c.Risk.Tasks > 0 && !c.Agreed && !o.AllowsKills()
-}
-
-// AllowInUse is the value of Options.Allow that permits a run to end things that are in use.
-const AllowInUse = "in-use"
-
-// AllowReruns is the value of Options.Allow that permits this.
-const AllowReruns = "reruns"
-
-// AllowShrink is the value of Options.Allow that permits a run to remove many hosts that a source
-// no longer lists.
-const AllowShrink = "shrink"
-
-// These values of Options.Allow permit effects; see Effect.Needs.
-const (
-	AllowDataLoss = "data-loss" // delete data, or go on without it
-	AllowAccess   = "access"    // open, close or expose an address
-	AllowDrops    = "drops"     // drop a setting that the configuration lacks
-	AllowTakeover = "takeover"  // change or remove what another tool or configuration made
-)
-
-// RefusedEffects returns the effects of a change that need a consent which the run doesn't give.
-func (o Options) RefusedEffects(c Change) []Effect {
-	if !c.IsChange() {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(c.Effects), func(e Effect) bool {
-		return e.Needs == "" || slices.Contains(o.Allow, e.Needs)
-	})
-}

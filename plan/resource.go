@@ -28,7 +28,9 @@ type Addr string
 
 // Parts splits an address at its dots. Each part keeps the key of its instance, and dots within
 // a key don't count.
-func (a Addr) Parts() []string {
+func (a Addr) Parts() []string { return splitOutsideKeys(string(a), '.') }
+
+func splitOutsideKeys(a string, separator byte) []string {
 	var parts []string
 	start, quoted, depth := 0, false, 0
 	for i := 0; i < len(a); i++ {
@@ -42,12 +44,12 @@ func (a Addr) Parts() []string {
 			depth++
 		case c == ']':
 			depth--
-		case c == '.' && depth == 0:
-			parts = append(parts, string(a[start:i]))
+		case c == separator && depth == 0:
+			parts = append(parts, a[start:i])
 			start = i + 1
 		}
 	}
-	return append(parts, string(a[start:]))
+	return append(parts, a[start:])
 }
 
 // WithoutKey is a part of an address without the key of its instance.

@@ -23,3 +23,19 @@ func TestLateOutput(t *testing.T) {
 		}
 	})
 }
+
+func TestLimitOutputs(t *testing.T) {
+	t.Parallel()
+	eachShell(t, func(t *testing.T, sh []string) {
+		var m Message
+		m.LimitOutputs(time.Second)
+		slow, patient := Output{Script: "sleep 20"}, Output{Script: "sleep 2", Timeout: time.Minute}
+		got := askVars(t, sh, m.Vars, nil, "", slow, patient).Facts
+		if f, _ := slow.In(got); !f.TimedOut() {
+			t.Errorf("a command with the default limit: %+v", f)
+		}
+		if f, _ := patient.In(got); f.TimedOut() {
+			t.Errorf("a command with its own limit: %+v", f)
+		}
+	})
+}

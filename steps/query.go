@@ -328,6 +328,9 @@ type OutputFact struct {
 	Late bool
 }
 
+// TimedOut implements plan.Expirer.
+func (f OutputFact) TimedOut() bool { return f.Late }
+
 // String is what the command printed, for people.
 func (f OutputFact) String() string {
 	return strings.ToValidUTF8(strings.TrimSpace(string(f.Stdout)), "\uFFFD")
@@ -428,6 +431,9 @@ type HTTPFact struct {
 	// for example after a failed TLS handshake.
 	Unsent bool
 }
+
+// TimedOut implements plan.Expirer.
+func (f HTTPFact) TimedOut() bool { return f.Late }
 
 // TCP sends Send to an address as seen from the host, and reads what comes back
 // until the other side closes, at most 64 kB. With an empty Send it only

@@ -311,15 +311,27 @@ func seconds(d time.Duration) string {
 	return strconv.Itoa(int(math.Ceil(d.Seconds())))
 }
 
+// LimitOutputs replaces OutputTimeout for the queries of a message.
+func (m *Message) LimitOutputs(limit time.Duration) {
+	if m.Vars == nil {
+		m.Vars = map[string]string{}
+	}
+	m.Vars["cf_output_limit"] = seconds(limit)
+}
+
 func (r *reader) compileOutputs() {
 	for _, q := range asked[Output](r) {
-		limit := cmp.Or(q.Timeout, OutputTimeout)
+		limit := `"${cf_output_limit:-` + seconds(OutputTimeout) + `}"`
+		if q.Timeout != 0 {
+			limit = seconds(q.Timeout)
+		}
 		if strings.ContainsRune(q.Script, 0) {
 			r.err = fmt.Errorf("a command contains a NUL byte")
 			return
 		}
 		var got OutputFact
-		r.addHere("the output of a command", "cf_output "+seconds(limit)+" "+Quote(q.Script), func(res Result, _ *plan.Reading) error {
+		script := "cf_output " + limit + " " + Quote(q.Script)
+		r.addHere("the output of a command", script, func(res Result, _ *plan.Reading) error {
 			got = OutputFact{Status: res.Status, Stdout: append([]byte{}, res.Stdout...), Stderr: append([]byte{}, res.Stderr...)}
 			return nil
 		})

@@ -144,7 +144,40 @@ func TestAcceptanceHostData(t *testing.T) {
 	suite.On(t, s, "h1", "echo theirs >/opt/own/upload")
 	suite.Must(t, d, 7, "apply", "-rollback", "-auto-approve")
 	back()
-	apply(7, "deletes /opt/own: .*: upload")
+	apply(7, "deletes /opt/own: .*: upload", "-allow=data-loss:archive.own ", `lifecycle { allow = \["data-loss"\] }`)
+	consentForOneThing(t, d)
+	slowHostLosesNothing(t, s, d)
 	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	suite.Want(t, suite.On(t, s, "h1", "cat /opt/own.removed/upload"), "^theirs")
+}
+
+// consentForOneThing begins and ends with a plan in which archive.own loses a file.
+func consentForOneThing(t *testing.T, d harness.Dir) {
+	suite.Must(t, d, 0, "plan", "-allow=data-loss:archive.own")
+	suite.Must(t, d, 7, "plan", "-allow=data-loss:archive.shared")
+	suite.Want(t, suite.Must(t, d, 7, "plan", "-allow=data-loss:archive.onw").Stderr, "Consent matches nothing")
+	back := suite.Edit(t, d, "more.cf.hcl", `"own" {`, `"own" {
+  lifecycle { allow = ["data-loss"] }`)
+	suite.Must(t, d, 0, "plan")
+	back()
+}
+
+// hangingFind makes searches in /opt/own hang until /run/slow is gone, for ten minutes at most.
+const hangingFind = `cat >/usr/local/bin/find <<'E'
+#!/bin/sh
+case "$PWD $*" in */opt/own*) for _ in $(seq 600); do [ ! -e /run/slow ] || sleep 1; done ;; esac
+exec /usr/bin/find "$@"
+E
+chmod 755 /usr/local/bin/find && touch /run/slow`
+
+// slowHostLosesNothing needs a plan that searches /opt/own.
+func slowHostLosesNothing(t *testing.T, s *lab.State, d harness.Dir) {
+	suite.On(t, s, "h1", hangingFind)
+	r := suite.Must(t, d, 5, "plan", "-read-timeout=15s")
+	suite.On(t, s, "h1", "rm /run/slow /usr/local/bin/find")
+	said := strings.Join(strings.Fields(r.Stdout+r.Stderr), " ")
+	suite.Want(t, said, `archive\.own\. h1: .*timed out`, "Plan again")
+	if strings.Count(said, "Error:") != 1 || strings.Contains(said, "-allow=") || strings.Contains(said, "deletes") {
+		t.Errorf("want one error, and no loss: %s", r)
+	}
 }

@@ -158,7 +158,7 @@ func (h *kubernetesHistory) arrive(name string, needed bool) {
 	}
 }
 
-var askedConsent = regexp.MustCompile(`add -allow=([a-z,-]+)`)
+var askedConsent = regexp.MustCompile(`-allow=([a-z-]+):`)
 
 // run returns the consent that a command needed.
 func (h *kubernetesHistory) run(args ...string) (consent string) {
@@ -168,7 +168,7 @@ func (h *kubernetesHistory) run(args ...string) (consent string) {
 		h.compare(nil, "")
 		var all []string
 		for _, match := range askedConsent.FindAllStringSubmatch(r.Stdout, -1) {
-			all = append(all, strings.Split(match[1], ",")...)
+			all = append(all, match[1])
 		}
 		slices.Sort(all)
 		consent = strings.Join(slices.Compact(all), ",")

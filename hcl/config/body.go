@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -16,7 +17,8 @@ import (
 // metaAttrs are the arguments every block takes besides its own.
 var metaAttrs = []string{"for_each", "count", "depends_on", "on"}
 
-var lifecycleSchema = &hcl.BodySchema{Attributes: []hcl.AttributeSchema{{Name: "prevent_destroy"}, {Name: "ignore_changes"}}}
+var lifecycleSchema = &hcl.BodySchema{Attributes: []hcl.AttributeSchema{
+	{Name: "prevent_destroy"}, {Name: "ignore_changes"}, {Name: "allow"}}}
 
 // block decodes an ssh, host or provider block.
 func (d *decoder) block(hb *hcl.Block) {
@@ -140,6 +142,9 @@ func (d *decoder) lifecycle(nb *hcl.Block, b *Block) (bad bool) {
 	if a := content.Attributes["prevent_destroy"]; a != nil {
 		bad = !d.literal(a, &b.Meta.PreventDestroy) || bad
 	}
+	if a := content.Attributes["allow"]; a != nil {
+		bad = !d.allow(a, &b.Meta) || bad
+	}
 	a := content.Attributes["ignore_changes"]
 	if a == nil {
 		return bad
@@ -166,6 +171,22 @@ func (d *decoder) lifecycle(nb *hcl.Block, b *Block) (bad bool) {
 		b.Meta.IgnoreChanges = append(b.Meta.IgnoreChanges, name)
 	}
 	return bad
+}
+
+// allow decodes the dangers that a block accepts, and reports whether they are valid.
+func (d *decoder) allow(a *hcl.Attribute, m *Meta) bool {
+	if !d.literal(a, &m.Allow) {
+		return false
+	}
+	known := plan.ResourceDangers()
+	for _, danger := range m.Allow {
+		if !slices.Contains(known, danger) {
+			d.errorf(Range(a.Expr.Range()), "Unknown danger in allow", "A block can allow %s, but not %q.%s",
+				strings.Join(known, ", "), danger, diag.DidYouMean(danger, known))
+			return false
+		}
+	}
+	return true
 }
 
 // body decodes the content of a block or of a nested block.

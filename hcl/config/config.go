@@ -123,6 +123,7 @@ type Meta struct {
 	DependsOn      []Reference
 	PreventDestroy bool
 	IgnoreChanges  []string
+	Allow          []string // of plan.ResourceDangers
 }
 
 // Reference is a reference that is not evaluated: an entry of depends_on.

@@ -35,7 +35,9 @@ func (r *run) desired() *plan.Desired {
 		Checks:     r.checks,
 		HostSource: r.hostSources(),
 		Protected:  r.root.prog.protected("", nil),
+		Allowed:    map[string][]string{},
 	}
+	r.root.prog.allowed("", d.Allowed)
 	for _, p := range r.opts.Providers {
 		if p.Back != nil {
 			d.Back = p.Back
@@ -84,6 +86,18 @@ func (p *program) protected(prefix string, into []plan.Protected) []plan.Protect
 		}
 	}
 	return into
+}
+
+// allowed adds the dangers that each block of a module, and of those it calls, accepts.
+func (p *program) allowed(prefix string, into map[string][]string) {
+	for _, it := range p.items {
+		if it.child != nil && !it.call.External() {
+			it.child.allowed(prefix+it.name+".", into)
+		}
+		if it.kind == blockItem {
+			into[prefix+it.name] = it.meta().Allow
+		}
+	}
 }
 
 // settle has the providers relate resources to each other.

@@ -72,9 +72,11 @@ func declared(typ, doc string, k config.Kind, exports map[string]string) *schema
 			add("on", "The host, hosts or host block that it is for", several)
 		}
 		if !k.Given {
-			body.Blocks["lifecycle"] = &schema.BlockSchema{MaxItems: 1, Description: lang.Markdown("Changes that clusterform must not make"), Body: &schema.BodySchema{Attributes: map[string]*schema.AttributeSchema{
+			body.Blocks["lifecycle"] = &schema.BlockSchema{MaxItems: 1, Description: lang.Markdown("Changes that clusterform may or must not make"), Body: &schema.BodySchema{Attributes: map[string]*schema.AttributeSchema{
 				"prevent_destroy": {IsOptional: true, Constraint: schema.LiteralType{Type: cty.Bool}, Description: lang.Markdown("Reject plans that would remove it")},
 				"ignore_changes":  {IsOptional: true, Constraint: schema.List{Elem: anything}, Description: lang.Markdown("Arguments whose changes on the host are left alone")},
+				"allow": {IsOptional: true, Constraint: schema.List{Elem: schema.LiteralType{Type: cty.String}},
+					Description: lang.Markdown("Dangers that every run accepts for this block, as with -allow")},
 			}}}
 		}
 	}

@@ -153,9 +153,9 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 			"Move this data away, then run clusterform apply -rollback.", it.Lane, lost[0]))
 		return
 	}
-	if e, found := w.takeover(p); found {
+	if x, e := w.takeover(p); x != nil {
 		w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration, because that %s. "+
-			"To restore it anyway, run clusterform apply -rollback -allow=%s.", it.Lane, e, e.Needs))
+			"To restore it anyway, run:\n\n  clusterform apply -rollback %s", it.Lane, e, w.p.Flags(x, e.Needs)))
 		return
 	}
 	b := plan.Batch{Into: w.books[it.Lane].into}
@@ -165,7 +165,7 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 		case c.Unsafe() && c.Refusal != nil:
 			w.account(r.diag, it.Lane+" wasn't restored to its last working configuration. "+c.Problem())
 			return
-		case p.Options.RefusesKills(c):
+		case p.OptionsFor(x.Resource).RefusesKills(c):
 			w.account(r.diag, fmt.Sprintf("%s wasn't restored to its last working configuration, because that would end %s.",
 				it.Lane, plan.CountTasks(c.Risk.Tasks)))
 			return
@@ -201,16 +201,16 @@ func (w *walker) restoring(ctx context.Context, r *restore, facts plan.Facts) {
 
 // takeover finds what a way back would take from another configuration without consent. Undoing only this run takes
 // nothing: the other configuration gets back what it had.
-func (w *walker) takeover(back *planner.Plan) (plan.Effect, bool) {
+func (w *walker) takeover(back *planner.Plan) (*planner.Item, plan.Effect) {
 	for _, it := range back.Items {
 		for _, e := range it.Change.Effects {
-			refused := e.Needs == plan.AllowTakeover && !slices.Contains(back.Options.Allow, e.Needs)
+			refused := e.Needs == plan.AllowTakeover && !back.OptionsFor(it.Resource).Allows(e.Needs)
 			if refused && slices.Contains(w.books[it.Lane].older, string(it.Addr)) {
-				return e, true
+				return it, e
 			}
 		}
 	}
-	return plan.Effect{}, false
+	return nil, plan.Effect{}
 }
 
 // restoreEnded takes the result of reading a member or of its way back, and reports the outcome

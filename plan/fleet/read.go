@@ -241,6 +241,9 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			case r.Left[n]:
 				detail += fmt.Sprintf(" It is no longer declared: if it is gone permanently, add -forget=%s.", n)
 			}
+			if d.APIs[n] == nil && ctx.Err() == nil && timedOut(a.err) {
+				detail += " If it is only slow, plan again, or raise -read-timeout."
+			}
 			ds = append(ds, diag.Diagnostic{Severity: sev, Kind: diag.Unreachable, Host: n,
 				Subject: d.HostSource[n].Ptr(),
 				Summary: summary, Detail: detail})
@@ -268,6 +271,12 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 		}
 	}
 	return ds
+}
+
+// timedOut reports whether a lane was reached, and took too long to answer.
+func timedOut(err error) bool {
+	_, unreachable := errors.AsType[*plan.UnreachableError](err)
+	return !unreachable && errors.Is(err, context.DeadlineExceeded)
 }
 
 // ReasonOf says in a sentence why a lane is unreachable.

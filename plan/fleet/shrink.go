@@ -23,7 +23,7 @@ func tooMany(leave, stay int) bool {
 
 // shrunk rejects a plan in which too many hosts of a source leave that source or one of their groups.
 func (r *State) shrunk(d *plan.Desired, o plan.Options) diag.List {
-	if o.Destroy || o.Rollback || slices.Contains(o.Allow, plan.AllowShrink) {
+	if o.Destroy || o.Rollback || o.Allows(plan.AllowShrink) {
 		return nil
 	}
 	departed, known := map[string]plan.MemberRef{}, map[plan.MemberRef]bool{}

@@ -36,12 +36,12 @@ func (p *Plan) postpone(it *Item) {
 
 // unforeseen says why a plan would have refused a blind change, if the API had answered as it does now. The change
 // keeps its operations, because they also wait for an API or a cluster that is still starting.
-func (p *Plan) unforeseen(now plan.Change, unannounced []plan.Effect) string {
+func (p *Plan) unforeseen(it *Item, now plan.Change, unannounced []plan.Effect) string {
 	const remedy = ". The plan couldn't tell, because its platform didn't answer. Make a new plan"
 	switch {
 	case now.Unsafe():
 		return now.Problem()
-	case p.Options.RefusesKills(now):
+	case p.OptionsFor(it.Resource).RefusesKills(now):
 		return "it would end " + plan.CountTasks(now.Risk.Tasks) + remedy
 	case len(unannounced) > 0:
 		return "it " + unannounced[0].Name() + remedy

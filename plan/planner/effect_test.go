@@ -46,7 +46,7 @@ func withContents(t *testing.T, contents string) (*FakeWorld, *Desired) {
 func TestLossNeedsConsent(t *testing.T) {
 	w, d := withContents(t, "orders users")
 	const want = "  deletes orders\n  deletes users\n\n" +
-		"Nothing was changed. Copy it first. To accept this for one run, add -allow=data-loss."
+		"Nothing was changed. Copy it first. To accept this for one run, add:\n\n  -allow=data-loss:thing.db"
 	for _, o := range []Options{{}, {Destroy: true}, {Allow: []string{AllowKills, AllowInUse}}} {
 		_, ds := planner.Make(t.Context(), d, w, o)
 		if !ds.HasErrors() || ds[0].Kind != diag.Refused || !strings.HasSuffix(ds[0].Detail, want) {

@@ -21,6 +21,20 @@ func (it *Item) findEffects(q *plan.Inquiry) []plan.Effect {
 	return found
 }
 
+// watchEffects is like findEffects, and marks the effects of finders that missed answers. It also returns the
+// lanes that they have asked in vain.
+func (p *Plan) watchEffects(q *plan.Inquiry, it *Item) (all []plan.Effect, unread []string) {
+	unread = q.Unanswered(func() {
+		for _, finder := range it.Change.Finders {
+			var found []plan.Effect
+			silent := p.watch(q, func() { found = finder.Effects(q, it.Lane) })
+			all = append(all, assumed(found, silent)...)
+			it.missed(silent)
+		}
+	})
+	return all, unread
+}
+
 // unchecked returns the note for a change whose finders got no answer from some lanes.
 func (p *Plan) unchecked(lanes []string) []string {
 	hosts := slices.DeleteFunc(lanes, func(lane string) bool {
@@ -53,45 +67,59 @@ func (p *Plan) planned() (out []plan.Planned) {
 	return out
 }
 
-func (p *Plan) jointEffects(q *plan.Inquiry) map[string][]plan.Effect {
-	all := map[string][]plan.Effect{}
+// jointEffects returns the effects that no change has alone, and the lanes that their finders missed, both by key.
+func (p *Plan) jointEffects(q *plan.Inquiry) (map[string][]plan.Effect, map[string]map[string]string) {
+	all, missed := map[string][]plan.Effect{}, map[string]map[string]string{}
 	for _, find := range p.declared.Effects {
-		for key, effects := range find(q) {
-			all[key] = append(all[key], effects...)
+		var found map[string][]plan.Effect
+		silent := p.watch(q, func() { found = find(q) })
+		for key, effects := range found {
+			all[key] = append(all[key], assumed(effects, silent)...)
+			if len(silent) > 0 {
+				missed[key] = silent
+			}
 		}
 	}
-	return all
+	return all, missed
 }
 
 // losses refuses changes with effects that need a consent which the run doesn't give.
 func (p *Plan) losses() diag.List {
 	var ds diag.List
 	for _, it := range p.Items {
-		refused := p.Options.RefusedEffects(it.Change)
-		if len(refused) == 0 || it.Change.Refusal != nil {
+		if len(it.Change.Effects) == 0 || it.Change.Refusal != nil {
 			continue
+		}
+		refused := p.OptionsFor(it.Resource).RefusedEffects(it.Change)
+		if len(refused) == 0 {
+			continue
+		}
+		var texts []string
+		for _, e := range refused {
+			texts = append(texts, e.String())
 		}
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Change needs consent", Within: it.Within,
 			Host: it.HostName(), Subject: it.Source.Ptr(),
 			Detail: fmt.Sprintf("The change of %s on %s\n%s\nNothing was changed. %s",
-				it.Addr, it.Where(), listEffects(refused), remedies(refused))})
+				it.Addr, it.Where(), indented(texts, " (the plan lists all)"), p.remedies(it, refused))})
 	}
 	return ds
 }
 
-func listEffects(effects []plan.Effect) string {
+// indented lists the first of some texts, a line each. The hint follows the number of the others.
+func indented(texts []string, hint string) string {
 	var b strings.Builder
-	for _, e := range effects[:min(len(effects), listedEffects)] {
-		fmt.Fprintf(&b, "  %s\n", e)
+	for _, text := range texts[:min(len(texts), listedEffects)] {
+		fmt.Fprintf(&b, "  %s\n", text)
 	}
-	if rest := len(effects) - listedEffects; rest > 0 {
-		fmt.Fprintf(&b, "  and %d more (the plan lists all)\n", rest)
+	if rest := len(texts) - listedEffects; rest > 0 {
+		fmt.Fprintf(&b, "  and %d more%s\n", rest, hint)
 	}
 	return b.String()
 }
 
 // remedies says how to avoid effects, and how to accept them.
-func remedies(effects []plan.Effect) string {
+func (p *Plan) remedies(it *Item, effects []plan.Effect) string {
 	var sentences, dangers []string
 	for i, e := range effects {
 		if i < listedEffects && e.Remedy != "" && !slices.Contains(sentences, e.Remedy) {
@@ -101,6 +129,5 @@ func remedies(effects []plan.Effect) string {
 			dangers = append(dangers, e.Needs)
 		}
 	}
-	accept := fmt.Sprintf("To accept this for one run, add -allow=%s.", strings.Join(dangers, ","))
-	return strings.Join(append(sentences, accept), " ")
+	return strings.Join(append(sentences, p.howToAccept(it, dangers...)), " ")
 }

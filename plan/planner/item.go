@@ -48,6 +48,9 @@ type Item struct {
 	departs bool
 	// taken are the operations that it took over from the removal of its predecessor.
 	taken []plan.Operation
+	// silent says by lane why its finders got no answer. usersUnread: some of its users are unknown for that reason.
+	silent      map[string]string
+	usersUnread bool
 }
 
 // Path is that of the file or directory an item is about, "" for anything else.
@@ -156,10 +159,10 @@ func (p *Plan) Renew(it *Item) string {
 	unannounced := p.unannounced(it, now.Effects)
 	switch {
 	case it.Change.Blind:
-		return p.unforeseen(now, unannounced)
+		return p.unforeseen(it, now, unannounced)
 	case now.Refusal != nil:
 		return now.Problem()
-	case p.Options.RefusesKills(now):
+	case p.OptionsFor(it.Resource).RefusesKills(now):
 		return fmt.Sprintf("it would now end %s; the plan said: %s. Make a new plan to see why",
 			plan.CountTasks(now.Risk.Tasks), it.Change.Risk)
 	case !now.IsChange():

@@ -16,13 +16,13 @@ import (
 
 // kills refuses changes that would kill tasks without consent.
 func (p *Plan) kills() diag.List {
-	if p.Options.AllowsKills() {
-		return nil
-	}
 	var ds diag.List
 	for _, it := range p.Items {
 		c := it.Change
 		if !c.IsChange() || c.Risk.Level != plan.Kills || c.Agreed || c.Refusal != nil {
+			continue
+		}
+		if p.OptionsFor(it.Resource).Allows(plan.AllowKills) {
 			continue
 		}
 		at := ""
@@ -34,12 +34,12 @@ func (p *Plan) kills() diag.List {
 		if len(c.Why) > 0 {
 			text += " It changes because " + strings.Join(c.Why, "; ") + "."
 		}
-		text += " Nothing was changed.\n\nAllow it for this run with -allow=kills"
+		text += " Nothing was changed.\n\n" + p.howToAccept(it, plan.AllowKills)
 		if c.Agree != "" {
-			text += ", or permanently: " + c.Agree
+			text += "\n\nThis also accepts it permanently: " + c.Agree + "."
 		}
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Tasks would be lost", Within: it.Within,
-			Host: it.HostName(), Subject: it.Source.Ptr(), Detail: text + "."})
+			Host: it.HostName(), Subject: it.Source.Ptr(), Detail: text})
 	}
 	return ds
 }

@@ -30,7 +30,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 			ds = append(ds, sds...)
 			trial.planApply(rs, nil)
 		}
-		found := slices.Concat(trial.kills(), trial.losses(), trial.harmsApps())
+		found := slices.Concat(trial.consents(), trial.harmsApps())
 		for _, it := range trial.Items {
 			if !it.reacts {
 				found = append(found, it.Refusals()...)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -17,7 +18,7 @@ import (
 // such a host by two signs: another host's ledger names it, from a run that ended well, and
 // objects declared for it already exist.
 func (p *Plan) reruns() diag.List {
-	if p.Options.Destroy || p.Options.Rollback || slices.Contains(p.Options.Allow, plan.AllowReruns) {
+	if p.Options.Destroy || p.Options.Rollback {
 		return nil
 	}
 	again, there := map[string][]*Item{}, map[string]bool{}
@@ -26,7 +27,7 @@ func (p *Plan) reruns() diag.List {
 			continue
 		}
 		c := it.Spec.Claim()
-		if c.Declared.Done && it.Change.IsChange() {
+		if c.Declared.Done && it.Change.IsChange() && !p.OptionsFor(it.Resource).Allows(plan.AllowReruns) {
 			again[it.Lane] = append(again[it.Lane], it)
 		} else if !c.Declared.Done && !c.IsZero() && it.Change.Action == plan.None {
 			there[it.Lane] = true
@@ -41,15 +42,19 @@ func (p *Plan) reruns() diag.List {
 		if by == "" {
 			continue
 		}
-		var names []string
+		var names, flags []string
 		for _, it := range again[lane] {
 			names = append(names, string(it.Addr))
+			flags = append(flags, p.Flags(it, plan.AllowReruns))
 		}
 		first := again[lane][0]
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Commands may run a second time",
 			Within: first.Within, Host: first.HostName(), Subject: first.Source.Ptr(),
-			Detail: fmt.Sprintf("%s has no ledger, but the ledger of %s names it, so it was probably lost. It is unknown whether these commands ran there: %s. Nothing was changed.\n\nRun them with -allow=reruns, for example after the host was reinstalled. With creates or unless, a command can tell whether it must run.",
-				diag.Capitalize(first.Where()), by, diag.Listed(names, 12))})
+			Detail: fmt.Sprintf("%s has no ledger, but the ledger of %s names it, so it was probably lost. "+
+				"It is unknown whether these commands ran there: %s. Nothing was changed.\n\n"+
+				"With creates or unless, a command can tell whether it must run. "+
+				"To run them, for example after the host was reinstalled, add:\n\n  %s",
+				diag.Capitalize(first.Where()), by, diag.Listed(names, 12), strings.Join(flags, " "))})
 	}
 	return ds
 }

@@ -67,6 +67,8 @@ type Plan struct {
 	listed  *roster
 	pending map[string][]string // who has to react to earlier runs, see pendingTriggers
 	differs plan.Baseline       // see Plan.Baseline
+	spread  map[plan.Addr]bool  // see narrowest
+	silent  map[string]string   // the reasons that unanswered has reported
 
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
@@ -108,7 +110,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		ds = append(ds, sds...)
 		ds = append(ds, p.planBack(ctx, kept)...)
 		ds = append(ds, p.inquire(ctx)...)
-		return p, append(ds, p.prove()...)
+		return p, p.prove(ds)
 	}
 	if !o.Destroy {
 		ds = append(ds, p.settle(ctx)...)
@@ -135,13 +137,12 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		p.checkPredecessors(ctx)
 	}
 	ds = append(ds, p.inquire(ctx)...)
-	return p, append(ds, p.prove()...)
+	return p, p.prove(ds)
 }
 
 // prove checks the whole plan once its items are decided: it refuses what must not happen, and
-// simulates the rollouts step by step.
-func (p *Plan) prove() diag.List {
-	var ds diag.List
+// simulates the rollouts step by step. It adds to the diagnostics so far.
+func (p *Plan) prove(ds diag.List) diag.List {
 	for lane, err := range p.Read.Errs {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
@@ -164,9 +165,9 @@ func (p *Plan) prove() diag.List {
 	p.departuresFirst()
 	p.repairsFirst()
 	ds = append(ds, p.rollouts()...)
-	ds = append(ds, p.kills()...)
-	ds = append(ds, p.inUse()...)
-	ds = append(ds, p.losses()...)
+	ds = append(ds, p.unmatchedConsents()...)
+	ds = append(ds, p.consents()...)
+	ds = p.withoutRepeats(ds)
 	ds = append(ds, p.reruns()...)
 	ds = append(ds, p.refusedLater(ds)...)
 	p.Lanes = slices.DeleteFunc(slices.Clone(p.Read.Lanes), func(lane string) bool {

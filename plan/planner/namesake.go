@@ -42,7 +42,7 @@ func (p *Plan) namesakes() diag.List {
 }
 
 func (p *Plan) mayHaveNamesake() bool {
-	return p.declared.Unnamed && p.declared.Origin != nil && !slices.Contains(p.Options.Allow, plan.AllowTakeover)
+	return p.declared.Unnamed && p.declared.Origin != nil && !p.Options.Allows(plan.AllowTakeover)
 }
 
 // severalOrigins is recorded once two origins have written a ledger. It differs from both, so a run that

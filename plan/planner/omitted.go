@@ -14,6 +14,9 @@ import (
 // A plan with -target or -limit leaves out removals, and so the predecessors of its resources. Most of these can keep
 // running until a whole plan removes them. One with data or a schedule can't.
 
+var dataElsewhere = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When: "A new app with volumes starts while another platform, on which it may have data, doesn't answer."}
+
 // checkPredecessors guards the start of objects whose predecessors the plan leaves out or can't read.
 func (p *Plan) checkPredecessors(ctx context.Context) {
 	starting := slices.DeleteFunc(slices.Clone(p.Items), func(it *Item) bool { return !it.startsBeside() })
@@ -38,9 +41,9 @@ func (p *Plan) checkPredecessors(ctx context.Context) {
 			continue
 		}
 		if why := it.blindSpot(slices.Concat(it.Predecessors, omitted[it]), facts, unreachable); why != "" {
-			it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.LeavesBehind,
-				Object: "any data that it has elsewhere", Detail: why, Needs: plan.AllowDataLoss,
-				Remedy: "It would start with empty volumes. Apply when the other platforms answer."})
+			effect := dataElsewhere.On("any data that it has elsewhere", why,
+				"It would start with empty volumes. Apply when the other platforms answer.")
+			it.Change.Effects = append(it.Change.Effects, effect.Assumed(why))
 		}
 	}
 }
@@ -131,15 +134,16 @@ func (p *Plan) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts)
 		it.Entry.Fill(&in)
 	}
 	whole := it.Compare(in)
-	refused := func(c plan.Change) bool { return c.Refusal != nil || len(p.Options.RefusedEffects(c)) > 0 }
-	return refused(it.removalOf(old, facts)) || whole.Refusal != nil || len(whole.Ops) > len(it.Change.Ops)
+	removal := it.removalOf(old, facts)
+	refused := removal.Refusal != nil || len(p.OptionsFor(old.Removal).RefusedEffects(removal)) > 0
+	return refused || whole.Refusal != nil || len(whole.Ops) > len(it.Change.Ops)
 }
 
 // losesData reports whether the finders of a predecessor's removal find data that the item would go on without, and
 // the run doesn't allow that. It adds what they need to facts.
 func (p *Plan) losesData(ctx context.Context, it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
 	removal := &Item{Resource: old.Removal, Change: it.removalOf(old, facts)}
-	if len(removal.Change.Finders) == 0 || slices.Contains(p.Options.Allow, plan.AllowDataLoss) {
+	if len(removal.Change.Finders) == 0 || p.OptionsFor(old.Removal).Allows(plan.AllowDataLoss) {
 		return false
 	}
 	planned := append(p.planned(), plan.Planned{Resource: removal.Resource, Change: removal.Change, Replaced: true})

@@ -49,10 +49,14 @@ func TestStatefulAppDoesNotFleeSilently(t *testing.T) {
 				MustWalk(t, MustMake(t, databaseOn("old", stateful), w, Options{}), w)
 				d := databaseOn("new", stateful)
 				disturb(w, d)
-				_, ds := planner.Make(t.Context(), d, w, Options{Targets: targets})
+				_, ds := planner.Make(t.Context(), d, w, Options{Targets: targets, AllowUnreachable: true})
 				asks := strings.Contains(fmt.Sprint(ds), "any data that it has elsewhere: "+reason)
 				if asks != (stateful && reason != "") {
 					t.Errorf("%q, targets %q, stateful %t: %v", reason, targets, stateful, ds)
+				}
+				_, ds = planner.Make(t.Context(), d, w, Options{Targets: targets})
+				if strings.Contains(fmt.Sprint(ds), "app.db on host new: "+reason) != asks {
+					t.Errorf("%q, targets %q, stateful %t, waiting for answers: %v", reason, targets, stateful, ds)
 				}
 			}
 		}

@@ -40,16 +40,18 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 	users, unknown := map[*Item][]plan.User{}, map[*Item][]string{}
 	effects := map[*Item][]plan.Effect{}
 	var joint map[string][]plan.Effect
+	var jointMissed map[string]map[string]string
 	peeked := map[string]plan.Facts{}
 	for {
 		q := p.inquiry(fates, planned)
 		q.Hosts, q.Known = hosts, maps.Clone(q.Known)
 		maps.Copy(q.Known, peeked)
-		joint = p.jointEffects(q)
+		joint, jointMissed = p.jointEffects(q)
 		for _, it := range ending {
-			users[it], unknown[it] = it.users(q)
-			unread := q.Unanswered(func() { effects[it] = it.findEffects(q) })
-			unknown[it] = append(unknown[it], p.unchecked(unread)...)
+			it.silent, it.usersUnread = nil, false
+			users[it], unknown[it] = p.users(q, it)
+			found, unread := p.watchEffects(q, it)
+			effects[it], unknown[it] = found, append(unknown[it], p.unchecked(unread)...)
 		}
 		if more := untried(q, tried, p.Read.Answered); len(more) > 0 {
 			ds = append(ds, p.Read.ReadAlso(ctx, more)...)
@@ -70,6 +72,7 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 	for _, it := range p.Items {
 		if len(joint) > 0 && it.Change.IsChange() {
 			it.Change.Effects = slices.Concat(it.Change.Effects, joint[it.Key()])
+			it.missed(jointMissed[it.Key()])
 		}
 	}
 	return ds
@@ -95,14 +98,18 @@ func (p *Plan) inquiry(f fates, planned []plan.Planned) *plan.Inquiry {
 }
 
 // users are those of everything that the item ends; notes say which are unknown.
-func (it *Item) users(q *plan.Inquiry) (all []plan.User, notes []string) {
+func (p *Plan) users(q *plan.Inquiry, it *Item) (all []plan.User, notes []string) {
 	for _, e := range it.Change.Ends {
 		if e.Users == nil {
 			continue
 		}
-		users, unknown := e.Users.Find(q, it.Lane)
+		var users []plan.User
+		var unknown string
+		silent := p.watch(q, func() { users, unknown = e.Users.Find(q, it.Lane) })
 		if all = append(all, users...); unknown != "" {
 			notes = append(notes, fmt.Sprintf("it is unknown who uses %s: %s", e.ID, unknown))
+			it.usersUnread = it.usersUnread || len(silent) > 0
+			it.missed(silent)
 		}
 	}
 	return all, notes
@@ -177,13 +184,10 @@ func (f fates) name(it *Item, users []plan.User) {
 
 // inUse refuses changes that would end something in use without consent.
 func (p *Plan) inUse() diag.List {
-	if slices.Contains(p.Options.Allow, plan.AllowInUse) {
-		return nil
-	}
 	var ds diag.List
 	for _, it := range p.Items {
 		c := it.Change
-		if len(c.UsedBy) == 0 || c.Refusal != nil {
+		if len(c.UsedBy) == 0 || c.Refusal != nil || p.OptionsFor(it.Resource).Allows(plan.AllowInUse) {
 			continue
 		}
 		var what []string
@@ -195,8 +199,9 @@ func (p *Plan) inUse() diag.List {
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Still in use", Within: it.Within,
 			Host: it.HostName(), Subject: it.Source.Ptr(),
 			Detail: fmt.Sprintf("%s on %s would stop or remove %s, which is used by %s. Nothing was changed.\n\n"+
-				"Stop or move these users first, or allow it for this run with -allow=in-use.",
-				it.Addr, it.Where(), strings.Join(what, ", "), diag.Listed(c.UsedBy, 12))})
+				"Stop or move these users first. %s",
+				it.Addr, it.Where(), strings.Join(what, ", "), diag.Listed(c.UsedBy, 12),
+				p.howToAccept(it, plan.AllowInUse))})
 	}
 	return ds
 }

@@ -203,7 +203,7 @@ func (h *lane) lock(ctx context.Context, holder plan.Holder) (same bool, err err
 	}
 	n := len(m.Items)
 	m.Items = append(m.Items, h.lockMessage().Items...)
-	rctx, cancel := withReadTimeout(ctx, qs)
+	rctx, cancel := h.limitRead(ctx, &m, qs)
 	defer cancel()
 	rs, err := h.do(rctx, "taking the lock", []byte(before), m, false, nil)
 	if err != nil {

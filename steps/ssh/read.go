@@ -30,15 +30,20 @@ func (h *lane) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error) 
 // themselves: a file system that hangs must not hang the run.
 const readTimeout = 2 * time.Minute
 
-// withReadTimeout bounds a context by the time that queries may take.
-func withReadTimeout(ctx context.Context, qs []plan.Query) (context.Context, context.CancelFunc) {
-	limit := readTimeout
+// limitRead bounds the commands of a message with queries, and a context by the time that they may take.
+func (h *lane) limitRead(ctx context.Context, m *steps.Message, qs []plan.Query) (context.Context, context.CancelFunc) {
+	set := h.all.o.ReadTimeout
+	if set > 0 {
+		m.LimitOutputs(set)
+	}
+	limit := cmp.Or(set, readTimeout)
 	for _, q := range qs {
 		if o, ok := q.(steps.Output); ok {
-			limit += cmp.Or(o.Timeout, steps.OutputTimeout)
+			limit += cmp.Or(o.Timeout, set, steps.OutputTimeout)
 		}
 	}
-	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("it didn't answer within %s: %w", limit, context.DeadlineExceeded))
+	return context.WithTimeoutCause(ctx, limit,
+		fmt.Errorf("it didn't answer within %s: %w", limit, context.DeadlineExceeded))
 }
 
 func (h *lane) read(ctx context.Context, qs []plan.Query) (plan.Reading, error) {
@@ -124,7 +129,7 @@ func (h *lane) shell(ctx context.Context, qs []plan.Query) (plan.Reading, error)
 		compile = h.seen.CompileRead
 	}
 	m, decode := compile(qs, h.all.paths.Ledger)
-	rctx, cancel := withReadTimeout(ctx, qs)
+	rctx, cancel := h.limitRead(ctx, &m, qs)
 	defer cancel()
 	rs, err := h.do(rctx, fmt.Sprintf("answering %d queries", len(qs)), nil, m, true, nil)
 	if err != nil {

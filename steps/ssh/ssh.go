@@ -45,6 +45,8 @@ type Options struct {
 	Secrets *secret.Set // is told passwords and passphrases; may be nil
 	// Keep leaves connections open for later runs, until they are unused for so long.
 	Keep time.Duration
+	// ReadTimeout replaces the default limits of a read and of its commands, unless it is 0.
+	ReadTimeout time.Duration
 }
 
 // Stats counts what one lane did.

@@ -39,7 +39,8 @@ another run, and that run changed something, it plans once more.
 
 A change that would kill tasks instead of moving them is rejected (exit code 7),
 unless you consent with -allow=kills (also when the plan was saved) or in its block.
-A change that stops or removes something in use needs -allow=in-use.
+A change that stops or removes something in use needs -allow=in-use. Each refusal
+prints the flag for just that change, such as -allow=data-loss:app.db.
 
 With -rollback, it undoes the last rollout. Hosts keep the files, package versions
 and service states that a rollout replaced until the next one begins. apply restores

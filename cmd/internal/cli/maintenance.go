@@ -27,7 +27,8 @@ func (f *maintenanceFlags) register(set *pflag.FlagSet) {
 	f.lockFlags.register(set)
 	set.BoolVar(&f.DryRun, "dry-run", false, "only show the plan")
 	set.BoolVar(&f.expand, "expand", false, "show every step with its operations")
-	set.Func("allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
+	set.Func("allow", "accept a `DANGER` for this run, or with DANGER:ADDRESS for one resource: "+
+		"kills (end tasks that can't be moved), "+
 		"data-loss (move a task away from its data) or in-use (break what depends on the host)", f.accept)
 }
 

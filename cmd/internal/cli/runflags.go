@@ -23,6 +23,7 @@ type hostFlags struct {
 	parallelism int
 	timeout     time.Duration
 	keep        time.Duration
+	readTimeout time.Duration
 	// noCache builds images without the cache. Only image build has this flag.
 	noCache bool
 	// anyway opens a configuration in spite of errors. Only doctor and ssh set it.
@@ -46,6 +47,9 @@ func (h *hostFlags) register(f *pflag.FlagSet) {
 	f.IntVar(&h.parallelism, "parallelism", 64, "work on at most `N` hosts at a time")
 	f.DurationVar(&h.timeout, "timeout", 0, "stop the run after `DURATION`, such as 90s, 10m or 1h30m")
 	f.DurationVar(&h.keep, "keep-connections", 0, "leave connections to hosts open for the next commands, until they are unused for `DURATION`, such as 10m")
+	f.DurationVar(&h.readTimeout, "read-timeout", 0,
+		"wait `DURATION` for a host's facts, and for each command that reads some, instead of 2m and 30s")
+	bound(f, "read-timeout", true)
 	bound(f, "parallelism", false)
 	bound(f, "timeout", true)
 	bound(f, "keep-connections", true)
@@ -79,10 +83,11 @@ func registerLimit(f *pflag.FlagSet, limit *[]string) {
 
 // accept adds dangers, as -allow names them.
 func (p *planFlags) accept(text string) error {
-	for _, word := range strings.Split(text, ",") {
-		if !slices.Contains(plan.Dangers(), word) {
-			return problem("Invalid flag value", "-allow accepts %s, not %q", strings.Join(plan.Dangers(), ", "), word)
-		}
+	words, err := plan.SplitConsents(text)
+	if err != nil {
+		return problem("Invalid flag value", "%s.", err)
+	}
+	for _, word := range words {
 		if !slices.Contains(p.allow, word) {
 			p.allow = append(p.allow, word)
 		}
@@ -98,7 +103,8 @@ func (p *planFlags) registerChange(f *pflag.FlagSet) {
 }
 
 func (p *planFlags) registerAllow(f *pflag.FlagSet) {
-	f.Func("allow", "accept a `DANGER` for this run: kills (end tasks that can't be moved), "+
+	f.Func("allow", "accept a `DANGER` for this run, or with DANGER:ADDRESS for one block or resource: "+
+		"kills (end tasks that can't be moved), "+
 		"in-use (stop or remove something that has users), "+
 		"data-loss (delete data, or go on without it), "+
 		"access (open, close or expose an address), "+
@@ -201,7 +207,7 @@ func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *
 func (a *app) sessionOptions(ctx context.Context, h hostFlags, dir string) run.Options {
 	o := run.Options{Options: a.evaluation(ctx, h.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int,
 		Program: buildName(), NoCache: h.noCache, Anyway: h.anyway}
-	o.Keep = h.keep
+	o.Keep, o.ReadTimeout = h.keep, h.readTimeout
 	if h.input && !h.json && a.interactive() {
 		o.Ask = a.ask
 	}

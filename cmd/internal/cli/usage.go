@@ -57,7 +57,11 @@ func flagProblem(c *cobra.Command, err error) diag.Diagnostic {
 	var unknown *pflag.NotExistError
 	var missing *pflag.ValueRequiredError
 	var invalid *pflag.InvalidValueError
+	var explained diag.List
 	switch {
+	case errors.As(err, &explained):
+		explained[0].Detail += hint
+		return explained[0]
 	case errors.As(err, &unknown):
 		name := unknown.GetSpecifiedName()
 		if s := unknown.GetSpecifiedShortnames(); s != "" {

@@ -36,6 +36,8 @@ type HostOptions struct {
 	Ask func(ctx context.Context, question string, echo bool) (string, error)
 	// Keep leaves connections open for later runs, until they are unused for so long.
 	Keep time.Duration
+	// ReadTimeout is that of ssh.Options.
+	ReadTimeout time.Duration
 }
 
 // SSH are the hosts of a configuration over SSH.
@@ -55,7 +57,8 @@ func SSH(res *eval.Result, o HostOptions) (Hosts, diag.List) {
 		}
 	}
 	left := target(&providers.Host{SSH: res.SSH}, res.Dir)
-	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: left, Prompt: o.Ask, Keep: o.Keep}), ds
+	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: left, Prompt: o.Ask,
+		Keep: o.Keep, ReadTimeout: o.ReadTimeout}), ds
 }
 
 // target takes the connection settings of a host block. Relative paths are

@@ -200,7 +200,7 @@ func TestPlans(t *testing.T) {
 		"an edited file": {lines: three + next, edit: on("w1", editedFiles, printed("/var/lib/kubelet/config.yaml\n")),
 			want: "drops the edits of /var/lib/kubelet/config.yaml", fails: true},
 		"the edits are unknown": {lines: three + next, edit: on("k2", editedFiles, steps.OutputFact{Late: true}),
-			want: "-allow=drops", fails: true},
+			want: "k2: a query timed out", fails: true},
 		"a node of another cluster": {lines: three + old, edit: on("w1", caFile, file("other")),
 			want: "another cluster than k1", fails: true},
 		"the other worker is cordoned": {lines: three + next, want: "allow_kills", fails: true,
