@@ -28,7 +28,9 @@ type Addr string
 
 // Parts splits an address at its dots. Each part keeps the key of its instance, and dots within
 // a key don't count.
-func (a Addr) Parts() []string {
+func (a Addr) Parts() []string { return splitOutsideKeys(string(a), '.') }
+
+func splitOutsideKeys(a string, separator byte) []string {
 	var parts []string
 	start, quoted, depth := 0, false, 0
 	for i := 0; i < len(a); i++ {
@@ -42,12 +44,12 @@ func (a Addr) Parts() []string {
 			depth++
 		case c == ']':
 			depth--
-		case c == '.' && depth == 0:
-			parts = append(parts, string(a[start:i]))
+		case c == separator && depth == 0:
+			parts = append(parts, a[start:i])
 			start = i + 1
 		}
 	}
-	return append(parts, string(a[start:]))
+	return append(parts, a[start:])
 }
 
 // WithoutKey is a part of an address without the key of its instance.
@@ -198,9 +200,9 @@ type Resource struct {
 	// taken over by then. If it fails, all of them are restored. It doesn't run on the way back.
 	Trial bool
 	// Refuse looks at what was read of other lanes when this resource changes,
-	// and says in a full sentence why the plan cannot be carried out; "" where it
+	// and says why the plan cannot be carried out; nil where it
 	// can, or where those lanes were not read. May be nil.
-	Refuse func(facts map[string]Facts) string
+	Refuse func(facts map[string]Facts) *Refusal
 	// Verify returns operations that follow those of a change, and fail it if it brought something
 	// unfit. It is for what no plan can read, such as the files of a download. It is pure, and may be nil.
 	Verify func(Input) []Operation
@@ -226,13 +228,13 @@ type Resource struct {
 }
 
 // AlsoRefuse adds a check to Refuse, with the queries that it needs. Earlier checks come first.
-func (r *Resource) AlsoRefuse(check func(facts map[string]Facts) string, asks ...Query) {
+func (r *Resource) AlsoRefuse(check func(facts map[string]Facts) *Refusal, asks ...Query) {
 	earlier := r.Refuse
 	r.Asks = append(r.Asks, asks...)
-	r.Refuse = func(facts map[string]Facts) string {
+	r.Refuse = func(facts map[string]Facts) *Refusal {
 		if earlier != nil {
-			if why := earlier(facts); why != "" {
-				return why
+			if refusal := earlier(facts); refusal != nil {
+				return refusal
 			}
 		}
 		return check(facts)
