@@ -31,6 +31,9 @@ type Desired struct {
 	Orphan func(Orphan) Spec
 	// Back returns the spec that restores the things that a change replaced; may be nil.
 	Back func(Snapshot) Spec
+	// Disturbs reports whether a change stops, restarts or replaces the claimed object on its lane, under any of
+	// that object's names. Like a finder, it is called again once the facts that it asked for are read. May be nil.
+	Disturbs func(*Inquiry, Planned, Claim) bool
 	// Effects add to the effects of changes.
 	Effects []JointEffects
 	// Gone returns the resources that clean up after a forgotten host; may be nil.

@@ -34,6 +34,8 @@ type Provider struct {
 	// Back makes the spec that restores what a rollout replaced; nil for a provider that leaves
 	// that to another.
 	Back func(plan.Snapshot) plan.Spec
+	// Disturbs is plan.Desired.Disturbs; nil for a provider that leaves that to another.
+	Disturbs func(*plan.Inquiry, plan.Planned, plan.Claim) bool
 	// Effects gets all resources, and returns what finds the effects of several changes together; may be nil.
 	Effects func([]*plan.Resource) plan.JointEffects
 	// Settle gets all resources of a configuration once, to relate those that don't refer to

@@ -286,6 +286,8 @@ func TestAcceptanceZooKeeper(t *testing.T) {
 		}
 	})
 
+	step("a second configuration", secondConfiguration)
+
 	step("one is lost while another is changed", func(c *zkCase) {
 		leads, next := c.leader(), "z3"
 		for _, h := range c.servers {
@@ -407,4 +409,41 @@ func (c *zkCase) leader() string {
 	}
 	c.t.Fatal("no server leads")
 	return ""
+}
+
+// secondConfiguration raises a limit of the servers' unit, under each of its names.
+func secondConfiguration(c *zkCase) {
+	const limits = `service "limits" {
+  on   = [host.z1, host.z2, host.z3]
+  name = %q
+
+  drop_in "limits" { content = "[Service]\nLimitNOFILE=65536\n" }
+}
+`
+	const alias = "/etc/systemd/system/zk.service"
+	for _, h := range c.servers {
+		suite.On(c.t, c.lab, h, "ln -s zookeeper.service "+alias+" && systemctl daemon-reload")
+		defer suite.On(c.t, c.lab, h, "rm "+alias+" && systemctl daemon-reload")
+	}
+	for _, name := range []string{"zookeeper", "zookeeper.service", "zk"} {
+		d := suite.NewConfiguration(c.t, c.lab, "hardening", fmt.Sprintf(limits, name))
+		r := suite.Must(c.t, d, 7, "apply", "-auto-approve", "-allow=takeover")
+		suite.Want(c.t, suite.OneLine(r.Stderr), `zookeeper.main of the configuration "zk", whose members on z1, z2, z3`)
+		suite.Must(c.t, d, 7, "plan", "-limit=z1")
+		suite.Must(c.t, d, 0, "plan", "-limit=z1", "-allow=takeover")
+	}
+
+	// The first configuration rolls a drop-in that the second one only writes.
+	d := suite.NewConfiguration(c.t, c.lab, "hardening", `file "limits" {
+  on      = [host.z1, host.z2, host.z3]
+  path    = "/etc/systemd/system/zookeeper.service.d/limits.conf"
+  content = "[Service]\nLimitNOFILE=65536\n"
+  parents = true
+}
+`)
+	suite.Must(c.t, d, 0, "apply", "-auto-approve")
+	if order := c.apply("a drop-in", nil); len(order) != 3 {
+		c.t.Errorf("restarted %v", order)
+	}
+	suite.Want(c.t, suite.On(c.t, c.lab, "z1", "cat /proc/$(systemctl show -P MainPID zookeeper)/limits"), "files +65536")
 }

@@ -40,6 +40,9 @@ func (r *run) desired() *plan.Desired {
 		if p.Back != nil {
 			d.Back = p.Back
 		}
+		if p.Disturbs != nil {
+			d.Disturbs = p.Disturbs
+		}
 		if p.Effects != nil {
 			d.Effects = append(d.Effects, p.Effects(r.resources))
 		}

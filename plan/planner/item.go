@@ -62,6 +62,14 @@ func (it *Item) Path() string {
 	return id
 }
 
+// claim names the object that an item changes. The ledger knows it even if the spec only goes back, or removes it.
+func (it *Item) claim() plan.Claim {
+	if it.New {
+		return it.Spec.Claim()
+	}
+	return it.Entry.Claim
+}
+
 // forgetGone also drops something from the ledger when it is to be removed but is already gone.
 func (it *Item) forgetGone() {
 	if it.Removal && !it.New && it.Change.Action == plan.None && it.Change.Refusal == nil {

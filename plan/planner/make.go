@@ -58,6 +58,8 @@ type Plan struct {
 
 	// neighbours has, for objects on hosts, another configuration that declares them.
 	neighbours map[claimKey]string
+	// foreignParts has what their ledgers list as parts of members, by host.
+	foreignParts map[string][]memberPart
 	// damaged has the hosts on which the ledger of another configuration can't be read.
 	damaged map[string]bool
 
@@ -107,6 +109,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		_, sds := p.readShared(ctx, p.Desired.Groups)
 		ds = append(ds, sds...)
 		ds = append(ds, p.planBack(ctx, kept)...)
+		ds = append(ds, p.guardMembers(ctx)...)
 		ds = append(ds, p.inquire(ctx)...)
 		return p, append(ds, p.prove()...)
 	}
@@ -134,6 +137,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
 		p.checkPredecessors(ctx)
 	}
+	ds = append(ds, p.guardMembers(ctx)...)
 	ds = append(ds, p.inquire(ctx)...)
 	return p, append(ds, p.prove()...)
 }

@@ -12,14 +12,15 @@ import (
 
 // claimed reports declared objects that another configuration owns. Often that is the same
 // configuration under another name: a second checkout, named after its directory, has its own
-// ledgers and locks, and would make everything again. It also fills p.OtherOwners, p.neighbours
-// and p.damaged.
+// ledgers and locks, and would make everything again. It also fills p.OtherOwners, p.neighbours,
+// p.foreignParts and p.damaged.
 func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	if len(p.Read.Others) == 0 {
 		return nil
 	}
 	owner := map[claimKey]string{}
 	p.neighbours = map[claimKey]string{}
+	p.foreignParts = map[string][]memberPart{}
 	p.damaged = map[string]bool{}
 	var ds diag.List
 	for _, lane := range slices.Sorted(maps.Keys(p.Read.Others)) {
@@ -34,6 +35,7 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 			if l.Name == p.Name {
 				continue
 			}
+			p.noteMembers(lane, l.Name, l.Owned)
 			for _, e := range l.Owned {
 				key := claimKey{lane, e.Kind, e.ID}
 				if !e.Shared && e.Data["absent"] != "true" {
@@ -83,6 +85,15 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	return ds
 }
 
+var (
+	removesSharedMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+		When: "A part of a group's member is removed, and another configuration also declares it."}
+	removesBesideDamage = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+		When: "Something is removed from a host on which the ledger of another configuration is damaged."}
+	undoesShared = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+		When: "A rollback changes something that another configuration also declares."}
+)
+
 // spareNeighbour keeps a removal from taking an object away from another configuration on its host.
 // A member of a group can't just stay, because the others no longer count it, so it needs consent.
 // So does every removal on a host where it is unknown what the others declare.
@@ -92,32 +103,25 @@ func (p *Plan) spareNeighbour(it *Item) {
 	if !it.Removal && !undoes || len(it.Change.Ops) == 0 {
 		return
 	}
-	claim := it.Entry.Claim
-	if it.New { // a rollback brings it back
-		claim = it.Spec.Claim()
-	}
-	takeOver := func(detail, remedy string) {
-		it.Change.Effects = append(it.Change.Effects, plan.Effect{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
-			Object: fmt.Sprintf("the %s %s", claim.Kind, claim.ID), Detail: detail, Remedy: remedy})
-	}
+	c, claim := &it.Change, it.claim()
+	object := fmt.Sprintf("the %s %s", claim.Kind, claim.ID)
 	name := p.neighbours[claimKey{it.Lane, claim.Kind, claim.ID}]
-	if name == "" {
-		removes := it.Removal || it.Change.Action == plan.Delete
-		if removes && p.damaged[it.Lane] && !claim.Shared {
-			takeOver("a configuration whose ledger is damaged may also declare it",
-				"Restore that ledger, or remove it if its configuration is gone.")
-		}
-		return
-	}
 	why := fmt.Sprintf("the configuration %q also declares it", name)
-	if undoes {
-		takeOver(why, "To undo only the other changes, restore the previous configuration, and apply.")
-		return
-	}
-	if it.Entry.Group == "" {
+	switch {
+	case name == "":
+		if removes := it.Removal || c.Action == plan.Delete; removes && p.damaged[it.Lane] && !claim.Shared {
+			c.Effects = append(c.Effects, removesBesideDamage.On(object,
+				"a configuration whose ledger is damaged may also declare it",
+				"Restore that ledger, or remove it if its configuration is gone."))
+		}
+	case undoes:
+		c.Effects = append(c.Effects, undoesShared.On(object, why,
+			"To undo only the other changes, restore the previous configuration, and apply."))
+	case it.Entry.Group == "":
 		it.Spec = forget{it.Entry.Claim, why + ", so it stays"}
 		it.Change = it.Spec.Diff(plan.Input{})
-		return
+	default:
+		c.Effects = append(c.Effects, removesSharedMember.On(object, why+", and loses it",
+			"Declare it in one configuration only."))
 	}
-	takeOver(why+", and loses it", "Declare it in one configuration only.")
 }

@@ -36,7 +36,8 @@ func kinds() []kind {
 
 // Provider returns the provider of ordinary Linux hosts.
 func Provider() providers.Provider {
-	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Orphan) plan.Spec{}, Back: Back, Settle: settle}
+	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Orphan) plan.Spec{}, Back: Back,
+		Disturbs: disturbs, Settle: settle}
 	p.Orphans["service"] = removeService // package daemon defines the block
 	p.Orphans[addedFile] = removeFile
 	for _, k := range kinds() {
