@@ -20,7 +20,8 @@ func TestAcceptanceOperators(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		run  func(*testing.T, *lab.State)
-	}{{"history", historyOfRuns}, {"ssh and exec", commandsOnHosts}, {"inventory", inventoryShrinks}} {
+	}{{"history", historyOfRuns}, {"ssh and exec", commandsOnHosts}, {"inventory", inventoryShrinks},
+		{"removed hosts", removedHosts}} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, s) })
 	}
 }
@@ -130,5 +131,41 @@ file "mark" {
 	suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=shrink")
 	suite.On(t, s, "h2", "test ! -f /etc/mark")
 	suite.Want(t, suite.Must(t, d, 0, "history").Stdout, "hosts to remove: h2, h3")
+	suite.Destroy(t, d)
+}
+
+// removedHosts removes a host after a colleague's apply, and then one that has its own login.
+func removedHosts(t *testing.T, s *lab.State) {
+	const mark = `clusterform { name = "two" }
+host "h1" { address = %q }
+file "mark" {
+  on      = [%s]
+  path    = "/etc/two"
+  content = "1"
+}
+`
+	d := suite.NewDir(t, nil)
+	apply := func(code int, user, on, h2 string) string {
+		login, _, _ := strings.Cut(harness.HostsHCL(s, user, true), "\nhost ")
+		suite.Write(t, d, "main.cf.hcl", login+h2+fmt.Sprintf(mark, suite.Address(t, s, "h1"), on))
+		return suite.Must(t, d, code, "apply", "-auto-approve").Stderr
+	}
+	h2 := func(login string) string {
+		return fmt.Sprintf("host \"h2\" {\naddress = %q\n%s}\n", suite.Address(t, s, "h2"), login)
+	}
+
+	apply(0, lab.UserOps, "host.h1, host.h2", h2(""))
+	const deny = "/etc/ssh/sshd_config.d/deny.conf" // from now on, the key isn't that of the colleague
+	suite.On(t, s, "h2", "echo DenyUsers "+lab.UserOps+" >"+deny+"; systemctl restart ssh")
+	defer suite.On(t, s, "h2", "rm "+deny+"; systemctl restart ssh")
+	apply(0, "root", "host.h1", "")
+	suite.On(t, s, "h2", "test ! -f /etc/two")
+
+	own := h2(fmt.Sprintf("user = %q\nsudo_password = trimspace(file(%q))\n", lab.UserOpsPassword, s.PasswordFile))
+	apply(0, lab.UserOps, "host.h1, host.h2", own)
+	suite.Want(t, suite.OneLine(apply(5, lab.UserOps, "host.h1", "")), "declare it again in a host block")
+	apply(0, lab.UserOps, "host.h1", own)
+	suite.On(t, s, "h2", "test ! -f /etc/two")
+	apply(0, lab.UserOps, "host.h1", "")
 	suite.Destroy(t, d)
 }

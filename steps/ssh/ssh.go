@@ -37,8 +37,7 @@ type Target = dial.Spec
 // Options of a run.
 type Options struct {
 	Name string // of the configuration: /var/lib/clusterform/NAME
-	// Left has the settings for hosts that left the configuration which ledgers don't contain,
-	// such as keys and passwords.
+	// Left has the present login for hosts that left the configuration. Ledgers add their addresses.
 	Left Target
 	// Prompt asks the person at the terminal; nil when there is none.
 	Prompt  func(ctx context.Context, question string, echo bool) (string, error)
@@ -71,6 +70,8 @@ type Lanes struct {
 	targets map[string]Target
 	lanes   map[string]*opening
 	stats   map[string]*counters
+	// recorded has the second login of hosts that left; see Join.
+	recorded map[string]Target
 }
 
 type counters struct {
@@ -97,7 +98,8 @@ func New(targets map[string]Target, o Options) *Lanes {
 	if o.Prompt != nil {
 		o.Prompt = serialized(o.Prompt)
 	}
-	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{}, stats: map[string]*counters{}}
+	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{}, stats: map[string]*counters{},
+		recorded: map[string]Target{}}
 	for n, t := range targets {
 		t.Name = cmp.Or(t.Name, n)
 		if o.Secrets != nil {
@@ -128,19 +130,6 @@ func serialized(prompt prompter) prompter {
 		defer func() { <-turn }()
 		return prompt(ctx, question, echo)
 	}
-}
-
-// Join makes a host known that only a ledger remembers.
-func (l *Lanes) Join(name string, ref plan.MemberRef) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, have := l.targets[name]; have {
-		return
-	}
-	t := l.o.Left
-	t.Name, t.Address, t.Sudo = name, ref.Address, ref.Sudo
-	t.Port, t.User = cmp.Or(ref.Port, t.Port), cmp.Or(ref.User, t.User)
-	l.targets[name] = t
 }
 
 // jumpSpec lets a jump host that is declared itself be reached as declared.
@@ -182,6 +171,7 @@ func (l *Lanes) open(ctx context.Context, name string) (*lane, error) {
 			}
 		}
 		count := l.stats[name]
+		recorded, left := l.recorded[name]
 		l.mu.Unlock()
 		if !first {
 			select {
@@ -196,7 +186,12 @@ func (l *Lanes) open(ctx context.Context, name string) (*lane, error) {
 		}
 		h := &lane{all: l, name: name, target: t, count: count}
 		h.route = &api.Route{Client: &l.client, Host: name, Dial: h.forward, Probe: h.curl}
-		if o.err = h.connect(ctx); o.err == nil {
+		if left {
+			o.err = h.connectOr(ctx, recorded)
+		} else {
+			o.err = h.connect(ctx)
+		}
+		if o.err == nil {
 			o.lane = h
 		} else if ctx.Err() != nil {
 			o.off = true
