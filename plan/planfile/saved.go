@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sort"
 	"strings"
 
@@ -68,34 +67,6 @@ func Load(b []byte) (*Outline, error) {
 		return nil, errors.New(damaged + ": " + why)
 	}
 	return &s, nil
-}
-
-// comparedActions are those whose items have a digest.
-var comparedActions = []plan.Action{plan.Create, plan.Update, plan.Replace, plan.Delete, plan.Forget, plan.Wait,
-	plan.Unknown}
-
-// contradiction says why no release can have saved the file, or "". Otherwise, show could tell a reviewer of
-// other changes than those that apply accepts.
-func (f savedFile) contradiction() string {
-	if f.Program != "" && f.Checksum == "" {
-		return "it lacks its checksum"
-	}
-	if f.Destroy && f.Rollback {
-		return "it is both a destroy and a rollback"
-	}
-	for _, it := range f.Items {
-		key := plan.Key(it.Addr, it.Lane)
-		compared := slices.Contains(comparedActions, it.Action)
-		switch {
-		case !compared && it.Action != plan.None && it.Action != "":
-			return fmt.Sprintf("%s has the unknown action %q", key, it.Action)
-		case compared && it.Digest == "":
-			return key + " changes, but has no digest"
-		case !compared && it.Digest != "":
-			return key + " has the digest of a change, but shows none"
-		}
-	}
-	return ""
 }
 
 // Options are those the saved plan was made with.
