@@ -46,3 +46,21 @@ func TestPreventDestroyOfWhatLeft(t *testing.T) {
 		t.Errorf("without the block there is still %v %v", w.Lanes["a"].Values, w.Lanes["b"].Values)
 	}
 }
+
+// replaced is a thing that can't be changed in place.
+type replaced struct{ Thing }
+
+func (r replaced) Diff(in Input) Change {
+	c := r.Thing.Diff(in)
+	c.Action = Replace
+	return c
+}
+
+func TestPreventDestroyRefusesAReplacement(t *testing.T) {
+	r := NewThing("a", "x", "")
+	r.Spec, r.PreventDestroy = replaced{Thing{Name: "x", Value: "1"}}, true
+	_, ds := planner.Make(t.Context(), Declare(r), NewWorld("a"), Options{})
+	if len(ds) != 1 || ds[0].Summary != "Removal is prevented" {
+		t.Errorf("got %v", ds)
+	}
+}
