@@ -23,7 +23,7 @@ func (l *StringList) FromCty(v cty.Value) error {
 		*l = StringList{v.AsString()}
 		return nil
 	}
-	s, err := convert.Convert(v, cty.List(cty.String))
+	s, err := Convert(v, cty.List(cty.String))
 	if err != nil {
 		return fmt.Errorf("expected a list of strings")
 	}

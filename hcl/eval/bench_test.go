@@ -77,3 +77,16 @@ func BenchmarkOn(b *testing.B) {
 
 // BenchmarkValidate loads a directory of a thousand lines.
 func BenchmarkValidate(b *testing.B) { benchmarkLoad(b, plainConfig(1000), 143) }
+
+// BenchmarkList loads a variable of the type list(string). Ten times the elements must take about ten times as long.
+func BenchmarkList(b *testing.B) {
+	for _, n := range []int{3000, 30000} {
+		var config strings.Builder
+		config.WriteString(plainConfig(10) + "variable \"names\" {\n  type = list(string)\n  default = [\n")
+		for i := range n {
+			fmt.Fprintf(&config, "    \"name-%05d\",\n", i)
+		}
+		config.WriteString("  ]\n}\n")
+		b.Run(fmt.Sprint(n), func(b *testing.B) { benchmarkLoad(b, config.String(), 1) })
+	}
+}

@@ -72,7 +72,7 @@ func (it *item) fit(v cty.Value) (cty.Value, error) {
 	if it.defaults != nil && !v.IsNull() {
 		v = it.defaults.Apply(v)
 	}
-	return convert.Convert(v, it.typ)
+	return providers.Convert(v, it.typ)
 }
 
 // fitting says where in a value a conversion failed.
