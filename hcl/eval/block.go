@@ -18,6 +18,9 @@ import (
 // left out: their messages would say the same again.
 const maxBroken = 5
 
+// maxResources bounds a configuration, so that a mistaken count ends in a message and not in a machine without memory.
+const maxResources = 500_000
+
 // lateInstance is an instance of a block with attributes that are read from hosts. attrs and
 // deferred are nil for instances of the same block that have none.
 type lateInstance struct {
@@ -48,12 +51,15 @@ func (s *scope) block(n *node) bool {
 		b.world.Name, b.world.Handles = e.name, e.handles
 	}
 	b.keep = it.used || s.run.opts.Values
-	if !b.start(insts) {
+	if !b.start(insts) || !b.hasRoom(len(insts)*len(b.on)) {
 		return false
 	}
 	failed, lost := 0, false
 	for i := range insts {
 		good, usable := b.instance(insts[i])
+		if !b.hasRoom(0) {
+			return false
+		}
 		if !good {
 			failed++
 		}
@@ -164,6 +170,19 @@ func (b *blockRun) start(insts []instance) bool {
 		b.on, ok = b.scope.onHosts(it.on, b.ctx, ok)
 	}
 	return ok
+}
+
+// hasRoom reports whether so many further resources stay within the limit. Only the first block beyond it
+// gets an error.
+func (b *blockRun) hasRoom(more int) bool {
+	r := b.scope.run
+	if total := len(r.resources) + more; total > maxResources && !r.full {
+		r.full = true
+		r.errorf(b.n.it.at, "Too many resources", "With %s, the configuration has at least %d resources; the limit "+
+			"is %d. A block has one or more for each instance and host. Check its count, for_each and on, or split "+
+			"the configuration.", b.addr, total, maxResources)
+	}
+	return !r.full
 }
 
 // instance expands one instance. good means without errors; usable, that other blocks can refer to

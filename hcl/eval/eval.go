@@ -190,6 +190,7 @@ type run struct {
 	optional func(variable string) bool // it may get a placeholder; see Load
 	unset    map[string]bool            // variables that have one
 	lacking  bool                       // a required variable has no value
+	full     bool                       // the limit on resources was exceeded
 	logins   []string                   // the strings of host and ssh blocks
 
 	hosts       map[string]*providers.Host

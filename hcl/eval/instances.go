@@ -16,7 +16,7 @@ import (
 
 // maxCount bounds count: a larger one is a mistake, and would end in a machine
 // without memory instead of a message.
-const maxCount = 1_000_000
+const maxCount = maxResources
 
 // instance is one repetition of a block. The zero instance is that of a block
 // without for_each and count.
