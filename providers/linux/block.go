@@ -141,6 +141,13 @@ func checkPath(a providers.Attr[string]) diag.List {
 	if !a.Set || cleanPath(a.V) {
 		return nil
 	}
+	if strings.Contains(a.V, "\n") {
+		return diag.Errorf(a.At, "Invalid path", "A path can't contain a newline, but %q does. "+
+			"If it comes from a file or a heredoc, wrap it in trimspace().", a.V)
+	}
+	if strings.Contains(a.V, "\x00") {
+		return diag.Errorf(a.At, "Invalid path", "A path can't contain a NUL byte, but %q does.", a.V)
+	}
 	clean := filepath.Clean("/" + a.V)
 	return diag.Errorf(a.At, "Invalid path",
 		"This must be an absolute path on the host, without \"..\" or \"//\". Did you mean %q?", clean)
