@@ -3,10 +3,7 @@
 package onhost
 
 import (
-	"bytes"
-	"compress/gzip"
 	"embed"
-	"io"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -14,9 +11,11 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-//go:generate go run ../../images/entrypoint/generate ./program linux/amd64 linux/arm64
+//go:generate go run ../../images/entrypoint/generate -gzip=false ./program linux/amd64 linux/arm64
 
-//go:embed binaries/*.gz
+// The programs aren't compressed, so that Git can store a new build as its difference from the last one.
+//
+//go:embed binaries/linux-*
 var binaries embed.FS
 
 //go:embed binaries/SHA256SUMS
@@ -30,17 +29,7 @@ const Dir = "/usr/local/lib/clusterform"
 var architectures = map[string]string{"amd64": "amd64", "x86_64": "amd64", "arm64": "arm64", "aarch64": "arm64"}
 
 // Binary returns the program for Linux on amd64 or arm64.
-func Binary(arch string) ([]byte, error) {
-	packed, err := binaries.ReadFile("binaries/linux-" + arch + ".gz")
-	if err != nil {
-		return nil, err
-	}
-	reader, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return nil, err
-	}
-	return io.ReadAll(reader)
-}
+func Binary(arch string) ([]byte, error) { return binaries.ReadFile("binaries/linux-" + arch) }
 
 // File is the program for the host's architecture, at Path.
 type File struct{ Path string }
@@ -71,7 +60,7 @@ func (s File) Diff(in plan.Input) plan.Change {
 	arch := architectures[system.Arch]
 	have, _ := steps.File{Path: s.Path, Digest: true}.In(in.Facts)
 	if have.Mode == 0o755 && strings.Contains(sums, "\n"+have.Digest+"  linux/"+arch+"\n") {
-		return plan.NoChange() // without unpacking megabytes
+		return plan.NoChange() // without copying and hashing megabytes
 	}
 	content, err := Binary(arch)
 	if err != nil {

@@ -1,7 +1,7 @@
-// Command generate builds a program that clusterform embeds, packs it for every platform, and
+// Command generate builds a program that clusterform embeds for every platform, and
 // writes it to the directory binaries, with a list of what was built by which toolchain:
 //
-//	generate [-to DIRECTORY] PACKAGE PLATFORM...
+//	generate [-to DIRECTORY] [-gzip=false] PACKAGE PLATFORM...
 //
 // go generate must run it after every change to the source of such a program; the
 // test beside it says so. The same source and toolchain give the same bytes on every machine.
@@ -28,16 +28,17 @@ const sums = "SHA256SUMS"
 func main() {
 	log.SetFlags(0)
 	dir := flag.String("to", "binaries", "directory for the programs")
+	compress := flag.Bool("gzip", true, "compress the programs")
 	flag.Parse()
 	if flag.NArg() < 2 {
-		log.Fatal("usage: generate [-to DIRECTORY] PACKAGE PLATFORM...")
+		log.Fatal("usage: generate [-to DIRECTORY] [-gzip=false] PACKAGE PLATFORM...")
 	}
-	if err := generate(*dir, flag.Arg(0), flag.Args()[1:]); err != nil {
+	if err := generate(*dir, flag.Arg(0), flag.Args()[1:], *compress); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func generate(dir, source string, platforms []string) error {
+func generate(dir, source string, platforms []string, compress bool) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -51,12 +52,14 @@ func generate(dir, source string, platforms []string) error {
 		if err != nil {
 			return err
 		}
-		packed, err := pack(program)
-		if err != nil {
-			return err
+		name, content := strings.ReplaceAll(platform, "/", "-"), program
+		if compress {
+			name += ".gz"
+			if content, err = pack(program); err != nil {
+				return err
+			}
 		}
-		name := strings.ReplaceAll(platform, "/", "-") + ".gz"
-		if err := os.WriteFile(filepath.Join(dir, name), packed, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o644); err != nil {
 			return err
 		}
 		list += line(program, platform)
