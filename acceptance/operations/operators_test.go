@@ -145,10 +145,10 @@ file "mark" {
 }
 `
 	d := suite.NewDir(t, nil)
-	apply := func(code int, user, on, h2 string) string {
+	apply := func(code int, user, on, h2 string, flags ...string) string {
 		login, _, _ := strings.Cut(harness.HostsHCL(s, user, true), "\nhost ")
 		suite.Write(t, d, "main.cf.hcl", login+h2+fmt.Sprintf(mark, suite.Address(t, s, "h1"), on))
-		return suite.Must(t, d, code, "apply", "-auto-approve").Stderr
+		return suite.Must(t, d, code, append([]string{"apply", "-auto-approve"}, flags...)...).Stderr
 	}
 	h2 := func(login string) string {
 		return fmt.Sprintf("host \"h2\" {\naddress = %q\n%s}\n", suite.Address(t, s, "h2"), login)
@@ -166,6 +166,6 @@ file "mark" {
 	suite.Want(t, suite.OneLine(apply(5, lab.UserOps, "host.h1", "")), "declare it again in a host block")
 	apply(0, lab.UserOps, "host.h1", own)
 	suite.On(t, s, "h2", "test ! -f /etc/two")
-	apply(0, lab.UserOps, "host.h1", "")
+	apply(0, lab.UserOps, "host.h1", "", "-forget=h2")
 	suite.Destroy(t, d)
 }

@@ -240,8 +240,9 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 				detail = fmt.Sprintf("Host %s: %s %[1]s is left out of this plan, and counts as down.", n, reason)
 			case r.Left[n]:
 				detail += fmt.Sprintf("\n\n%s is no longer declared. If it needs its own login, declare it again "+
-					"in a host block that no other block uses: apply then stops and removes what clusterform made "+
-					"there. Only if it is gone permanently, add -forget=%[1]s, which leaves its daemons running.", n)
+					"in a host block that no other block uses, and apply: that stops and removes what clusterform "+
+					"made there. After that, or if it is gone permanently, remove it with -forget=%[1]s. "+
+					"That flag alone leaves its daemons running.", n)
 			}
 			ds = append(ds, diag.Diagnostic{Severity: sev, Kind: diag.Unreachable, Host: n,
 				Subject: d.HostSource[n].Ptr(),
