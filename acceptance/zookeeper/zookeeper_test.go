@@ -437,13 +437,18 @@ func secondConfiguration(c *zkCase) {
 	d := suite.NewConfiguration(c.t, c.lab, "hardening", `file "limits" {
   on      = [host.z1, host.z2, host.z3]
   path    = "/etc/systemd/system/zookeeper.service.d/limits.conf"
-  content = "[Service]\nLimitNOFILE=65536\n"
+  content = "[Service]\nLimitNOFILE=8192\n"
   parents = true
+}
+command "reread" {
+  on      = [host.z1, host.z2, host.z3]
+  command = "systemctl daemon-reload"
+  run_on  = [file.limits]
 }
 `)
 	suite.Must(c.t, d, 0, "apply", "-auto-approve")
 	if order := c.apply("a drop-in", nil); len(order) != 3 {
 		c.t.Errorf("restarted %v", order)
 	}
-	suite.Want(c.t, suite.On(c.t, c.lab, "z1", "cat /proc/$(systemctl show -P MainPID zookeeper)/limits"), "files +65536")
+	suite.Want(c.t, suite.On(c.t, c.lab, "z1", "cat /proc/$(systemctl show -P MainPID zookeeper)/limits"), "files +8192")
 }
