@@ -4,5 +4,5 @@
 // memory and on lab hosts.
 //
 // The package has only tests. Start reading at the tables: changes and actions in steps_test.go,
-// then invariants in model_test.go.
+// then invariants in model_test.go, and promises in promises_test.go.
 package histories

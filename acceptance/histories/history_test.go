@@ -253,6 +253,8 @@ func TestKnownHistories(t *testing.T) {
 		"adopt 0, volume 627, kill-rollback 312",
 		"adopt 0, stop 8, apply rack 0, apply timeout 0, restore 593",
 		"adopt 0, apply timeout 0, rollback 0, apply rack 0, leave 1",
+		"harden 0, harden 5, harden 3, harden 6",
+		"adopt 0, harden 4, harden 1, kill rack 50, apply banner 0",
 		"namesake 0, namesake 0, volume 0, apply host 0, volume 3",
 	} {
 		t.Run(text, func(t *testing.T) {

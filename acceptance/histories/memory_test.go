@@ -71,7 +71,7 @@ package_source "metronome" {
 // newMemory makes a world inside a bubble of synctest.
 func newMemory(t *testing.T, hosts, archives []string) *memory {
 	w := &memory{t: t, machines: map[string]*machine{}, byAddress: map[string]*machine{},
-		disks: map[string]conformance.Hosts{"test": {}, "other": {}, "deploy": {}}}
+		disks: map[string]conformance.Hosts{"test": {}, "other": {}, "deploy": {}, "hardening": {}}}
 	w.at = site{addresses: map[string]string{}, sources: fmt.Sprintf(memorySources, 1, 2, 3), mesos: "1.11.0",
 		archives: archives, noRelease: "it needs hosts", startup: 20 * time.Second, interval: 5 * time.Second,
 		limit: 90 * time.Second, backups: t.TempDir(), configurations: t.TempDir(), repositories: true}
@@ -90,9 +90,10 @@ func newMemory(t *testing.T, hosts, archives []string) *memory {
 		// Hosts differ in their latency, so that the clock decides the order of parallel work.
 		m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
 		m.Archives = contents
+		m.Aliases = map[string]string{"zookeeper.service": "zookeeper", "mesos-slave.service": "mesos-slave"}
 		for _, disks := range w.disks {
 			disks[name] = conformance.NewHost()
-			disks[name].Files = m.Files
+			disks[name].Files, disks[name].Services, disks[name].Aliases = m.Files, m.Services, m.Aliases
 		}
 		w.disks["test"][name] = m.Host
 		w.machines[name] = m
@@ -217,6 +218,11 @@ func (l lane) Read(ctx context.Context, qs []plan.Query) (r plan.Reading, err er
 			l.m.prepare(q)
 		}
 		r, err = l.Lane.Read(ctx, qs)
+		for _, name := range slices.Sorted(maps.Keys(l.s.w.disks)) {
+			if other := l.s.w.disks[name][l.m.name]; other != l.s.disks[l.m.name] {
+				r.Others = append(r.Others, other.Ledger...)
+			}
+		}
 	})
 	return r, errors.Join(lost, err)
 }

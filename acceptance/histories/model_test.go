@@ -29,22 +29,26 @@ var invariants = []struct {
 	{"jobs have the right definition", values(kind(jobOf))},
 	{"routes lead to their apps", values(kind(routeOf))},
 	{"daemons run, and restart only for a reason", daemonsStay},
+	{"members only restart in a simulated step", restartsAreSimulated},
 	{"tasks end only for a reason", tasksStay},
 	{"no app falls below its budget", budgets},
 	{"a run that succeeds leaves everything serving", servesAtExit},
 	{"a complete run leaves no agent drained or in maintenance", noneDrained},
+	{"no run leaves a file on the workstation", noStateFile},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
 		// The modules of the released version write other files. After a restore, ledgers still list newer apps.
 		if !o.complete || o.released || o.restores {
 			return ""
 		}
-		out := &output{}
-		if exit := t.w.run(t.command("plan", "-detailed-exitcode"), nil, out); exit != 0 {
-			return fmt.Sprintf("the next plan exited with %d:\n%s", exit, out)
+		out, elsewhere := &output{}, t.command("plan", "-detailed-exitcode")
+		elsewhere.onLaptop = !o.onLaptop
+		if exit := t.w.run(elsewhere, nil, out); exit != 0 {
+			return fmt.Sprintf("the next plan, on another workstation, exited with %d:\n%s", exit, out)
 		}
 		return ""
 	}},
+	{"another workstation sees the same plan", samePlanElsewhere},
 }
 
 // may allows the values of a snapshot beside those that are allowed already.

@@ -180,6 +180,7 @@ var actions = []action{
 	{"backup", 1, nil, func(t *trial, _ change, n int) { t.backUp(killedIfOdd(n)) }},
 	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(n/2, killedIfOdd(n)) }},
 	{"other", 1, nil, func(t *trial, _ change, _ int) { t.applyOther() }},
+	{"harden", 1, nil, func(t *trial, _ change, n int) { t.harden(n) }},
 	{"namesake", 1, nil, func(t *trial, _ change, _ int) { t.applyNamesake() }},
 	{"leave", 1, nil, func(t *trial, _ change, n int) { t.leave(n) }},
 	{"volume", 1, nil, func(t *trial, _ change, n int) { t.strandVolume(n) }},

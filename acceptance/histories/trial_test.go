@@ -35,6 +35,8 @@ type trial struct {
 	handEdits []snapshot
 	// revived are the apps that a restore has brought back. They count as adopted, so steps keep their blocks.
 	revived []string
+	// adoptedFiles are the names of the files that adopt wrote.
+	adoptedFiles []string
 }
 
 // violation ends a trial, as a panic.
@@ -165,6 +167,7 @@ func (t *trial) command(args ...string) command {
 // run runs a command while it watches the apps, and observes the cluster when it has come to rest.
 // Until the caller allows more, nothing may have changed.
 func (t *trial) run(c command, at cut) *outcome {
+	c.onLaptop = t.unfinished && c.name == "test"
 	o := &outcome{command: c, before: t.seen, worked: maps.Clone(t.working), allowed: map[key][]string{}}
 	t.retired = slices.Concat(t.retired, t.declared.retired())
 	o.retired = t.retired

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -94,6 +95,13 @@ type command struct {
 	name, hcl string
 	args      []string
 	released  bool
+	// onLaptop runs it in a new copy of the configuration's directory, as on another workstation.
+	onLaptop bool
+}
+
+// path returns the directory in which a command runs.
+func (s site) path(c command) string {
+	return filepath.Join(s.configurations+when(c.onLaptop, "-laptop"), c.name)
 }
 
 // directory writes the command's configuration, and returns where it is.
@@ -103,10 +111,13 @@ func (s site) directory(t *testing.T, c command) string {
 	if err == nil && c.hcl != "" {
 		err = os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(c.hcl), 0o644)
 	}
+	if err == nil && c.onLaptop {
+		err = errors.Join(os.RemoveAll(s.path(c)), os.CopyFS(s.path(c), os.DirFS(dir)))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return dir
+	return s.path(c)
 }
 
 type process struct {
