@@ -239,7 +239,10 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			case r.Beside[n]:
 				detail = fmt.Sprintf("Host %s: %s %[1]s is left out of this plan, and counts as down.", n, reason)
 			case r.Left[n]:
-				detail += fmt.Sprintf(" It is no longer declared: if it is gone permanently, add -forget=%s.", n)
+				detail += fmt.Sprintf("\n\n%s is no longer declared. If it needs its own login, declare it again "+
+					"in a host block that no other block uses, and apply: that stops and removes what clusterform "+
+					"made there. After that, or if it is gone permanently, remove it with -forget=%[1]s. "+
+					"That flag alone leaves its daemons running.", n)
 			}
 			if d.APIs[n] == nil && ctx.Err() == nil && timedOut(a.err) {
 				detail += " If it is only slow, plan again, or raise -read-timeout."
