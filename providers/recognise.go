@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // Recognise is how blocks of a kind are found on hosts that nobody has declared yet. Both
@@ -197,30 +197,11 @@ func (b *Body) SetList(name string, list []string, at string) {
 	}
 }
 
-var (
-	secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$|erlang_cookie`)
-	secretText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|` +
-		`(^|,)(pass=|user(name)?=[^,]*%)|://[^/@\s]*:[^/@\s]+@`)
-	noSecret = regexp.MustCompile(`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
-	// LoginLabel matches the labels with passwords or their hashes, for marathon-lb, Traefik 1 and 2, Docker Flow Proxy
-	// and caddy-docker-proxy.
-	LoginLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
-		`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)|com\.df\.users\b|caddy(_\d+)?\.\S*basic_?auth`)
-	// passwordHash matches the formats of crypt(3) and htpasswd that have a prefix.
-	passwordHash = regexp.MustCompile(`(\$(1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,}`)
-)
+// HoldsLogin is guess.Login.
+func HoldsLogin(name, value string) bool { return guess.Login(name, value) }
 
-// HoldsLogin reports whether a value has a password or its hash. name is its label, variable or attribute.
-func HoldsLogin(name, value string) bool {
-	return LoginLabel.MatchString(name) && value != "" || passwordHash.MatchString(value)
-}
-
-// LikelySecret reports whether a variable or a flag that was found looks like a secret. The
-// path of a file with a secret isn't one.
-func LikelySecret(name, value string) bool {
-	return !noSecret.MatchString(value) &&
-		(secretName.MatchString(name) || secretText.MatchString(value) || HoldsLogin(name, value))
-}
+// LikelySecret is guess.Setting.
+func LikelySecret(name, value string) bool { return guess.Setting(name, value) }
 
 // Block adds a nested block.
 func (b *Body) Block(kind string, body Body, labels ...string) {

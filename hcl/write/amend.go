@@ -44,6 +44,7 @@ func Amend(files map[string][]byte, edits []Edit) (changed []File, ds diag.List)
 				return e.At.File == name && e.At.Start.Byte == b.TypeRange.Start.Byte
 			})
 			if at >= 0 {
+				w.entrypoint = entrypointOf(edits[at].Add)
 				a.remove(b, edits[at].Remove)
 				a.add(b, edits[at].Schema, edits[at].Add, b.Labels)
 			}

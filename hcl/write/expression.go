@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -35,7 +36,7 @@ func (w *writer) expression(v providers.Value, s providers.AttrSchema, within []
 func (w *writer) value(v cty.Value, p place) string {
 	if v.IsMarked() {
 		plain, _ := v.Unmark()
-		return "var." + w.secret(plain.AsString(), p, true)
+		return w.secret(plain.AsString(), p)
 	}
 	if names, ok := hostsIn(v); ok {
 		return w.hostsNamed(names)
@@ -46,10 +47,8 @@ func (w *writer) value(v cty.Value, p place) string {
 	switch t := v.Type(); {
 	case v.IsNull():
 		return "null"
-	case t == cty.String && urlPassword.MatchString(v.AsString()),
-		t == cty.String && secretInShell(v.AsString()),
-		t == cty.String && providers.HoldsLogin(p.within[len(p.within)-1], v.AsString()):
-		return "var." + w.secret(v.AsString(), p, false)
+	case t == cty.String && (guess.Text(v.AsString()) || guess.Login(p.within[len(p.within)-1], v.AsString())):
+		return w.guessed(v.AsString(), p)
 	case t == cty.String:
 		return w.text(v.AsString(), p)
 	case t.IsObjectType() || t.IsMapType():
@@ -60,7 +59,7 @@ func (w *writer) value(v cty.Value, p place) string {
 			inner.within = append(slices.Clone(p.within), k.AsString())
 			text := ""
 			if secretMember(p, k.AsString(), plainText(x)) {
-				text = "var." + w.secret(x.AsString(), inner, false)
+				text = w.guessed(x.AsString(), inner)
 			} else {
 				text = w.value(x, inner)
 			}
@@ -74,8 +73,8 @@ func (w *writer) value(v cty.Value, p place) string {
 			_, x := it.Element()
 			inner, word := p, plainText(x)
 			inner.texts = false
-			if isSecret := c.read(word); isSecret {
-				parts = append(parts, "var."+w.secret(word, inner, false))
+			if isSecret := c.Read(word); isSecret {
+				parts = append(parts, w.guessed(word, inner))
 			} else {
 				parts = append(parts, w.value(x, inner))
 			}
@@ -120,11 +119,16 @@ func (w *writer) text(s string, p place) string {
 
 var notInName = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
-// secret declares a variable for a secret, and returns its name, which is as short as possible:
-// marathon_secret for the secret of the credential "marathon". Not every argument accepts a
-// sensitive variable.
-func (w *writer) secret(value string, p place, sensitive bool) string {
-	v := variable{value: value, about: "A secret.", sensitive: sensitive}
+// guessed is secret for a value that its block hasn't marked, because the argument may not accept a sensitive one. The
+// variable is still sensitive, so that runs keep its text out of their output.
+func (w *writer) guessed(value string, p place) string {
+	return "nonsensitive(" + w.secret(value, p) + ")"
+}
+
+// secret declares a sensitive variable for a secret, and refers to it. Its name is as short as possible:
+// marathon_secret for the secret of the credential "marathon".
+func (w *writer) secret(value string, p place) string {
+	v := variable{value: value, about: "A secret."}
 	if host, file, ok := strings.Cut(p.at, ":"); ok {
 		v.about = fmt.Sprintf("Read from %s on %s.", file, host)
 	}
@@ -134,8 +138,8 @@ func (w *writer) secret(value string, p place, sensitive bool) string {
 			v.name = "secret_" + v.name
 		}
 		i := slices.IndexFunc(w.variables, func(o variable) bool { return o.name == v.name })
-		if i >= 0 && w.variables[i].value == value && w.variables[i].sensitive == sensitive {
-			return v.name
+		if i >= 0 && w.variables[i].value == value {
+			return "var." + v.name
 		}
 		if i >= 0 && n > len(p.within) {
 			v.name += "_" + strconv.Itoa(len(w.variables))
@@ -143,7 +147,7 @@ func (w *writer) secret(value string, p place, sensitive bool) string {
 		}
 		if i < 0 {
 			w.variables = append(w.variables, v)
-			return v.name
+			return "var." + v.name
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestShellWithASecretBecomesAVariable(t *testing.T) {
 	} {
 		var w writer
 		text := w.value(cty.StringVal(line), inCommand)
-		if text != "var.app_command" || w.variables[0].value != line {
+		if text != "nonsensitive(var.app_command)" || w.variables[0].value != line {
 			t.Errorf("%s is written as %s, with the variables %v", line, text, w.variables)
 		}
 	}
@@ -113,10 +113,10 @@ func TestConnectionStrings(t *testing.T) {
 
 func TestOnlyTheSecretArgumentBecomesAVariable(t *testing.T) {
 	for words, want := range map[string]string{
-		"CMD,mysqladmin,-poats,ping":   `["CMD", "mysqladmin", var.app_command, "ping"]`,
-		"redis-cli,-a,$oats,ping":      `["redis-cli", "-a", var.app_command, "ping"]`,
-		"env,PASSWORD=$oats,serve":     `["env", var.app_command, "serve"]`,
-		"sh,-c,PASSWORD=oats serve":    `["sh", "-c", var.app_command]`,
+		"CMD,mysqladmin,-poats,ping":   `["CMD", "mysqladmin", nonsensitive(var.app_command), "ping"]`,
+		"redis-cli,-a,$oats,ping":      `["redis-cli", "-a", nonsensitive(var.app_command), "ping"]`,
+		"env,PASSWORD=$oats,serve":     `["env", nonsensitive(var.app_command), "serve"]`,
+		"sh,-c,PASSWORD=oats serve":    `["sh", "-c", nonsensitive(var.app_command)]`,
 		"sh,-c,PASSWORD=$OTHER serve":  `["sh", "-c", "PASSWORD=$OTHER serve"]`,
 		"httpd,-p,localhost:80,-a,all": `["httpd", "-p", "localhost:80", "-a", "all"]`,
 	} {
@@ -139,8 +139,8 @@ func TestArgumentsOfAnEntrypoint(t *testing.T) {
 	}
 	var w writer
 	for _, c := range []struct{ image, entrypoint, want string }{
-		{"tools:1", "/usr/bin/curl", `["-u", var.app_command]`},
-		{"registry:5000/tools/curl:8", "", `["-u", var.app_command]`},
+		{"tools:1", "/usr/bin/curl", `["-u", nonsensitive(var.app_command)]`},
+		{"registry:5000/tools/curl:8", "", `["-u", nonsensitive(var.app_command)]`},
 		{"tools:1", "serve", `["-u", "ann:staff"]`},
 	} {
 		var body, swarm providers.Body

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -92,8 +93,7 @@ func (c Configuration) Files() []File {
 	if c.baselineKey != "" {
 		head += "  baseline_key = var.baseline_key\n"
 		about := "Keeps the digests in " + baselineFile + " from revealing secrets."
-		w.variables = append(w.variables,
-			variable{name: "baseline_key", about: about, value: c.baselineKey, sensitive: true})
+		w.variables = append(w.variables, variable{name: "baseline_key", about: about, value: c.baselineKey})
 	}
 	head += "}\n" + declarations(w.variables)
 	out := []File{{Name: "hosts.cf.hcl", Content: w.hosts()}, {Name: "main.cf.hcl", Content: head + main.String()}}
@@ -116,11 +116,8 @@ func (c Configuration) Files() []File {
 
 func declarations(variables []variable) (text string) {
 	for _, v := range variables {
-		text += fmt.Sprintf("\nvariable %q {\n  description = %s\n  type = string\n", v.name, quoted(v.about))
-		if v.sensitive {
-			text += "  sensitive = true\n"
-		}
-		text += "}\n"
+		text += fmt.Sprintf("\nvariable %q {\n  description = %s\n", v.name, quoted(v.about))
+		text += "  type = string\n  sensitive = true\n}\n"
 	}
 	return text
 }
@@ -153,14 +150,11 @@ type writer struct {
 	// inline says that each value is written in its block, even a long one or a default.
 	inline bool
 
-	entrypoint command // of the top-level block that is being written; its lists may be the arguments
+	entrypoint guess.Command // of the top-level block that is being written; its lists may be the arguments
 }
 
 // variable is one for a secret.
-type variable struct {
-	name, about, value string
-	sensitive          bool
-}
+type variable struct{ name, about, value string }
 
 // block writes a block with what it holds. within are the labels and types around it.
 func (w *writer) block(b *strings.Builder, s *providers.Schema, x providers.NestedBlock, within []string) {
@@ -168,8 +162,7 @@ func (w *writer) block(b *strings.Builder, s *providers.Schema, x providers.Nest
 		panic("write: no schema for " + x.Type)
 	}
 	if len(within) == 0 {
-		w.entrypoint = command{}
-		w.entrypoint.addEntrypoint(x.Body)
+		w.entrypoint = entrypointOf(x.Body)
 	}
 	b.WriteString(x.Type)
 	for _, l := range x.Labels {

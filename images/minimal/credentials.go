@@ -12,6 +12,7 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 
 	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // Credential is the rule for files and variables that look like credentials.
@@ -41,15 +42,8 @@ func isCredential(p string) bool {
 // mostSearched is how much of each file is searched for secrets.
 const mostSearched = 16 << 10
 
-const passwordInURL = `://[^/\s:@]*:[^/\s@$]+@`
-
 var (
-	// privateKey is the start of a key in PEM (RFC 7468), also inside a string of JSON or YAML.
-	privateKey = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY( BLOCK)?-----(\s|\\[rn])+([A-Za-z0-9+/]{40}|Proc-Type)`)
-	// login is a password in a URL, or a setting with a secret that isn't a reference to a variable.
-	login = regexp.MustCompile(`(?i)` + passwordInURL +
-		`|(password|secret|token|(api|secret)_?key|key-data)"?[ \t]*[=:][ \t]*["']?[^\s"'$]`)
-	// settings are files that are harmless unless they have a login.
+	// settings are files that are harmless unless they have a secret.
 	settings = []string{"/**/*.env", "/**/.env.{dev*,stag*,test}", "/**/.git/config", "/**/.yarnrc{,.yml}", "/**/.my.cnf",
 		"/**/pip.conf", "/**/gh/hosts.yml", "/**/auth.json", "/**/gradle.properties",
 		"/**/*kubeconfig{,.yaml,.yml}", "/**/.s3cfg"}
@@ -59,8 +53,8 @@ var (
 
 // hasSecret searches the start of a file.
 func hasSecret(file string, head []byte) bool {
-	key := bytes.Contains(head, []byte("PRIVATE KEY")) && privateKey.Match(head) || isBinaryKey(head)
-	return (key || isSettings(file) && login.Match(head)) && !Covers(published, file)
+	key := guess.PrivateKey(head) || isBinaryKey(head)
+	return (key || isSettings(file) && guess.Text(string(head))) && !Covers(published, file)
 }
 
 // keyStores are recognised by their first bytes, and by the object identifier that comes with each
@@ -104,22 +98,16 @@ func (t *tree) credentialIn(file string, layer int, secret bool) string {
 	return ""
 }
 
-var (
-	// secretName ends as the names of variables with a secret do. PASSWORD_FILE and GPG_KEY don't.
-	secretName = regexp.MustCompile(`(?i)(PASSW(OR)?D|_PASS|SECRET|TOKEN|(API|ACCESS|SECRET|PRIVATE)_?KEY|KEY_BASE)$`)
-	// noSecret are empty values, paths, references and switches, as in ALLOW_EMPTY_PASSWORD=yes.
-	noSecret = regexp.MustCompile(`(?i)^([/$].*|yes|no|true|false|on|off|[01])?$`)
-	hasLogin = regexp.MustCompile(passwordInURL)
-	// assignment finds variables in a step of the history, where Dockerfiles also record their arguments.
-	assignment = regexp.MustCompile(`(?:^|\s)(\w+)=["']?([^\s"']*)`)
-)
+// assignment finds variables in a step of the history, where Dockerfiles also record their arguments. It skips values
+// that the shell computes.
+var assignment = regexp.MustCompile(`(?:^|\s)(\w+)=["']?([^\s"'$][^\s"']*)`)
 
 // secretVariables names the variables whose values the image publishes, and which look like secrets.
 // Their path is $NAME.
 func (t *tree) secretVariables() (out []Finding) {
 	places := map[string]string{}
 	look := func(name, value, place string) {
-		if secretName.MatchString(name) && !noSecret.MatchString(value) || hasLogin.MatchString(value) {
+		if guess.Setting(name, value) {
 			places[name] = place
 		}
 	}

@@ -43,9 +43,9 @@ func (e *member) content() *content {
 }
 
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
-// the type member and with what is looked for in programs.
+// the type member, with the guess of secrets, and with what is looked for in programs.
 var form = func() string {
-	text := "7"
+	text := "8"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}

@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -21,7 +21,8 @@ func (s File) unmarkedSecret() string {
 		return ""
 	}
 	for _, m := range settingLine.FindAllStringSubmatch(string(s.Content), -1) {
-		if name := m[1] + m[2]; providers.LikelySecret(name, m[3]) {
+		// A file that a released version left private stays so.
+		if name := m[1] + m[2]; guess.Setting(name, m[3]) || guess.Released(name, m[3]) {
 			return name
 		}
 	}

@@ -213,7 +213,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	e.options = startOptionsOf(b)
 	e.lines = b.ConfigLines.V.Values
 	e.secret = e.secret || b.ConfigLines.V.Sensitive ||
-		slices.ContainsFunc(zooCfgSettings(strings.Join(e.lines, "\n")), setting.Setting.LikelySecret)
+		slices.ContainsFunc(zooCfgSettings(strings.Join(e.lines, "\n")), setting.Setting.SecretAsReleased)
 	e.layout = layoutOf(e.pkg)
 	e.user, e.unit = b.User.Or(e.layout.user), e.layout.noService
 	switch b.Service.Or("") {

@@ -25,7 +25,7 @@ type startOptions struct {
 func startOptionsOf(b *Block) startOptions {
 	o := startOptions{java: b.JavaOptions.V.Values, variables: b.Environment.V.Values, lines: b.ShellLines.V.Values}
 	o.secret = b.JavaOptions.V.Sensitive || b.Environment.V.Sensitive || b.ShellLines.V.Sensitive ||
-		slices.ContainsFunc(setting.Shell(o.shell("JAVA_OPTS")), setting.Setting.LikelySecret)
+		slices.ContainsFunc(setting.Shell(o.shell("JAVA_OPTS")), setting.Setting.SecretAsReleased)
 	return o
 }
 

@@ -8,9 +8,9 @@ package setting
 import (
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -109,24 +109,22 @@ func Variable(name, value string) Setting {
 	return s
 }
 
-var (
-	// plainValue matches values that can be shown. Structured or long ones may hide a secret.
-	plainValue = regexp.MustCompile(`^([\w.,:+*-]{1,19}|/[\w./-]*)$`)
-	secretName = regexp.MustCompile(`(?i)superDigest|pass(phrase)?$|pwd$|key$`)
-)
+// plainValue matches values that can be shown. Structured or long ones may hide a secret.
+var plainValue = regexp.MustCompile(`^([\w.,:+*-]{1,19}|/[\w./-]*)$`)
 
 func pair(kind Kind, name, value string) Setting {
 	s := Setting{Kind: kind, Name: name, Value: value, Text: name, Raw: name + "=" + value}
-	if plainValue.MatchString(value) && !s.LikelySecret() {
+	if plainValue.MatchString(value) && !s.LikelySecret() && !s.SecretAsReleased() { // Text names an effect
 		s.Text = s.Raw
 	}
 	return s
 }
 
 // LikelySecret reports whether the value looks like a secret.
-func (s Setting) LikelySecret() bool {
-	return providers.LikelySecret(s.Name, s.Value) || secretName.MatchString(s.Name) && !strings.HasPrefix(s.Value, "/")
-}
+func (s Setting) LikelySecret() bool { return guess.Setting(s.Name, s.Value) }
+
+// SecretAsReleased is LikelySecret for decisions that baselines and saved plans depend on, such as the mode of a file.
+func (s Setting) SecretAsReleased() bool { return guess.ReleasedForDaemons(s.Name, s.Value) }
 
 // inherited matches the variables that service managers, shells and start wrappers set by themselves.
 var inherited = regexp.MustCompile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|` +

@@ -1,42 +1,39 @@
-package write
+package guess
 
 import (
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
-
-	"github.com/clusterform/clusterform/providers"
 )
-
-func secretAmong(words []string) bool { return slices.ContainsFunc(words, new(command).read) }
 
 // wordsOf splits a text that isn't valid shell.
 func wordsOf(text string) []string {
 	return strings.Fields(strings.NewReplacer(`"`, "", "'", "").Replace(text))
 }
 
-// secretInShell reports whether a text passes a secret to a program, if a shell runs it.
-func secretInShell(text string) bool {
+// inShell reports whether a text passes a secret to a program, if a shell runs it.
+func inShell(text string) bool {
 	script, err := syntax.NewParser(syntax.KeepComments(true)).Parse(strings.NewReader(text), "")
 	if err != nil {
-		return secretAmong(wordsOf(text))
+		return amongWords(wordsOf(text))
 	}
 	for node := range syntax.Preorder(script) {
 		found := false
 		switch n := node.(type) {
 		case *syntax.Comment:
-			found = secretAmong(wordsOf(n.Text))
+			found = amongWords(wordsOf(n.Text))
 		case *syntax.Assign:
-			found = n.Name != nil && secretValue(n.Name.Value, literal(n.Value))
+			found = n.Name != nil && byName(n.Name.Value, literal(n.Value))
 		case *syntax.ParamExp:
-			found = n.Param != nil && hasDefault(n) && secretValue(n.Param.Value, literal(n.Exp.Word))
+			found = n.Param != nil && hasDefault(n) && byName(n.Param.Value, literal(n.Exp.Word))
 		case *syntax.CallExpr:
-			found = secretAmong(providers.Map(n.Args, literal))
+			found = amongWords(literals(n.Args))
 		case *syntax.Word:
 			// A word may be a script itself, such as the one after sh -c.
 			inner := literal(n)
-			found = len(inner) < len(text) && strings.ContainsAny(inner, " \t\n") && secretInShell(inner)
+			isScript := len(inner) < len(text) && strings.ContainsAny(inner, " \t\n")
+			found = byForm(inner) || isScript && inShell(inner)
 		}
 		if found {
 			return true
@@ -68,6 +65,13 @@ func literal(word *syntax.Word) string {
 		}
 	}
 	return text.String() + end
+}
+
+func literals(words []*syntax.Word) (texts []string) {
+	for _, word := range words {
+		texts = append(texts, literal(word))
+	}
+	return texts
 }
 
 // flatten replaces double quotes by their contents, and variables by their default values.

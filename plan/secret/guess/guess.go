@@ -1,0 +1,35 @@
+// Package guess recognises secrets that nobody has marked as sensitive. adopt, plans, the settings of daemons and the
+// checks of images all ask it, so they agree. Its knowledge is rows: names.go has the names of settings, values.go the
+// forms of values, and command.go the options of programs.
+//
+// Nothing that is stored may depend on a guess, because the rows grow; see Released. The package imports no other
+// package of clusterform. Start reading at Setting.
+package guess
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// Setting reports whether a variable, flag, label or field looks like a secret. The path of a file with a secret isn't
+// one. name is "" for a value without a name.
+func Setting(name, value string) bool { return byName(name, value) || Text(value) }
+
+// Text reports whether a text seems to contain a secret. It may be a single value, a list of arguments in JSON, a
+// shell script or a settings file.
+func Text(text string) bool {
+	if byForm(text) {
+		return true
+	}
+	var words []string
+	if strings.HasPrefix(text, `["`) && json.Unmarshal([]byte(text), &words) == nil {
+		return amongWords(words)
+	}
+	return strings.ContainsAny(strings.TrimSpace(text), " \t\n=") && inShell(text)
+}
+
+// Login reports whether a value has the password of a proxy's user, or the hash of any password. name is its label,
+// variable or attribute.
+func Login(name, value string) bool {
+	return value != "" && loginLabel.MatchString(name) || passwordHash.MatchString(value)
+}

@@ -1,0 +1,130 @@
+package guess
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+)
+
+// noSecret matches the values that aren't secret, whatever their name is.
+var noSecret = regexp.MustCompile(`^(` + strings.Join([]string{
+	``,
+	`(file://|\.{0,2}/|~/)\S*`,
+	`(?i:true|false|yes|no|on|off|none|null|required|optional)`,
+	`files|compat`, // nsswitch.conf
+	`[0-9]{1,4}(ms|s|m|h|d|secs|mins|hrs|days|weeks|[KMGT]?B)?`,
+	// References to variables, and placeholders.
+	`\$[A-Z_][A-Z\d_]*|\$[({].*|\{\{.*|<.*>|\(.*\)`,
+}, "|") + `)$`)
+
+func canBeSecret(value string) bool { return !noSecret.MatchString(value) }
+
+// A form is a way to write a secret that needs no name.
+type form struct {
+	// marker is in every match. Most texts lack it, which saves the search.
+	marker string
+	// pattern captures the secret.
+	pattern *regexp.Regexp
+}
+
+var (
+	// passwordHash matches the formats of crypt(3) and htpasswd that have a prefix.
+	passwordHash = regexp.MustCompile(`((?:\$(?:1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,})`)
+	// privateKey is the start of a key in PEM (RFC 7468), also inside a string of JSON or YAML.
+	privateKey = regexp.MustCompile(
+		`(-----BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----)(?:\s|\\[rn])+(?:[A-Za-z0-9+/]{40}|Proc-Type)`)
+)
+
+var forms = []form{
+	// A URL with a password (RFC 3986, 3.2.1). Its user may be a mail address.
+	{"@", regexp.MustCompile(`://[^/\s]*:([^/@\s]+)@`)},
+	// The same with an unescaped slash in the password. Unlike a port, it has a letter before the slash.
+	{"@", regexp.MustCompile(`://[^/:\s\[]*:(\d*[a-zA-Z+][^@\s]*)@`)},
+	// A URL with a token as its user.
+	{"@", regexp.MustCompile(`https?://([\w-]{20,})@`)},
+	// The signed URLs of S3, Google Cloud Storage, CloudFront and Azure.
+	{"?", regexp.MustCompile(`(?i)[?&](?:x-amz-|x-goog-)?sig(?:nature)?=([^&\s]+)`)},
+	// The webhooks of Slack, Discord and Microsoft Teams, and the bots of Telegram.
+	{"hook", regexp.MustCompile(`(?:hooks\.slack\.com/\w+|/api/webhooks/\d+|webhook\.office\.com/\w+)/([\w@/-]{8,})`)},
+	{"/bot", regexp.MustCompile(`api\.telegram\.org/bot(\d+:[\w-]+)`)},
+
+	// Go's MySQL driver, with and without a protocol.
+	{"@", regexp.MustCompile(`:(\S+)@(?:tcp[46]?|unix)\(`)},
+	{"@", regexp.MustCompile(`:(\S*[^\s:/])@[(/]`)},
+	// Oracle's JDBC drivers.
+	{"jdbc:oracle:", regexp.MustCompile(`jdbc:oracle:\w+:[^/@\s]+/([^@\s]+)@`)},
+	// mount.cifs(8).
+	{"%", regexp.MustCompile(`(?:^|,)user(?:name)?=[^,%\s]*%([^,\s]+)`)},
+	// Docker's config.json.
+	{`"auth"`, regexp.MustCompile(`"auth"\s*:\s*"([\w+/=]{8,})"`)},
+	// The settings of Redis.
+	{"requirepass", regexp.MustCompile(`(?m)^\s*requirepass +(\S+)`)},
+	{"auth", regexp.MustCompile(`(?m)^\s*(?:masterauth|sentinel auth-pass \S+) +(\S+)`)},
+
+	// The tokens of GitHub, Stripe, GitLab and Slack, by their prefixes.
+	{"_", regexp.MustCompile(`\b((?:gh[pousr]|github_pat|[sr]k_live)_\w{20,})`)},
+	{"glpat-", regexp.MustCompile(`\b(glpat-[\w-]{20,})`)},
+	{"xox", regexp.MustCompile(`\b(xox[abp]-[\w-]{20,})`)},
+	// A signed JSON Web Token (RFC 7519).
+	{".eyJ", regexp.MustCompile(`\beyJ[\w-]+\.eyJ[\w-]+\.([\w-]+)`)},
+	{"$", passwordHash},
+	{"SHA}", passwordHash},
+	{"PRIVATE KEY", privateKey},
+}
+
+// PrivateKey reports whether a file has a private key in PEM.
+func PrivateKey(content []byte) bool {
+	return bytes.Contains(content, []byte("PRIVATE KEY")) && privateKey.Match(content)
+}
+
+// Secrets returns the secrets that a text has in one of the forms, or in an assignment. Text finds more, but can't tell
+// where they begin and end.
+func Secrets(text string) (found []string) {
+	text = strings.ReplaceAll(text, "@sha256:", " ") // the tag before an image's digest is no password
+	for _, f := range forms {
+		found = append(found, f.find(text)...)
+	}
+	return append(found, assigned(text)...)
+}
+
+func byForm(text string) bool { return len(Secrets(text)) > 0 }
+
+func (f form) find(text string) (found []string) {
+	if !strings.Contains(text, f.marker) {
+		return nil
+	}
+	for _, match := range f.pattern.FindAllStringSubmatch(text, -1) {
+		if canBeSecret(match[1]) {
+			found = append(found, match[1])
+		}
+	}
+	return found
+}
+
+var (
+	// assignedName matches a name with its separator: in a settings file, JSON, YAML, a header of HTTP, the query
+	// of a URL or a connection string. A bare colon may precede a port or a tag, so it counts only after "password".
+	assignedName = regexp.MustCompile(`([\w.-]+)(?:\\?["']?[ \t]*=|\\?["'][ \t]*:|:[ \t])|(?i:(password):)\b`)
+	// assignedValue captures the value after it.
+	assignedValue = regexp.MustCompile(`^[ \t]*\\?["']?(?i:(?:basic|bearer|token) +)?([^\s"'\\,;&}]*)`)
+	// computed matches a variable, an object, a block of YAML, a comparison, or a call in some programming language.
+	computed = regexp.MustCompile("^([$`{\\[|>=]|[\\w.]*[(\\[])")
+)
+
+// assigned returns the values that a text assigns to the names of secrets.
+func assigned(text string) (found []string) {
+	if !strings.ContainsAny(text, "=:") {
+		return nil
+	}
+	for _, at := range assignedName.FindAllStringSubmatchIndex(text, -1) {
+		name := text[max(at[2], at[4]):max(at[3], at[5])]
+		if !secretName(name) {
+			continue
+		}
+		value := assignedValue.FindStringSubmatch(text[at[1]:])[1]
+		if canBeSecret(value) && !computed.MatchString(value) {
+			found = append(found, value)
+		}
+	}
+	return found
+}
