@@ -15,6 +15,8 @@ type Snapshot struct {
 	// Noted is what else its spec must know; see Reverter.
 	Noted map[string]string `json:"noted,omitempty"`
 	Order int               `json:"order"`
+	// Sensitive names the fields that had a secret. It is set only if Entry is nil because the block was renamed.
+	Sensitive []string `json:"sensitive,omitempty"`
 	// Again: an earlier run of the rollout had changed it already. Final: a change has begun that
 	// rules out this state; see Change.Final. Both are set in Rollout.Working only.
 	Again bool `json:"again,omitempty"`
@@ -91,6 +93,8 @@ type Entry struct {
 	// Covered has the names of found settings: true for one that the configuration has declared, so that
 	// the user may remove it, and false for one that it had another value for from the start.
 	Covered map[string]bool `json:"covered,omitempty"`
+	// Sensitive names the fields that had a secret when they were last written; see ledger.Sensitive.
+	Sensitive []string `json:"sensitive,omitempty"`
 	// Group it belonged to, so that its removal is bounded by the group's rules.
 	Group string `json:"group,omitempty"`
 	// Order counts up as things are made on the lane; they are removed in reverse order.

@@ -131,6 +131,7 @@ func (b *book) put(it *planner.Item, applying bool) {
 	}
 	e := plan.Entry{Claim: c, Applying: applying, Group: it.Group, Left: it.Change.Left && (it.New || it.Entry.Left)}
 	e.Covered, e.Found = it.Covered, it.Change.Found
+	e.Sensitive = ledger.SensitiveAfter(it.Entry, it.Change, !applying)
 	e.Existed = it.Change.Action == plan.Update || it.Change.Action == plan.Replace
 	began := func(old plan.Entry) {
 		e.Found = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Found, e.Found))))

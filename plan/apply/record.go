@@ -88,6 +88,8 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 		Successor: it.Replacement}
 	if e, ok := b.old[string(it.Addr)]; ok {
 		past.Entry, in.Owned, in.Interrupted = &e, &e.Claim, e.Applying
+	} else {
+		past.Sensitive = ledger.Sensitive(&it.Entry)
 	}
 	if n, ok := it.Spec.(plan.Noter); ok {
 		past.Noted = n.Note(in)

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // Options say how a plan is carried out.
@@ -78,7 +79,7 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
 		passed: map[member]*planner.Item{}, restarts: map[member]int{}, failures: map[member]int{},
-		progress: map[int]plan.Progress{}}
+		progress: map[int]plan.Progress{}, secrets: again.UndeclaredSecrets()}
 	w.unnoted = touched
 	removed := w.p.removedHosts()
 	for _, n := range touched {
@@ -87,6 +88,9 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 		w.books[n].openHistory(w.p, n, o, removed)
 	}
 	ds = w.run(ctx)
+	for i := range ds {
+		ds[i].Detail = w.secrets.Redact(ds[i].Detail)
+	}
 	res.Elapsed = time.Since(began)
 	return res, ds
 }
@@ -121,6 +125,7 @@ type walker struct {
 	results chan batchResult
 	res     *Result
 	ds      diag.List
+	secrets *secret.Set // that the caller doesn't know
 	running int
 	total   int
 	stopped bool
@@ -392,7 +397,8 @@ func unconverged(c plan.Change) string {
 	var b strings.Builder
 	b.WriteString("every operation succeeded, but the host still differs from the configuration")
 	for _, d := range c.Deltas {
-		if d.Secret || d.Hidden || d.Text {
+		// A rollback names the content of a file by its path.
+		if d.Secret || d.Hidden || d.Text || strings.HasPrefix(d.Field, "/") || planner.LikelySecret(d) {
 			fmt.Fprintf(&b, "; %s differs", d.Field)
 		} else {
 			fmt.Fprintf(&b, "; %s is %q instead of %q", d.Field, d.Before, d.After)
@@ -409,6 +415,7 @@ func unconverged(c plan.Change) string {
 
 func (w *walker) emit(e plan.Event) {
 	e.Done, e.Total = w.res.Done, w.total
+	e.Op, e.Line = w.secrets.Redact(e.Op), w.secrets.Redact(e.Line)
 	plan.Options{Events: w.o.Events}.Emit(e)
 }
 

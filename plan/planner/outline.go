@@ -22,6 +22,7 @@ func (p *Plan) Outline() *planfile.Outline {
 		}
 	}
 	out.Items = make([]planfile.OutlineItem, 0, n)
+	guessed := guesses{}
 	for _, it := range p.Items {
 		c := &it.Change
 		if it.New && p.Records(it) {
@@ -41,11 +42,9 @@ func (p *Plan) Outline() *planfile.Outline {
 			x.Effects = c.Effects
 			x.Cluster = c.Cluster
 		}
-		for _, d := range c.Deltas {
-			x.Deltas = append(x.Deltas, d.Shown())
-		}
+		x.Deltas = p.shownDeltas(it, guessed)
 		for _, op := range c.Ops {
-			x.Ops = append(x.Ops, op.Describe())
+			x.Ops = append(x.Ops, describe(op))
 		}
 		out.Items = append(out.Items, x)
 	}

@@ -1,0 +1,118 @@
+package planner_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/plantest"
+)
+
+// forgetful is a kind of resource that hides only the secret that it declares now. Values that begin with Rye are
+// secret. It has no way back of its own.
+type forgetful struct{ thing plantest.Thing }
+
+func (f forgetful) Queries() []plan.Query { return f.thing.Queries() }
+func (f forgetful) Claim() plan.Claim     { return f.thing.Claim() }
+
+func (f forgetful) Diff(in plan.Input) plan.Change {
+	c := f.thing.Diff(in)
+	if c.IsChange() && strings.HasPrefix(f.thing.Value, "Rye") {
+		c.Deltas = []plan.Delta{{Field: "value", Secret: true}}
+	}
+	return c
+}
+
+func TestPastSecretsStayHidden(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		// applied are the values in their order. One that ends with ! fails. planned is "" for a rollback.
+		applied, planned string
+		hidden           bool
+	}{
+		{"a rollback to an old secret", "Rye-1 Rye-2", "", true},
+		{"a rollback from a secret", "plain Rye-1", "", true},
+		{"a rollback to a secret", "Rye-1 plain", "", true},
+		{"the secret moves out", "Rye-1", "plain", true},
+		{"after a failure to replace it", "Rye-1 plain!", "plain", true},
+		{"after a rollback to it", "Rye-1 plain back", "plain", true},
+		{"the secret is gone", "Rye-1 plain", "other", false},
+		{"a rollback after the secret is gone", "Rye-1 plain other", "", false},
+	} {
+		w := plantest.NewWorld("a")
+		declare := func(value string) (*plan.Desired, plan.Options) {
+			r := plantest.NewThing("a", "word", "")
+			r.Spec = forgetful{plantest.Thing{Name: "word", Value: value, Fail: strings.HasSuffix(value, "!")}}
+			return plantest.Declare(r), plan.Options{Rollback: value == "" || value == "back"}
+		}
+		for value := range strings.FieldsSeq(c.applied) {
+			d, o := declare(value)
+			_, ds := apply.Walk(t.Context(), plantest.MustMake(t, d, w, o), w, apply.Options{})
+			if ds.HasErrors() != strings.HasSuffix(value, "!") {
+				t.Fatalf("%s: %s: %v", c.name, value, ds)
+			}
+		}
+		d, o := declare(c.planned)
+		shown := plantest.MustMake(t, d, w, o).Outline().Items[0].Deltas[0]
+		if shown.Secret != c.hidden || strings.Contains(fmt.Sprint(shown), "Rye") {
+			t.Errorf("%s: the plan shows %+v", c.name, shown)
+		}
+	}
+}
+
+// The entries of earlier releases have only their claims.
+func TestClaimsOfEarlierReleasesHideSecrets(t *testing.T) {
+	for _, c := range []struct {
+		claim, hidden, shown string
+	}{
+		{`"kind": "file", "id": "/etc/a", "data": {"original": "/b"}`, "content source /etc/a", "mode /etc/b"},
+		{`"kind": "file", "id": "/etc/a", "data": {"sha256": "12ab"}`, "", "content /etc/a"},
+		{`"kind": "app", "id": "/web", "data": {"sensitive": "A B"}`, "env.A run.env.B", "env.C env.DATA image"},
+		{`"kind": "object", "id": "web", "data": {"sensitive": "true"}`, "data.a spec.replicas", ""},
+	} {
+		l, err := ledger.Parse([]byte(`{"schema": 1, "last": {"changed": {"a.b": {"entry": {` + c.claim + `}}}}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for want, fields := range map[bool]string{true: c.hidden, false: c.shown} {
+			for field := range strings.FieldsSeq(fields) {
+				if got := l.Last.SensitiveBefore("a.b").Has(field); got != want {
+					t.Errorf("with the claim %s, %s is hidden: %v", c.claim, field, got)
+				}
+			}
+		}
+	}
+}
+
+// An intent replaces the claim, so the entry must keep what the old one showed.
+func TestSecretOutlastsAnUnfinishedChange(t *testing.T) {
+	old := plan.Entry{Claim: plan.Claim{Kind: "file", ID: "/etc/a"}}
+	public := plan.Change{Deltas: []plan.Delta{{Field: "content"}, {Field: "mode"}}}
+	for complete, want := range map[bool]string{false: "[content]", true: "[]"} {
+		if got := fmt.Sprint(ledger.SensitiveAfter(old, public, complete)); got != want {
+			t.Errorf("complete: %v, sensitive: %s", complete, got)
+		}
+	}
+}
+
+func TestErrorsDoNotQuoteHiddenValues(t *testing.T) {
+	w := plantest.NewWorld("a")
+	first := plantest.NewThing("a", "word", "")
+	first.Spec = forgetful{plantest.Thing{Name: "word", Value: "Rye-1"}}
+	plantest.MustWalk(t, plantest.MustMake(t, plantest.Declare(first), w, plan.Options{}), w)
+
+	const url = "https://web/a.tgz?sig=Rye-2"
+	d := plantest.Declare(plantest.NewThing("a", "word", "plain"), plantest.NewThing("a", url, "1"))
+	p := plantest.MustMake(t, d, w, plan.Options{})
+	if got := p.UndeclaredSecrets().Redact("Rye-1, Rye-2, plain"); got != "(sensitive), (sensitive), plain" {
+		t.Errorf("an error says %q", got)
+	}
+	for _, it := range p.Outline().Items {
+		if strings.Contains(it.Ops[0], "Rye") {
+			t.Errorf("the plan has the operation %q", it.Ops[0])
+		}
+	}
+}
