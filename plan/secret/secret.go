@@ -1,7 +1,7 @@
 // Package secret gives secrets a type, so that they cannot be printed by
 // accident, and removes their text from everything that is shown.
 //
-// This package is a leaf. A secret is held in a Text from the moment it is read. Reveal is the
+// It imports only package guess. A secret is held in a Text from the moment it is read. Reveal is the
 // only way to get it out, and is called only where the secret is sent to the host it belongs
 // to. Set collects the secrets of a run and redacts them.
 package secret

@@ -16,12 +16,14 @@ const shortest = 4
 
 // Set collects the secrets of a run and removes their text from output: the
 // text as it is, each of its lines, and its base64, JSON, URL and shell-quoted
-// forms. Safe for concurrent use. The zero Set is ready.
+// forms. Secrets that are common words stay in names; see words.go. Safe for
+// concurrent use. The zero Set is ready.
 type Set struct {
 	mu    sync.RWMutex
 	seen  map[string]bool
 	forms []string // longest first
 	repl  *strings.Replacer
+	words map[string]bool // the forms that are common words; forms lacks them
 }
 
 // Add makes the set know t. Unset and very short secrets are ignored.
@@ -33,14 +35,18 @@ func (s *Set) Add(t Text) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.seen == nil {
-		s.seen = map[string]bool{}
+		s.seen, s.words = map[string]bool{}, map[string]bool{}
 	}
 	if s.seen[v] {
 		return
 	}
 	s.seen[v] = true
 	for _, f := range forms(v) {
-		if len(f) >= shortest && !s.seen["\x00"+f] {
+		switch {
+		case len(f) < shortest, s.seen["\x00"+f]:
+		case commonWord.MatchString(f):
+			s.words[f] = true
+		default:
 			s.seen["\x00"+f] = true
 			s.forms = append(s.forms, f)
 		}
@@ -76,19 +82,30 @@ func (s *Set) replacer() *strings.Replacer {
 	return s.repl
 }
 
-// Redact returns text with every known secret replaced by Redacted.
-func (s *Set) Redact(text string) string {
-	if s == nil {
-		return text
-	}
-	if text == "" {
+// Redact returns text with every known secret replaced by Redacted. The text may come from anywhere.
+func (s *Set) Redact(text string) string { return s.redact(text, true) }
+
+// RedactPlan is Redact for the texts of a plan. Specs keep their secrets out of these, so a common word that equals a
+// secret is hidden only where it looks like a password.
+func (s *Set) RedactPlan(text string) string { return s.redact(text, false) }
+
+func (s *Set) redact(text string, wordsAlone bool) string {
+	if s == nil || text == "" {
 		return text
 	}
 	if r := s.replacer(); r != nil {
-		return r.Replace(text)
+		text = r.Replace(text)
 	}
-	return text
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if len(s.words) == 0 {
+		return text
+	}
+	return redactWords(text, s.words, wordsAlone)
 }
+
+// unescapeHTML turns the JSON of json.Marshal into that of most other encoders.
+var unescapeHTML = strings.NewReplacer(`\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
 
 func forms(v string) []string {
 	out := []string{v}
@@ -113,7 +130,7 @@ func forms(v string) []string {
 			url.QueryEscape(x), url.PathEscape(x),
 			strings.ReplaceAll(x, "'", `'\''`))
 		if j, err := json.Marshal(x); err == nil {
-			out = append(out, string(j[1:len(j)-1]))
+			out = append(out, string(j[1:len(j)-1]), unescapeHTML.Replace(string(j[1:len(j)-1])))
 		}
 		// Inside a longer base64 text (user:password) the secret starts at
 		// one of three alignments; the characters that only it decides are

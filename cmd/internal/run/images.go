@@ -174,7 +174,7 @@ func (o *opened) words() *strings.Replacer {
 func (s *Session) Kept(p *planner.Plan, dir string, ds diag.List) *planfile.Outline {
 	o := s.current()
 	words := o.words()
-	return p.Redacted(dir, func(text string) string { return o.config.Secrets.Redact(words.Replace(text)) }, ds)
+	return p.Redacted(dir, func(text string) string { return o.config.Secrets.RedactPlan(words.Replace(text)) }, ds)
 }
 
 // withoutStandins makes outputs unknown that contain a placeholder for a digest.

@@ -14,7 +14,7 @@ const listedEffects = 40
 func (s *Stream) effects(b *strings.Builder, effects []plan.Effect, o PlanOptions) {
 	omitted := 0
 	for i, e := range effects {
-		line := wrap(s.Secrets.Redact(e.String()), s.width(), "        ")
+		line := wrap(s.Secrets.RedactPlan(e.String()), s.width(), "        ")
 		switch {
 		case needsConsent(e):
 			b.WriteString(s.paint(bold+red, line))

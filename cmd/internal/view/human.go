@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // Human shows a run to people: results on Out, diagnostics and progress of
@@ -34,7 +35,7 @@ func (h *Human) Diagnostics(list diag.List) {
 func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	h.progress.rest()
 	if !o.Repeated {
-		h.Out.Print(h.Out.plan(p, o))
+		h.Out.show(h.Out.plan(p, o), (*secret.Set).RedactPlan)
 	}
 }
 

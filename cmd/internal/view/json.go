@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // JSON shows a run to programs: one object per line, with the names of
@@ -37,6 +38,11 @@ func NewJSON(out *Stream, src Sources, version, operation string) *JSON {
 // line writes one object. encoding/json sorts the keys.
 func (j *JSON) line(typ, level, text string, fields map[string]any) {
 	j.Out.object(message(typ, level, text, fields))
+}
+
+// planLine is line for a part of a plan.
+func (j *JSON) planLine(typ, level, text string, fields map[string]any) {
+	j.Out.redactedObject(message(typ, level, text, fields), (*secret.Set).RedactPlan)
 }
 
 func message(typ, level, text string, fields map[string]any) map[string]any {
@@ -122,28 +128,28 @@ func (j *JSON) change(it planfile.OutlineItem) jsonChange {
 func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 	for _, it := range p.Items {
 		if it.Drift {
-			j.line("resource_drift", "info", fmt.Sprintf("%s on %s: drift detected (%s)", it.Addr, it.Lane, it.Action), map[string]any{"change": j.change(it)})
+			j.planLine("resource_drift", "info", fmt.Sprintf("%s on %s: drift detected (%s)", it.Addr, it.Lane, it.Action), map[string]any{"change": j.change(it)})
 		}
 	}
 	for _, it := range p.Items {
 		switch {
 		case o.Drift && it.Action.IsChange():
 		case it.Action.IsChange(), it.Action == plan.Unknown, it.Action == plan.Wait && o.Expand, len(it.Notes) > 0:
-			j.line("planned_change", "info", fmt.Sprintf("%s on %s: plan to %s", it.Addr, it.Lane, it.Action), map[string]any{"change": j.change(it)})
+			j.planLine("planned_change", "info", fmt.Sprintf("%s on %s: plan to %s", it.Addr, it.Lane, it.Action), map[string]any{"change": j.change(it)})
 		}
 	}
 	if !o.Drift {
 		for _, t := range p.Timeline {
-			j.line("rollout_step", "info", fmt.Sprintf("Step %d: %s", t.N, strings.Join(t.Lanes, ", ")), map[string]any{"rollout": stepOf(t)})
+			j.planLine("rollout_step", "info", fmt.Sprintf("Step %d: %s", t.N, strings.Join(t.Lanes, ", ")), map[string]any{"rollout": stepOf(t)})
 		}
 		for _, g := range p.Groups {
 			for _, a := range g.Apps {
-				j.line("rollout_app", "info", a.Name+": "+appText(a), map[string]any{"app": a})
+				j.planLine("rollout_app", "info", a.Name+": "+appText(a), map[string]any{"app": a})
 			}
 		}
 	}
 	for _, n := range p.Passes {
-		j.line("rollout_pass", "info", fmt.Sprintf("%s: pass 1 of %d: %s", n.Block, len(n.Passes), n.Passes[0].Title), map[string]any{"sequence": n})
+		j.planLine("rollout_pass", "info", fmt.Sprintf("%s: pass 1 of %d: %s", n.Block, len(n.Passes), n.Passes[0].Title), map[string]any{"sequence": n})
 	}
 	for _, h := range slices.Sorted(maps.Keys(p.Unreachable)) {
 		j.line("lane_lost", "warn", h+" was not reached", map[string]any{"host": h, "reason": p.Unreachable[h]})
@@ -159,7 +165,7 @@ func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 func (j *JSON) summary(add, change, remove int, operation, message string, more map[string]any) {
 	c := map[string]any{"add": add, "change": change, "remove": remove, "operation": operation}
 	maps.Copy(c, more)
-	j.line("change_summary", "info", message, map[string]any{"changes": c})
+	j.planLine("change_summary", "info", message, map[string]any{"changes": c})
 }
 
 // Say writes a log line.

@@ -79,7 +79,7 @@ func digestOf(text string) string {
 
 // text makes text of a user or a host fit for a page.
 func (g *pager) text(t string) shown {
-	t = strings.ToValidUTF8(g.s.Secrets.Redact(t), "\uFFFD")
+	t = strings.ToValidUTF8(g.s.Secrets.RedactPlan(t), "\uFFFD")
 	if !strings.ContainsFunc(t, shapeless) {
 		return shown(t)
 	}

@@ -144,7 +144,7 @@ func (g *pager) field(e *entry, i int) (value part, gist string) {
 		return parts{when(before != "", el("del", g.text(before))), shown(arrow),
 			when(after != "", el("ins", g.text(after)))}, before + arrow + after
 	}
-	before, after := g.s.Secrets.Redact(d.Before), g.s.Secrets.Redact(d.After)
+	before, after := g.s.Secrets.RedactPlan(d.Before), g.s.Secrets.RedactPlan(d.After)
 	if e.ownName {
 		before, after = ownName(before, e.Lane), ownName(after, e.Lane)
 	}

@@ -122,7 +122,7 @@ func (s *Stream) entry(b *strings.Builder, e *entry, o PlanOptions) {
 	sym := e.Action.Symbol()
 	fmt.Fprintf(b, "  %s %s", s.paint(actionStyle(e.Action), pad(sym, 3)), e.Addr)
 	if e.Path != "" && !strings.Contains(string(e.Addr), e.Path) {
-		b.WriteString("  " + s.Secrets.Redact(e.Path))
+		b.WriteString("  " + s.Secrets.RedactPlan(e.Path))
 	}
 	b.WriteString(s.paint(dim, "  on "+hostList(e.lanes, o.Expand)))
 	if e.Risk.Level > plan.Safe {
@@ -221,7 +221,7 @@ func (s *Stream) delta(b *strings.Builder, a plan.Action, d plan.Delta, field st
 		b.WriteString(field + s.values(a, d) + "\n")
 		return
 	}
-	before, after := s.Secrets.Redact(d.Before), s.Secrets.Redact(d.After)
+	before, after := s.Secrets.RedactPlan(d.Before), s.Secrets.RedactPlan(d.After)
 	b.WriteString(strings.TrimRight(field, " ") + "\n")
 	s.text(b, before, after, "          ", o.Expand)
 }
@@ -264,7 +264,7 @@ func (s *Stream) pair(a plan.Action, d plan.Delta) (before, after string) {
 		}
 		return "", "(sensitive, differs)"
 	}
-	before, after = s.Secrets.Redact(d.Before), s.Secrets.Redact(d.After)
+	before, after = s.Secrets.RedactPlan(d.Before), s.Secrets.RedactPlan(d.After)
 	switch {
 	case a == plan.Create && before == "":
 		return "", show(after)

@@ -14,15 +14,17 @@ import (
 
 // object writes an object of this program as one line of JSON. The fields by which readers tell
 // lines apart are never redacted.
-func (s *Stream) object(v any) {
+func (s *Stream) object(v any) { s.redactedObject(v, (*secret.Set).Redact) }
+
+func (s *Stream) redactedObject(v any, redact func(*secret.Set, string) string) {
 	s.show(marshal(v)+"\n", func(secrets *secret.Set, text string) string {
-		return redactJSON(secrets, text, "type", "@level")
+		return redactJSON(func(value string) string { return redact(secrets, value) }, text, "type", "@level")
 	})
 }
 
 // printJSON writes encoded JSON and a newline.
 func (s *Stream) printJSON(text string) {
-	s.show(text+"\n", func(secrets *secret.Set, text string) string { return redactJSON(secrets, text) })
+	s.show(text+"\n", func(secrets *secret.Set, text string) string { return redactJSON(secrets.Redact, text) })
 }
 
 func marshal(v any) string {
@@ -37,7 +39,7 @@ func marshal(v any) string {
 
 // redactJSON redacts the strings in encoded JSON, except the names of fields, and the values of
 // the given fields of the outermost object.
-func redactJSON(secrets *secret.Set, text string, except ...string) string {
+func redactJSON(redact func(string) string, text string, except ...string) string {
 	var out strings.Builder
 	name, depth := "", 0
 	for {
@@ -59,19 +61,19 @@ func redactJSON(secrets *secret.Set, text string, except ...string) string {
 		if strings.HasPrefix(rest, ":") {
 			name = word[1 : len(word)-1]
 		} else if depth != 1 || !slices.Contains(except, name) {
-			word = redactString(secrets, word)
+			word = redactString(redact, word)
 		}
 		out.WriteString(word)
 		text = rest
 	}
 }
 
-func redactString(secrets *secret.Set, quoted string) string {
+func redactString(redact func(string) string, quoted string) string {
 	var plain string
 	if err := json.Unmarshal([]byte(quoted), &plain); err != nil {
 		panic("view: JSON of this program cannot be read: " + err.Error())
 	}
-	if clean := secrets.Redact(plain); clean != plain {
+	if clean := redact(plain); clean != plain {
 		return marshal(clean)
 	}
 	return quoted

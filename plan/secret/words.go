@@ -1,0 +1,56 @@
+package secret
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/clusterform/clusterform/plan/secret/guess"
+)
+
+// A secret such as postgres or 8080 also occurs in texts that have nothing to do with it. Hiding it there garbles
+// them, and tells the reader what the secret is. So a word is hidden only where it may stand for the secret.
+
+var (
+	// commonWord matches the secrets that may be a word of a language, the name of a program, or a port.
+	commonWord = regexp.MustCompile(`^([A-Z]?[a-z]{1,12}|[A-Z]{1,12}|[0-9]{1,5})$`)
+	// token matches a word, or an escape sequence whose last letter mustn't count as the start of one.
+	token = regexp.MustCompile(`\x1b\[[0-9;]*m|\\[nrt]|%[0-9A-F]{2}|[\pL\pN]+`)
+
+	// beforeName and afterName match the surroundings of a word that is part of a name: of a path, an address, a
+	// host, an image or a block.
+	beforeName = regexp.MustCompile(`([\pL\pN\]][._-]|/|\w\["|\bin [a-z_]+ ")$`)
+	afterName  = regexp.MustCompile(`^([._/-][\pL\pN]|:[0-9]|" \{)`)
+	// beforePassword matches the short options in which programs take a password.
+	beforePassword = regexp.MustCompile(`(^|[\s"'])-[apwP]["', ]*$`)
+)
+
+// surroundings is how many bytes before a word can matter.
+const surroundings = 64
+
+// redactWords hides words in the lines that look as if they had a secret, and after the options for passwords. With
+// alone, it also hides those that aren't part of a name.
+func redactWords(text string, words map[string]bool, alone bool) string {
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		hasSecret := sync.OnceValue(func() bool { return guess.Text(line) })
+		done := 0
+		for _, at := range token.FindAllStringIndex(line, -1) {
+			from, to := at[0], at[1]
+			if !words[line[from:to]] && strings.HasSuffix(line[:from+1], "-p") {
+				from++ // mysql -pWORD
+			}
+			if !words[line[from:to]] {
+				continue
+			}
+			before := line[max(0, from-surroundings):from]
+			inName := beforeName.MatchString(before) || afterName.MatchString(line[to:])
+			if alone && !inName || beforePassword.MatchString(before) || hasSecret() {
+				out.WriteString(line[done:from] + Redacted)
+				done = to
+			}
+		}
+		out.WriteString(line[done:])
+	}
+	return out.String()
+}
