@@ -42,6 +42,7 @@ func TestAcceptanceFaults(t *testing.T) {
 		{"timeout", timeoutBites},
 		{"no terminal", noTerminal},
 		{"planted secret", plantedSecret},
+		{"past secret", pastSecret},
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			f.run(t, s)

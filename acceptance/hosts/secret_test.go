@@ -118,6 +118,37 @@ done; :`)
 	suite.Must(t, d, 0, "destroy", vars, "-auto-approve")
 }
 
+// pastSecret changes a secret in a file that everybody may read. Neither a rollback nor the removal of the secret from
+// the file shows an earlier value.
+func pastSecret(t *testing.T, s *lab.State) {
+	const hcl = `variable "word" { default = "" }
+
+file "settings" {
+  on      = host.h1
+  path    = "/etc/greeting.conf"
+  mode    = "0644"
+  content = "user=ann\ngreeting=${sensitive(var.word)}\n"
+}
+`
+	d := suite.NewConfiguration(t, s, "past", hcl)
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=word=Rye-111")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-var=word=Rye-222")
+	hides := func(args ...string) {
+		t.Helper()
+		out := t.TempDir()
+		r := suite.Must(t, d, 0, append(args, "-out="+out+"/saved.plan", "-html="+out+"/page.html")...)
+		suite.Want(t, r.Stdout, "(sensitive, differs)")
+		if strings.Contains(r.Stdout+r.Stderr, "Rye-") {
+			t.Errorf("a secret is printed: %s", r)
+		}
+		suite.WantNoSecretIn(t, "Rye-", out)
+	}
+	hides("plan", "-rollback", "-var=word=Rye-222")
+	d = suite.NewConfiguration(t, s, "past", strings.Replace(hcl, "sensitive(var.word)", "var.word", 1))
+	hides("plan", "-var=word=hello")
+	suite.Must(t, d, 0, "destroy", "-auto-approve")
+}
+
 // sampleProcesses looks for texts in the command lines and environments of all
 // processes of the machine, those of the lab's hosts included, until the
 // returned function is called.
