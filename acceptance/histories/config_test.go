@@ -39,6 +39,8 @@ type config struct {
 	proxy   bool   // m1 runs the proxy "edge"
 	names   bool   // it has a name server
 	adopted string // the file that adopt wrote, "" for a new cluster
+
+	greeting string // the value in secretFile, "" for no file
 }
 
 type app struct {
@@ -107,6 +109,7 @@ func (c config) expected(s site) snapshot {
 	}
 	setFlag("m1", "max_completed_frameworks", strconv.Itoa(50+c.master))
 	out[key{fileOf, "m1", zooCfg + " maxClientCnxns"}] = strconv.Itoa(60 + c.zookeeper)
+	out[secretKey] = c.secretContent()
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
 		out[key{fileOf, "m2", "/opt/site/" + name}] = when(n == c.files, name)
@@ -348,7 +351,7 @@ func (c config) hcl(s site) string {
 		cluster = edited(c.adopted, cluster)
 	}
 	cluster += when(c.proxy, fmt.Sprintf(proxyHCL, when(c.names, nameServerHCL)))
-	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String()
+	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String() + c.secretBlock()
 }
 
 // when returns a value if a condition holds, and otherwise "".

@@ -23,6 +23,7 @@ var invariants = []struct {
 	{"the proxy grants what marathon-lb did", doorsHold},
 	{"names lead to the platforms of their apps", namesHold},
 	{"the data of volumes survives", volumesSurvive},
+	{"no plan, saved plan, page or error contains a secret, present or past", secretsStayHidden},
 	{"files have the right content", values(kind(fileOf))},
 	{"daemons have the right command line", values(kind(flagOf))},
 	{"apps have the right definition", values(kind(appOf))},

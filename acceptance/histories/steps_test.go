@@ -83,6 +83,7 @@ var changes = []change{
 	}, succeeds},
 	{"master", 1, func(_ *trial, c *config, n int) { c.master = next(c.master, 3, n) }, succeeds},
 	{"zookeeper", 1, func(_ *trial, c *config, n int) { c.zookeeper = next(c.zookeeper, 3, n) }, succeeds},
+	{"secret", 1, changeSecret, succeeds},
 	{"proxy", 2, func(_ *trial, c *config, _ int) { c.proxy = !c.proxy }, succeeds},
 	{"names", 1, func(_ *trial, c *config, _ int) { c.proxy, c.names = true, true }, succeeds},
 
@@ -167,6 +168,7 @@ var actions = []action{
 		t.w.systemctl(t.stopped.of, "stop", t.stopped.name)
 		t.look()
 	}},
+	{"rotate", 1, nil, func(t *trial, _ change, n int) { t.rotateSecret(n) }},
 	{"outage", 1, nil, func(t *trial, _ change, _ int) { t.repairMarathon() }},
 	{"reboot", 1, nil, func(t *trial, _ change, n int) {
 		t.repair()
