@@ -156,8 +156,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			"Declare the new app in another block, with another name.", v.main["kind"], v.wantMain["kind"])
 	}
 	var transitions kubernetes.Transitions
-	pruning, transitions := w.pruning(v)
-	s.Consequences = pruning.Consequences
+	s.Consequences, transitions = w.pruning(v)
 	if !s.Exists && in.Owned == nil {
 		s.Consequences.Finders = append(s.Consequences.Finders, w.clusters.Creation(v.wantMain, false))
 	}
