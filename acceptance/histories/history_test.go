@@ -233,6 +233,7 @@ func TestKnownHistories(t *testing.T) {
 	for _, text := range []string{
 		"apply route 0, rollback 0, apply app 1, rollback 0",
 		"apply proxy 0, apply names 0, rollback 0, apply names 0, apply platform 0, rollback 0, apply proxy 0",
+		"apply proxy 257, kill proxy 58, rollback 334",
 		"edit 703, apply broken-app 759, apply broken-agents 0",
 		"stop 450, apply broken-agents 0",
 		"stop 639, stop 297, rollback 717, interrupt broken-agents 617",

@@ -32,7 +32,8 @@ var promises = []struct {
 	// The run after an unfinished one starts on another workstation.
 	{words: "A killed run is", invariants: []string{"the exit code tells what happened", "a second plan is empty",
 		"a complete run leaves no agent drained or in maintenance", "exactly the tasks of the apps run"}},
-	{words: "Plans and ledgers contain no", suite: "../hosts/secret_test.go"},
+	{words: "Plans and ledgers contain no", suite: "../hosts/secret_test.go",
+		invariants: []string{"no plan, saved plan, page or error contains a secret, present or past"}},
 	{words: "that lacks its program or a library", suite: "../images/tested_test.go"},
 }
 

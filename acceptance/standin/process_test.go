@@ -89,7 +89,7 @@ func startVersion(t *testing.T, version, name string, env []string, args ...stri
 func startFile(t *testing.T, file string, env []string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, cmd: exec.Command(file, args...), out: &output{}, done: make(chan struct{})}
-	p.cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"),
+	p.cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
 		"GORACE=atexit_sleep_ms=0",                          // with the race detector programs sleep a second before they end
 		"LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT="}, // tests look often
 		env...)

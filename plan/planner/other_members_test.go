@@ -35,7 +35,7 @@ func switchConfiguration(w *FakeWorld) {
 }
 
 func TestMembersOfAnotherConfiguration(t *testing.T) {
-	const together, consent = "members on a, b, c would go down at the same time", "add -allow=takeover"
+	const together, consent = "members on a, b, c would go down at the same time", "-allow=takeover:"
 	takeover, one := []string{AllowTakeover}, []string{"a"}
 	for name, c := range map[string]struct {
 		group   string // in the second configuration

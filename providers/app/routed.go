@@ -209,6 +209,17 @@ func Routes(rs []*plan.Resource) (out []Routed) {
 	return out
 }
 
+// Platforms returns those of the declared apps, by address.
+func Platforms(rs []*plan.Resource) map[string]AppPlatform {
+	out := map[string]AppPlatform{}
+	for _, res := range rs {
+		if s, _ := res.Spec.(Resource); s.Written != nil {
+			out[s.Written.Address], _ = s.Written.Platform.(AppPlatform)
+		}
+	}
+	return out
+}
+
 // ContainerPorts returns the declared numbers of TCP ports inside their containers, by the ID of the app and the index
 // of the port.
 func ContainerPorts(rs []*plan.Resource) map[string]map[int]int {

@@ -57,10 +57,9 @@ func TestTransitions(t *testing.T) {
 		change := spec.Diff(plan.Input{Owned: &plan.Claim{}, Lanes: map[string]plan.Facts{}})
 		got, _ := change.Transition.(Transition)
 		c.want.App, c.want.Before, c.want.After = got.App, got.Before, got.After
-		if c.want.Removed {
+		c.want.Own = "deployment"
+		if c.want.Removed || change.Action == plan.Forget {
 			c.want.Own = "removal"
-		} else if change.Action != plan.Forget {
-			c.want.Own = "deployment"
 		}
 		if !reflect.DeepEqual(got, c.want) || got.Frees(80) != c.frees || OwnTransition(change) != c.want.Own {
 			t.Errorf("%s: %+v", name, got)

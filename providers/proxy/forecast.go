@@ -150,6 +150,9 @@ func (f *forecast) read() {
 	p := f.declared.proxy
 	if p == nil {
 		p = &proxy{}
+		if f.q.Rollback { // it may bring back a removed proxy, whose follower has left no state
+			p.followed = app.Platforms(f.q.Declared)
+		}
 	}
 	var before, after inputs
 	var state followerState

@@ -92,7 +92,7 @@ func TestOtherBlocksDontTakeMembersDown(t *testing.T) {
 	const (
 		dropIn     = `drop_in "limits" { content = "[Service]\nLimitNOFILE=65536\n" }`
 		together   = "would go down at the same time"
-		consent    = "add -allow=takeover"
+		consent    = "-allow=takeover:"
 		anotherOne = true // one configuration can't declare the object twice
 	)
 	dropInFile := second("file", `path = "/etc/systemd/system/store.service.d/x.conf"`, `content = "[Service]\n"`,
