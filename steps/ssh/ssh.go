@@ -98,8 +98,8 @@ func New(targets map[string]Target, o Options) *Lanes {
 	if o.Prompt != nil {
 		o.Prompt = serialized(o.Prompt)
 	}
-	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{}, stats: map[string]*counters{},
-		recorded: map[string]Target{}}
+	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{},
+		stats: map[string]*counters{}, recorded: map[string]Target{}}
 	for n, t := range targets {
 		t.Name = cmp.Or(t.Name, n)
 		if o.Secrets != nil {

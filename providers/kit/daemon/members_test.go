@@ -128,7 +128,8 @@ func TestOtherBlocksDontTakeMembersDown(t *testing.T) {
 				judge := func(d *plan.Desired, lanes plan.Lanes) {
 					t.Helper()
 					_, ds := planner.Make(t.Context(), d, lanes, plan.Options{})
-					if ds.HasErrors() != (c.refusal != "") || ds.HasErrors() && !strings.Contains(ds.Error(), c.refusal) {
+					refused := ds.HasErrors()
+					if refused != (c.refusal != "") || refused && !strings.Contains(ds.Error(), c.refusal) {
 						t.Errorf("%s: want the refusal %q, got %v", d.Name, c.refusal, ds)
 					}
 				}
