@@ -114,6 +114,11 @@ func (t *trial) allowWay(o *outcome, way snapshot) {
 			if o.must(snapshot{k: v}); t.appStays(o, way, k.of) {
 				o.may(snapshot{k: o.before[k]})
 			}
+		case flagOf:
+			o.must(snapshot{k: v})
+			if _, replaced := way[k.file()]; !replaced { // a restart has only made it read a file edited by hand
+				o.may(snapshot{k: o.before[k.file()]})
+			}
 		default:
 			o.must(snapshot{k: v})
 		}
