@@ -209,8 +209,6 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 		{"no shell in PATH", `agent_flags={executor_environment_variables="{\"PATH\":\"/opt/bin\"}"}`, needed, nil,
 			"TASK_FAILED"},
 		{"a proxy for health checks", proxy, needed, nil, "HTTP health checks need"},
-		{"no time for executors to return", `agent_flags={executor_reregistration_timeout="1ns"}`, needed, nil,
-			"ended with the agent"},
 		{"wrong address", `agent_flags={advertise_ip="127.0.0.1"}`, "", nil, `reach it at 127\.0\.0\.1:5051`},
 		{"masters can't connect", harmless, "", fromMasters, "hasn't registered with the leading master|lost its conn"},
 		{"masters can't connect, in place", harmless, needed, fromMasters, "lost its connection"},
@@ -236,12 +234,12 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			if len(restarted) > 1 {
 				t.Errorf("the change has reached %d agents", len(restarted))
 			}
-			switch {
-			case len(restarted) == 0:
-			case c.mode == needed && c.firewall == nil: // it wasn't drained
-				suite.Want(t, suite.Must(t, g.d, 0, "status").Stdout, "Agents +3 of 3 well")
-			default:
-				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, "Agents +2 of 3 well")
+			well := "Agents +2 of 3 well"
+			if c.mode == needed && c.firewall == nil { // it wasn't drained, so it serves again
+				well = "Agents +3 of 3 well"
+			}
+			if len(restarted) > 0 {
+				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, well)
 			}
 			for _, allow := range undo {
 				allow()
@@ -250,6 +248,13 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			mesostest.WantAgents(t, g.s, mesostest.Leader(t, g.s, masters...), gatedAgents...)
 		})
 	}
+
+	// The first agent with tasks loses them, so this change costs requests.
+	t.Run("no time for executors to return", func(t *testing.T) {
+		g.apply(t, 0, nil)
+		r := g.apply(t, 1, nil, needed, `agent_flags={executor_reregistration_timeout="1ns"}`)
+		suite.Want(t, suite.OneLine(r.Stderr), "gave up waiting .* ended with the agent", "was restored")
+	})
 
 	t.Run("wrong address of the masters", func(t *testing.T) {
 		g.apply(t, 0, nil)
