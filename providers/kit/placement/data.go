@@ -52,7 +52,7 @@ var dataLeft = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		"app is removed. The data stays on its node.",
 	Unless: "None for logs, caches and temporary files below `/var/log`, `/var/cache` and `/tmp`.",
 	Unchecked: "whether other nodes have the same files, and files outside volumes or in a `tmpfs`, which end with " +
-		"their task"}
+		"their task; on Mesos also [further directories](../operate/deletions.md#directories-of-tasks)"}
 
 // DataLeft returns the effect of a Parting on the source of a mount. The other arguments are as in plan.Rule.On.
 func DataLeft(source, object, detail, remedy string) plan.Effect {

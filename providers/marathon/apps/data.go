@@ -2,8 +2,13 @@ package apps
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
 
 // persistentNames returns the names of a definition's persistent volumes.
@@ -38,6 +43,45 @@ func localData(def object) (sources []string) {
 	}
 	slices.Sort(sources)
 	return slices.Compact(sources)
+}
+
+var updateLeavesData = plan.Rule{Kind: plan.LeavesBehind,
+	When: "A deployment replaces tasks that can write to a directory or a Docker volume of their hosts, and may " +
+		"start them on other agents. A `shared` or `disposable` volume doesn't count.",
+	Unchecked: "whether it has files, and everything while the plan doesn't know all agents"}
+
+// leftByUpdate returns the local data of a running definition that the new tasks may start without.
+func (a App) leftByUpdate(f plan.Facts, old object) (effects []plan.Effect) {
+	portable := providers.Map(a.portable, path.Clean)
+	sources := providers.Filter(localData(old), func(source string) bool {
+		return placement.MayHoldData(source) && !slices.Contains(portable, path.Clean(source))
+	})
+	if len(sources) == 0 || hasPersistent(old) || !a.mayMove(f, old) { // a persistent volume holds its task
+		return nil
+	}
+	for _, source := range sources {
+		effects = append(effects, updateLeavesData.On("the data in "+source,
+			"a new task may start without it on another agent", ""))
+	}
+	return effects
+}
+
+// mayMove reports whether the new tasks may leave an agent that can run the old definition.
+func (a App) mayMove(f plan.Facts, old object) bool {
+	all, _, _ := a.registered(f)
+	hostsOf := func(def object) []string {
+		agents, _ := suitable(all, def, anyRole)
+		return providers.SortedSet(providers.Map(agents, func(g agent) string { return g.Hostname }))
+	}
+	def := normal(a.def, a.Version)
+	holders, next := hostsOf(old), hostsOf(def)
+	admits := func(host string) bool { return slices.Contains(next, host) }
+	isUnique := func(c []string) bool { return slices.Equal(c, []string{"hostname", "UNIQUE"}) }
+	instances := number(a.def["instances"], number(old["instances"], 1))
+	w := placement.Workload{Keeps: admits, Takes: admits, New: int(instances),
+		OnePerNode: slices.ContainsFunc(constraintsOf(def), isUnique)}
+	hosts := providers.SortedSet(slices.Concat(holders, next))
+	return slices.ContainsFunc(holders, func(host string) bool { return w.Parting(host, hosts) != placement.Stays })
 }
 
 // mountedBy returns the source that a parameter of docker run mounts for writing, "" for none.

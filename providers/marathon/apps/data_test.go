@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/app/move"
+	"github.com/clusterform/clusterform/providers/providertest/datatest"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -155,6 +156,61 @@ func TestSuccessorLacksWhatOthersHaveSet(t *testing.T) {
 		effects := fmt.Sprint(removeDB(t, new(Marathons), `"env": {"A": "1", "PASS": "sesame"}`, in).Effects)
 		if strings.Contains(effects, "the present env.PASS") != want || strings.Contains(effects, "sesame") {
 			t.Errorf("with %s, the effects are %s", env, effects)
+		}
+	}
+}
+
+// updateEffects returns the effects of a new variable for an app that runs on one of two agents.
+func updateEffects(t *testing.T, fields string) []plan.Effect {
+	t.Helper()
+	const def = `{"id": "/shop/db", "role": "shop", "cmd": "serve", "env": {"A": "%d"}, %s}`
+	version := func(n int) App {
+		r, ds := declare(t, "1.10.26", fromJSON(fmt.Sprintf(def, n, fields)))
+		if ds.HasErrors() {
+			t.Fatal(ds)
+		}
+		return r.Spec.(app.Resource).App.(App)
+	}
+	old, next := version(1), version(2)
+	next.agents = steps.Ask{API: steps.API{Servers: []steps.Server{{URL: "http://m1:5050"}}}, Path: "/slaves"}
+	const resources = `"resources": {"cpus": 4, "mem": 999, "disk": 999, "ports": "[31000-32000]"}`
+	f := listed(running(normal(old.def, old.Version)))
+	f[next.agents.Key()] = steps.HTTPFact{Status: 200, Body: []byte(`{"slaves": [
+		{"id": "S1", "hostname": "a1", ` + resources + `}, {"id": "S2", "hostname": "a2", ` + resources + `}]}`)}
+	s := next.Compare(plan.Input{Facts: f, Owned: &plan.Claim{}})
+	if !s.Replaces {
+		t.Fatalf("no task is replaced: %+v", s)
+	}
+	return s.Consequences.Effects
+}
+
+func hostVolume(dir string) string {
+	return fmt.Sprintf(`"container": {"type": "MESOS",
+		"volumes": [{"containerPath": "/data", "hostPath": %q, "mode": "RW"}]}`, dir)
+}
+
+func TestCasesOfAllPlatforms(t *testing.T) {
+	datatest.Run(t, datatest.Mesos, func(t *testing.T, c datatest.Case) []plan.Effect {
+		if c.Cause != datatest.Update {
+			t.Skip("the agents plan it")
+		}
+		fields := hostVolume(c.Source)
+		if c.Source == datatest.Volume {
+			fields = `"container": {"type": "MESOS",
+				"volumes": [{"containerPath": "orders", "mode": "RW", "persistent": {"size": 64}}]}`
+		}
+		if c.Pinned {
+			fields += `, "constraints": [["hostname", "IS", "a1"]]`
+		}
+		return updateEffects(t, `"instances": 1, `+fields)
+	})
+}
+
+func TestOneTaskPerAgentStaysWithItsData(t *testing.T) {
+	for instances, want := range map[int]int{1: 1, 2: 0} {
+		fields := fmt.Sprintf(`"instances": %d, "constraints": [["hostname", "UNIQUE"]], `, instances)
+		if got := updateEffects(t, fields+hostVolume("/srv/db")); len(got) != want {
+			t.Errorf("with %d instances: %v", instances, got)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
@@ -24,10 +25,10 @@ func volumesIn(root string) steps.Search {
 	return steps.Search{Dir: path.Join(root, "volumes/roles"), Depth: 2}
 }
 
-// findData makes the change of an agent name the data that its tasks lose.
-func (a State) findData(c *plan.Change, now process.Running, in plan.Input) {
+// findData makes the change of an agent name the data that its tasks lose. flags are those that it gets.
+func (a State) findData(c *plan.Change, flags map[string]string, now process.Running, in plan.Input) {
 	if c.Risk.Tasks > 0 {
-		c.Finders = append(c.Finders, hostData{a.Metrics, a.Window})
+		c.Finders = append(c.Finders, hostData{metrics: a.Metrics, window: a.Window, flags: flags})
 	}
 	id, replaced := providers.First(c.Deltas, func(d plan.Delta) bool { return d.Field == "agent_id" })
 	if !replaced {
@@ -88,17 +89,11 @@ func (s strandedVolumes) disks(lanes map[string]plan.Facts) []steps.Search {
 	return slices.Compact(all)
 }
 
-var hostDataStays = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
-	When: "The tasks of an agent move, also in `patch`, `reboot` and `drain`, and may write to a host directory " +
-		"that has files.",
-	Unless: "None if the task can only return to this agent, or if its volume is `shared` or `disposable`.",
-	Unchecked: "network file systems; directories for logs, sockets and settings, such as `/var/log`, `/run`, `/tmp` " +
-		"and `/etc`; agents before Mesos 1.1"}
-
 // hostData finds the directories of the host to which tasks write that may start again on another host.
 type hostData struct {
 	metrics steps.HTTP
-	window  *Window // may be nil
+	window  *Window           // may be nil
+	flags   map[string]string // those that the agent gets, nil if it keeps its own
 }
 
 func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
@@ -117,7 +112,7 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		var app workload.App
 		bound := false
 		if d.window != nil && d.window.Apps != nil {
-			app, bound = d.window.Apps.Bound(q.Known, t.ID.Value, t.Agent.Value)
+			app, bound = d.window.Apps.Bound(q.Known, t.ID.Value, t.Agent.Value, d.flags)
 		}
 		if bound && !q.Ends(plan.Tasks(lane)) {
 			continue
@@ -129,18 +124,27 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(writers)) {
-		search := steps.Search{Dir: dir, Local: true}
-		if f, read := q.Facts(lane, search); !read || len(search.Holders(f)) > 0 {
-			effects = append(effects, hostDataStays.On(dir,
-				fmt.Sprintf("tasks of %s write there, and may start on another host without it",
-					diag.Listed(providers.SortedSet(writers[dir]), 5)),
-				"Move the data first, or bind the app to a host that stays with a constraint. "+
-					`If the app can do without the files, set data = "disposable" in its volume block.`))
+		names := diag.Listed(providers.SortedSet(writers[dir]), 5)
+		e := placement.DataLeft(dir, dir,
+			fmt.Sprintf("tasks of %s write there, and may start on another host without it", names),
+			"Move the data first, or bind the app to a host that stays with a constraint. "+
+				`If the app can do without the files, set data = "disposable" in its volume block.`)
+		// Only a consent is worth a search, which may be slow or get no answer.
+		if e.Needs == "" || mayHaveFiles(q, lane, dir) {
+			effects = append(effects, e)
 		}
 	}
 	return effects
 }
 
+func mayHaveFiles(q *plan.Inquiry, lane, dir string) bool {
+	search := steps.Search{Dir: dir, Local: true}
+	f, read := q.Facts(lane, search)
+	return !read || len(search.Holders(f)) > 0
+}
+
+// mayBeData is like placement.MayHoldData, without the root and the directories of settings and programs.
 func mayBeData(dir string) bool {
-	return dir != "/" && providers.UseOf(dir) == providers.DataPath
+	use := providers.UseOf(dir)
+	return dir != "/" && (use == providers.DataPath || use == providers.TransientPath)
 }

@@ -78,7 +78,7 @@ func (a State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in p
 	case now.PID == 0:
 		a.resume(d, c, in)
 	}
-	a.findData(c, now, in)
+	a.findData(c, d.Want, now, in)
 	// An agent that kept its tasks returns to service once it is restored: those with a volume can only start there.
 	if a.failed && a.Window != nil && c.IsChange() && d.Jump.Drains(in.Facts) && a.Window.onlyAnnounced(in.Facts) {
 		c.Ops = append(c.Ops, a.Window.unschedule())

@@ -125,18 +125,26 @@ func (n *census) cost(a App, moving map[string]Change) (cost rollout.AppCost, lo
 }
 
 // Bound returns the app of a task, if it is known. bound says that no other agent can take the task, so
-// that it returns to its own.
-func (c *Cluster) Bound(lanes map[string]plan.Facts, task, agent string) (_ App, bound bool) {
+// that it returns to its own. flags are those that its agent has by then, nil if they stay.
+func (c *Cluster) Bound(lanes map[string]plan.Facts, task, agent string, flags map[string]string) (_ App, bound bool) {
 	now := c.planned(lanes)
 	others := now.without(agent)
 	alone := len(now.agents) == 1 && len(others) == 0
 	for _, a := range now.apps {
 		if a.Prefix != "" && strings.HasPrefix(task, a.Prefix) {
+			if flags != nil && a.excludedBy(Change{Flags: flags}, now.agent(agent)) {
+				return a, false
+			}
 			elsewhere := providers.Filter(a.Tasks, func(t Task) bool { return t.Agent != agent })
 			return a, alone || a.Room != nil && now.noAgents == "" && a.Room(others) <= len(elsewhere)
 		}
 	}
 	return App{}, alone
+}
+
+// excludedBy reports whether an agent can run the app before a change, and can't afterwards.
+func (a App) excludedBy(x Change, g Agent) bool {
+	return a.Room != nil && a.Room([]Agent{g}) > 0 && a.Room([]Agent{x.after(g)}) == 0
 }
 
 // apiUsers names the apps and frameworks whose executors call the operator API of their agent: the

@@ -57,36 +57,44 @@ const (
 	consent verdict = plan.AllowDataLoss
 )
 
-// differences have the verdicts of the platforms that disagree with a row on purpose.
-type differences map[Platform]verdict
+// difference is the verdict of a platform that disagrees with a row on purpose.
+type difference struct {
+	on     Platform
+	want   verdict
+	reason string
+}
 
 var (
-	// Mesos and Kubernetes start a task only where its persistent volume is. A drained pod waits for its node.
-	boundInDrain  = differences{Mesos: silent, Kubernetes: named}
-	boundInUpdate = differences{Mesos: silent, Kubernetes: silent}
-	// A drain on Mesos needs no consent for directories of settings; see docs/operate/deletions.md.
-	settingsOnMesos = differences{Mesos: silent}
+	boundOnMesos      = difference{Mesos, silent, "a task starts only where its persistent volume is"}
+	boundOnKubernetes = difference{Kubernetes, silent, "a pod starts only where its PersistentVolume is"}
+	podWaits          = difference{Kubernetes, named, "the plan says that the pod is down until its node is back"}
+	settingsOnMesos   = difference{Mesos, silent,
+		"tasks often mount /etc or /usr/lib writable and only read them, and their drains must not need consent"}
+	updateOnMarathon = difference{Mesos, named,
+		"a deployment reads no agent, so it can't tell data from an empty directory or a network file system"}
 )
+
+type except []difference
 
 const pinned, free = true, false
 
 var rows = []struct {
 	Case
 	want   verdict
-	except differences
+	except except
 }{
-	{Case{Drain, free, Volume}, consent, boundInDrain},
+	{Case{Drain, free, Volume}, consent, except{boundOnMesos, podWaits}},
 	{Case{Drain, free, Directory}, consent, nil},
-	{Case{Drain, free, Settings}, consent, settingsOnMesos},
+	{Case{Drain, free, Settings}, consent, except{settingsOnMesos}},
 	{Case{Drain, free, Logs}, named, nil},
 	{Case{Drain, free, Temporary}, named, nil},
 	{Case{Drain, free, Sockets}, silent, nil},
-	{Case{Drain, pinned, Volume}, silent, boundInDrain},
+	{Case{Drain, pinned, Volume}, silent, except{podWaits}},
 	{Case{Drain, pinned, Directory}, silent, nil},
 	{Case{Drain, pinned, Logs}, silent, nil},
 
-	{Case{Update, free, Volume}, consent, boundInUpdate},
-	{Case{Update, free, Directory}, consent, nil},
+	{Case{Update, free, Volume}, consent, except{boundOnMesos, boundOnKubernetes}},
+	{Case{Update, free, Directory}, consent, except{updateOnMarathon}},
 	{Case{Update, free, Logs}, named, nil},
 	{Case{Update, free, Temporary}, named, nil},
 	{Case{Update, free, Sockets}, silent, nil},
@@ -94,7 +102,7 @@ var rows = []struct {
 	{Case{Update, pinned, Directory}, silent, nil},
 	{Case{Update, pinned, Logs}, silent, nil},
 
-	{Case{Exclusion, pinned, Volume}, consent, nil},
+	{Case{Exclusion, pinned, Volume}, consent, except{boundOnKubernetes}},
 	{Case{Exclusion, pinned, Directory}, consent, nil},
 	{Case{Exclusion, pinned, Logs}, named, nil},
 	{Case{Exclusion, pinned, Sockets}, silent, nil},
@@ -112,14 +120,16 @@ var rows = []struct {
 // package doesn't plan.
 func Run(t *testing.T, p Platform, effects func(*testing.T, Case) []plan.Effect) {
 	for _, row := range rows {
-		want, differs := row.except[p]
-		if !differs {
-			want = row.want
+		want, reason := row.want, "as on all platforms"
+		for _, d := range row.except {
+			if d.on == p {
+				want, reason = d.want, d.reason
+			}
 		}
 		t.Run(fmt.Sprintf("%+v", row.Case), func(t *testing.T) {
 			found := effects(t, row.Case)
 			if got := verdictOf(found); got != want {
-				t.Errorf("the plan has %s, want %s: %v", got, want, found)
+				t.Errorf("the plan has %s, want %s (%s): %v", got, want, reason, found)
 			}
 		})
 	}
