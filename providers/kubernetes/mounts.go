@@ -9,7 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -86,7 +86,7 @@ func (m mount) showing(volume kube.Object, subPath, namespace string) mount {
 	switch m.volumeType {
 	case "hostPath":
 		dir := path.Join(source.Text("path"), subPath)
-		if providers.UseOf(dir) == providers.DataPath || app.HoldsData(dir) && !m.readOnly {
+		if providers.UseOf(dir) == providers.DataPath || placement.MayHoldData(dir) && !m.readOnly {
 			m.dir = dir
 			m.data = "the data in " + dir
 		}
@@ -155,12 +155,14 @@ var (
 	mountLosesData = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		When: "A mount point of a workload or its successor stops showing its data: it gets another claim, " +
 			"directory, `subPath`, type of volume or path, or a new volume below it.",
-		Unless:    "None if [its data is disposable](../platforms/kubernetes.md#data-in-pods).",
+		Unless: "None if [its data is disposable](../platforms/kubernetes.md#data-in-pods), and for a `hostPath` " +
+			"with logs, caches or temporary files.",
 		Unchecked: "`emptyDir` and ephemeral volumes, ConfigMaps, Secrets, and paths such as `/run` or `/dev`"}
 	podStraysFromData = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		When: "New pods may start on another node than their `hostPath`; for jobs and DaemonSets, only new " +
 			"constraints count.",
-		Unless:    "None if [any node will do](../platforms/kubernetes.md#data-in-pods).",
+		Unless: "None if [any node will do](../platforms/kubernetes.md#data-in-pods), and for logs, caches and " +
+			"temporary files.",
 		Unchecked: "`app restart`"}
 )
 
@@ -183,7 +185,7 @@ func (p prospect) leftBehind(old kube.Object, next planned) (effects []plan.Effe
 			e = e.Waived()
 		}
 		if e.Detail != "" {
-			effects = append(effects, e)
+			effects = append(effects, placement.Excuse(m.dir, e))
 		}
 	}
 	return distinct(effects)

@@ -195,6 +195,7 @@ func TestMountPointsKeepTheirData(t *testing.T) {
 		"another directory": {onN1 + pod(host), edit("/srv/db", "/srv/new"), cluster, directory},
 		"the same directory": {onN1 + pod(host), edit("/srv/db", "/srv", "/data", "/data, subPath: db"),
 			cluster, ""},
+		"other logs":               {pod("hostPath: {path: /var/log/a}"), edit("log/a", "log/b"), cluster, ""},
 		"a socket":                 {pod("hostPath: {path: /run/a}"), edit("/run/a", "/run/b"), cluster, ""},
 		"pinned":                   {onN1 + pod(host), image, cluster, ""},
 		"pinned, unknown nodes":    {onN1 + pod(host), image, objects{running}, ""},

@@ -131,7 +131,7 @@ func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
 	host, admin := m.admin(in.Lanes)
 	l, flags := loadOf(admin.facts, m.name()), ""
 	_, stays := m.Cluster.Node(m.Host)
-	c.Finders = append(c.Finders, localData{node: m.Node, block: m.Cluster.Name, admin: host,
+	c.Finders = append(c.Finders, localData{node: m.Node, block: m.Cluster.Name, admin: host, declared: m.Nodes,
 		moves: m.hasRoom(admin.facts), leaves: !stays})
 	kills := func(n int, flag, note string) {
 		c.Risk, c.Agreed, flags = plan.Risk{Level: plan.Kills, Tasks: n}, m.mayKill, flag

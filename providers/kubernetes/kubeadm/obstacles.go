@@ -43,7 +43,7 @@ func (o obstacles) Effects(q *plan.Inquiry, _ string) (out []plan.Effect) {
 		switch {
 		case held && evicted:
 			e.Detail = "the PodDisruptionBudget " + budget.Name() + " allows no eviction, so the drain times out"
-		case kind != "Pod" && o.confines(nodes, pod):
+		case kind != "Pod" && confined(pod, o.node, nodes):
 			e.Detail = "its node selector or affinity fits no other node, so its pods can't move"
 		default:
 			continue
@@ -63,9 +63,9 @@ func holds(budget, pod object) bool {
 	return covers && expected > 0 && budget.Int("status.desiredHealthy") >= expected
 }
 
-// confines reports whether the drained node is the only one of several that a pod selects.
-func (o obstacles) confines(nodes []object, pod object) bool {
+// confined reports whether the drained node is the only one of several that a pod selects.
+func confined(pod object, drained Node, nodes []object) bool {
 	return len(nodes) > 1 && !slices.ContainsFunc(nodes, func(node object) bool {
-		return node.Name() != o.node.name() && pod.SelectsNode(node)
+		return node.Name() != drained.name() && pod.SelectsNode(node)
 	})
 }

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -18,6 +20,8 @@ type localData struct {
 	node  Node
 	block string // the address of the cluster
 	admin string
+	// declared are the nodes of the block.
+	declared []Node
 	// moves says that the pods start on other nodes, and leaves that the node doesn't return.
 	moves, leaves bool
 }
@@ -69,7 +73,7 @@ func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 			if ours && app.Portable(q, d.block, appName, pod.WrittenHostPath(v)) {
 				continue
 			}
-			if e, has := d.podVolume(pod, v, ours); has && !slices.ContainsFunc(out, e.Equal) {
+			if e, has := d.podVolume(q, pod, v, ours); has && !slices.ContainsFunc(out, e.Equal) {
 				out = append(out, e)
 			}
 		}
@@ -102,13 +106,13 @@ var (
 			"to evict](../platforms/kubernetes-clusters.md#local-data)."}
 	drainLeavesDirectory = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		When: "A drain evicts a pod with a writable `hostPath`, and no `volume` block sets `data` for it.",
-		Unless: "None if the pod waits for a node that returns, or if it is [safe to " +
-			"evict](../platforms/kubernetes-clusters.md#local-data)."}
+		Unless: "None for logs, caches and temporary files, if the pod waits for a node that returns, or if it is " +
+			"[safe to evict](../platforms/kubernetes-clusters.md#local-data)."}
 )
 
 // podVolume returns what becomes of a volume in the spec of a pod. The configuration's own workloads lose their
 // emptyDir volumes with every deployment, and Jobs with every run, so that needs no consent.
-func (d localData) podVolume(pod, v object, ours bool) (e plan.Effect, has bool) {
+func (d localData) podVolume(q *plan.Inquiry, pod, v object, ours bool) (e plan.Effect, has bool) {
 	kind, name := controllerOf(pod)
 	const remedy = "If a pod can do without its local data, give it the annotation " + safeToEvict + "=true."
 	lost := false
@@ -116,9 +120,10 @@ func (d localData) podVolume(pod, v object, ours bool) (e plan.Effect, has bool)
 	case v["emptyDir"] != nil:
 		e = drainDeletesScratch.On(fmt.Sprintf("the emptyDir volume %s of the %s %s", v["name"], kind, name), "", remedy)
 		lost = !ours && kind != "Job" && v.Text("emptyDir.medium") == ""
-	case dir != "" && app.HoldsData(dir):
+	case dir != "" && placement.MayHoldData(dir) && !d.returns(q, pod):
 		e = drainLeavesDirectory.On(dir+" on "+d.node.Host,
 			fmt.Sprintf("a hostPath volume of the %s %s; other nodes don't have its data", kind, name), remedy)
+		e = placement.Excuse(dir, e)
 		lost = d.moves || d.leaves
 	default:
 		return e, false
@@ -127,6 +132,28 @@ func (d localData) podVolume(pod, v object, ours bool) (e plan.Effect, has bool)
 		e = e.Waived()
 	}
 	return e, true
+}
+
+// returns reports whether a pod comes back to the node although other workers have room: it selects none of them,
+// neither now nor with their declared labels.
+func (d localData) returns(q *plan.Inquiry, pod object) bool {
+	if !d.moves || d.leaves {
+		return false
+	}
+	f, _ := q.Facts(d.admin, nodesList)
+	nodes, _ := items(f, nodesList)
+	for _, n := range d.declared {
+		node, listed := providers.First(nodes, func(o object) bool { return o.Name() == n.name() })
+		if !listed { // it joins, with unknown labels
+			return false
+		}
+		node = node.Clone()
+		for name, value := range n.Labels {
+			node.Make("metadata.labels")[name] = value
+		}
+		nodes = append(nodes, node)
+	}
+	return confined(pod, d.node, nodes)
 }
 
 func claimOf(volume object) string {

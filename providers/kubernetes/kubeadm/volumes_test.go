@@ -1,10 +1,12 @@
 package kubeadm
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/providertest/datatest"
 )
 
 const podsWithVolumes = `{"items": [
@@ -35,6 +37,7 @@ func TestDrainNamesLocalData(t *testing.T) {
 	} {
 		d.node.Host = "w1"
 		facts := plan.Facts{podsOn(d.node).Key(): printed(podsWithVolumes), volumesList.Key(): printed(boundVolumes),
+			nodesList.Key(): printed(`{"items": [{"metadata": {"name": "w2"}}]}`),
 			appsTable.Key(): printed("a/ours|Deployment|1|1|shop\na/db|StatefulSet|1|1|\n")}
 		var lines []string
 		for _, e := range d.Effects(&plan.Inquiry{Name: "shop", Known: map[string]plan.Facts{d.admin: facts}}, "w1") {
@@ -42,6 +45,53 @@ func TestDrainNamesLocalData(t *testing.T) {
 		}
 		if got := strings.Join(lines, "\n"); got != scratch+want {
 			t.Errorf("%+v:\n%s", d, got)
+		}
+	}
+}
+
+// drainOf returns the facts of the workers w1 and w2. w1 has the label db, and the pod of a case.
+func drainOf(c datatest.Case) *plan.Inquiry {
+	volume, volumes, selector := fmt.Sprintf(`"hostPath": {"path": %q}`, c.Source), `{}`, `{}`
+	if c.Source == datatest.Volume {
+		volume, volumes = `"persistentVolumeClaim": {"claimName": "data"}`, boundVolumes
+	}
+	if c.Pinned {
+		selector = `{"db": "yes"}`
+	}
+	pods := fmt.Sprintf(`{"items": [{
+		"metadata": {"namespace": "a", "ownerReferences": [{"kind": "StatefulSet", "name": "db"}]},
+		"spec": {"containers": [{"volumeMounts": [{"name": "v"}]}], "volumes": [{"name": "v", %s}],
+			"nodeSelector": %s}}]}`, volume, selector)
+	const nodes = `{"items": [{"metadata": {"name": "w1", "labels": {"db": "yes"}}}, {"metadata": {"name": "w2"}}]}`
+	facts := plan.Facts{podsOn(Node{Host: "w1"}).Key(): printed(pods), volumesList.Key(): printed(volumes),
+		nodesList.Key(): printed(nodes), appsTable.Key(): printed("")}
+	return &plan.Inquiry{Known: map[string]plan.Facts{"": facts}}
+}
+
+func TestCasesOfAllPlatforms(t *testing.T) {
+	datatest.Run(t, datatest.Kubernetes, func(t *testing.T, c datatest.Case) []plan.Effect {
+		if c.Cause != datatest.Drain && c.Cause != datatest.Departure {
+			t.Skip("the workload plans it")
+		}
+		d := localData{node: Node{Host: "w1"}, moves: true, leaves: c.Cause == datatest.Departure}
+		return d.Effects(drainOf(c), "w1")
+	})
+}
+
+func TestPinnedPodMayMoveToADeclaredNode(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared Node
+		want     int
+	}{
+		"unchanged":   {Node{Host: "w2"}, 0},
+		"other label": {Node{Host: "w2", Labels: map[string]string{"db": "no"}}, 0},
+		"its label":   {Node{Host: "w2", Labels: map[string]string{"db": "yes"}}, 1},
+		"joins":       {Node{Host: "w3"}, 1},
+	} {
+		d := localData{node: Node{Host: "w1"}, declared: []Node{c.declared}, moves: true}
+		got := d.Effects(drainOf(datatest.Case{Pinned: true, Source: datatest.Directory}), "w1")
+		if len(got) != c.want || len(plan.Unannounced(nil, got)) != c.want {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
