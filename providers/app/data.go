@@ -8,14 +8,12 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
-
-// HoldsData reports whether a writable path of a host may have the data of an app.
-func HoldsData(hostPath string) bool { return providers.UseOf(hostPath) != providers.SystemPath }
 
 // keepsData reports whether tasks write data to the volume that only their own host has.
 func (v Volume) keepsData() bool {
-	return v.Host.Set && !v.ReadOnly.V && !v.Data.Set && HoldsData(v.Host.V)
+	return v.Host.Set && !v.ReadOnly.V && !v.Data.Set && placement.MayHoldData(v.Host.V)
 }
 
 // stateful reports whether the app has data of which its block doesn't say how it moves.
@@ -27,7 +25,7 @@ func (m moving) stateful() bool {
 func (m moving) storesElsewhere(a App) bool {
 	storing, tells := a.(Storing)
 	return tells && slices.ContainsFunc(storing.Stores(), func(source string) bool {
-		return HoldsData(source) && !slices.ContainsFunc(m.Volumes, func(v Volume) bool {
+		return placement.MayHoldData(source) && !slices.ContainsFunc(m.Volumes, func(v Volume) bool {
 			return path.Clean(v.Host.Or(v.Path)) == path.Clean(source)
 		})
 	})
@@ -43,7 +41,8 @@ const persistentRemedy = `Set data = "copy" and node, or data = "disposable", in
 var (
 	dataOnHosts = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		When: "An app or a job moves, and can write to a directory or a volume of its hosts. For an app, " +
-			"`data` in the `volume` block says what becomes of the files instead."}
+			"`data` in the `volume` block says what becomes of the files instead.",
+		Unless: "None for logs, caches and temporary files."}
 	dataOfRemovedApp = plan.Rule{Kind: plan.LeavesBehind,
 		When: "An app without a successor is removed, and could write to a directory or a volume of its hosts. " +
 			"The files stay there."}
@@ -52,7 +51,8 @@ var (
 // leftOnHosts is the effect of starting an app again, on whichever host its platform chooses. source is
 // a directory of the host, or the name of a volume there.
 func leftOnHosts(source string) plan.Effect {
-	return dataOnHosts.On("the data in "+source, "a new task finds it empty on another host", localDataRemedy)
+	e := dataOnHosts.On("the data in "+source, "a new task finds it empty on another host", localDataRemedy)
+	return placement.Excuse(source, e)
 }
 
 // declaredData returns the effects of starting the second side of a move.
@@ -68,7 +68,7 @@ func (m moving) declaredData() (effects []plan.Effect) {
 // declaredData returns the effects of starting a job's runs on another platform.
 func (r JobResource) declaredData() (effects []plan.Effect) {
 	for _, v := range r.Volumes {
-		if !v.ReadOnly.V && HoldsData(v.Host.V) {
+		if !v.ReadOnly.V && placement.MayHoldData(v.Host.V) {
 			e := leftOnHosts(v.Host.V)
 			e.Remedy = "If the job needs these files, copy them to the hosts of its new platform first."
 			effects = append(effects, e)
@@ -105,7 +105,7 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 		copied := slices.ContainsFunc(s.Mounts, func(m Mount) bool {
 			return m.Host == source && next.fate(m) == CopyData
 		})
-		if !copied && !next.Portable(source) && HoldsData(source) {
+		if !copied && !next.Portable(source) && placement.MayHoldData(source) {
 			effects = append(effects, e)
 		}
 	}

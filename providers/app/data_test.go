@@ -89,3 +89,19 @@ func TestTakeoverNeedsConsent(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveNamesLogsWithoutConsent(t *testing.T) {
+	for dir, want := range map[string]string{
+		"/srv/db":      "leaves behind the data in /srv/db data-loss",
+		"/var/log/web": "leaves behind the data in /var/log/web",
+		"/run/web":     "",
+	} {
+		m := moving{Volumes: []Volume{{Host: providers.Attr[string]{V: dir, Set: true}}}}
+		if got := summary(m.declaredData()); got != want {
+			t.Errorf("%s, in a move: %q", dir, got)
+		}
+		if got := summary(State{LocalData: []string{dir}}.localData(Resource{})); got != want {
+			t.Errorf("%s, in a rename: %q", dir, got)
+		}
+	}
+}

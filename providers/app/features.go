@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 )
 
 // Platforms don't know each other. The one that a workload leaves describes it in features
@@ -291,9 +292,12 @@ func (s *JobSpec) describe(d *description) {
 	for _, v := range s.Volumes {
 		d.addDocker(v.Path, v.Host.V, v.Range)
 		volume := Setting{Name: fmt.Sprintf("volume %q", v.Path), At: v.Range, Feature: HostVolume}
-		if d.moves && !v.ReadOnly.V && HoldsData(v.Host.V) {
-			volume.Fit, volume.Says = Differs, "Its files don't move, so the move needs -allow=data-loss. Copy them "+
-				"first, unless all hosts see the same files."
+		if d.moves && !v.ReadOnly.V && placement.MayHoldData(v.Host.V) {
+			volume.Fit, volume.Says = Differs, "Its files don't move."
+			if leftOnHosts(v.Host.V).Needs != "" {
+				volume.Says = "Its files don't move, so the move needs -allow=data-loss. Copy them first, unless all " +
+					"hosts see the same files."
+			}
 		}
 		d.settings = append(d.settings, volume)
 	}

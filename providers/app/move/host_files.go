@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -82,7 +83,7 @@ func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 
 func comparedVolumes(volumes []app.Volume) []app.Volume {
 	return providers.Filter(app.ExpectedVolumes(volumes), func(v app.Volume) bool {
-		return app.HoldsData(v.Host.V) && v.Place().Dir != "/"
+		return placement.MayHoldData(v.Host.V) && v.Place().Dir != "/"
 	})
 }
 
