@@ -40,7 +40,8 @@ func (a listedApp) placedLikeTest() bool { return a.Running > 0 && len(a.Roles) 
 func (a listedApp) startedLikeTest() bool { return a.Running > 0 && a.User == "" && a.Container == nil }
 
 func (t testApp) apps() steps.Ask {
-	return steps.Ask{API: t.api, Path: "/v2/apps?embed=apps.counts&embed=apps.lastTaskFailure", Timeout: 20 * time.Second}
+	const path = "/v2/apps?embed=apps.counts&embed=apps.lastTaskFailure"
+	return steps.Ask{API: t.api, Path: path, Timeout: 20 * time.Second}
 }
 
 func (t testApp) queue() steps.Ask { return steps.Ask{API: t.api, Path: "/v2/queue"} }

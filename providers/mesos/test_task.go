@@ -106,7 +106,7 @@ func (c *deployment) testTasks(g *cluster.Group, own steps.HTTP, in plan.Input) 
 		tasks = append(tasks, scheduler.Task{Command: c.Rollout.Task})
 	case g.HasContainerizer("mesos") && !(onlyDocker && g.HasContainerizer("docker")):
 		task := defaultTask
-		if agent.ChecksHTTP(in.Facts, own) {
+		if c.checksHTTP(g, in.Lanes) {
 			task.Command = checkHTTP
 		}
 		tasks = append(tasks, task)
@@ -122,6 +122,18 @@ func (c *deployment) testTasks(g *cluster.Group, own steps.HTTP, in plan.Input) 
 			"agent, and none runs there. After the rollout, run clusterform verify -docker -image=IMAGE")
 	}
 	return tasks, notes
+}
+
+// checksHTTP reports whether tasks on any agent of a group have HTTP health checks. An idle agent may get the next one.
+func (c *deployment) checksHTTP(g *cluster.Group, lanes map[string]plan.Facts) bool {
+	if c.view == nil {
+		return false
+	}
+	agents, hosts := c.view.All(lanes), map[string]bool{}
+	for id := range c.apps.HTTPCheckers(lanes) {
+		hosts[c.view.Agents[agents[id].Address]] = true
+	}
+	return slices.ContainsFunc(g.Nodes, func(n cluster.Node) bool { return hosts[n.Host.Name] })
 }
 
 // testOf runs a task on an agent, through its own host. Its id need not be known, since it may come back with a

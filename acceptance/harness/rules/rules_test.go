@@ -43,8 +43,9 @@ func TestReference(t *testing.T) {
 
 func scanned(t *testing.T, code string) *findings {
 	t.Helper()
+	const constants = `const Deletes, AllowDataLoss = "deletes", "data-loss"`
 	found, err := scan(fstest.MapFS{
-		"plan/effect.go":       {Data: []byte("package plan\nconst Deletes, AllowDataLoss = \"deletes\", \"data-loss\"")},
+		"plan/effect.go":       {Data: []byte("package plan\n" + constants)},
 		"providers/linux/a.go": {Data: []byte("package linux\n" + code)},
 	}, "providers")
 	if err != nil {

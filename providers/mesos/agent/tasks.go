@@ -129,13 +129,6 @@ func DockerImage(f plan.Facts, metrics steps.HTTP) (image string, only bool) {
 	return slices.Min(images), only
 }
 
-// ChecksHTTP reports whether an executor on the agent makes HTTP health checks of a running task.
-func ChecksHTTP(f plan.Facts, metrics steps.HTTP) bool {
-	return slices.ContainsFunc(unended(f, metrics), func(t message.Task) bool {
-		return t.State == "TASK_RUNNING" && t.Check.Type == "HTTP"
-	})
-}
-
 // UsersOf names the tasks that an agent runs with a persistent volume.
 func UsersOf(metrics steps.HTTP) func(f plan.Facts, volume string) []string {
 	return func(f plan.Facts, volume string) (names []string) {

@@ -181,7 +181,6 @@ type Task struct {
 	}
 	Resources []Resource
 	Container Container
-	Check     struct{ Type string } `json:"health_check"`
 }
 
 // Container has the volumes of a task (ContainerInfo).

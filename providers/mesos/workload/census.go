@@ -37,8 +37,8 @@ type mesosTask struct {
 	Framework message.ID `json:"framework_id"`
 	Agent     message.ID `json:"agent_id"`
 	State     string
-	User      string    // "" for that of the framework
-	Check     *struct{} `json:"health_check"`
+	User      string                 // "" for that of the framework
+	Check     *struct{ Type string } `json:"health_check"`
 	Container message.Container
 	Statuses  []taskStatus
 }
