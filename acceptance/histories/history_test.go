@@ -234,6 +234,8 @@ func TestKnownHistories(t *testing.T) {
 		"apply route 0, rollback 0, apply app 1, rollback 0",
 		"apply proxy 0, apply names 0, rollback 0, apply names 0, apply platform 0, rollback 0, apply proxy 0",
 		"apply proxy 257, kill proxy 58, rollback 334",
+		"apply proxy 257, stop 274, apply app 25, volume 307, reboot 368, kill proxy 58, stop 792, maintain 516, " +
+			"stop 708, rollback 334, other 773, kill app 419",
 		"edit 703, apply broken-app 759, apply broken-agents 0",
 		"stop 450, apply broken-agents 0",
 		"stop 639, stop 297, rollback 717, interrupt broken-agents 617",

@@ -321,7 +321,7 @@ func (f *forecast) opening(address string, after access) plan.Effect {
 	if f.after.deadEnd(address) {
 		detail += "; the proxy doesn't serve HTTPS"
 	}
-	if why := f.withheld(address, after.Backends[0]); why != "" && f.before.exists() {
+	if why := f.withheld(address, after.Backends[0]); why != "" && f.before.exists() && !f.isNew() {
 		return withheldOpens.On(object, detail+"; until now, "+why,
 			"Check that the clients of this proxy may reach these apps.")
 	}

@@ -176,6 +176,9 @@ func (f *forecast) read() {
 	if after.exists() {
 		after.table = valid(planned(f, tablePath, before.table, f.declared.list))
 	}
+	if f.isNew() {
+		clear(before.apps)
+	}
 	after.seniors = state.Seniors
 	if _, changes := f.files[platformsPath]; changes {
 		followed = providers.Map(planned(f, platformsPath, nil, p.access), func(a feed.Access) string { return a.Name })
@@ -206,6 +209,9 @@ func (f *forecast) read() {
 	maps.Copy(between.apps, after.apps)
 	f.between = between.compile()
 }
+
+// isNew reports whether the proxy gets its first table. A killed run may have left its other files.
+func (f *forecast) isNew() bool { return f.files[tablePath].Change.Action == plan.Create }
 
 // followers returns the digests of the program before and after the plan.
 func (f *forecast) followers() (before, after string) {
