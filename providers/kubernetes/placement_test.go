@@ -28,8 +28,6 @@ func TestCasesOfAllPlatforms(t *testing.T) {
 			next = pod("n1", "b")
 		case datatest.Exclusion: // new labels of a node evict no pod
 			next = pod("n2", "a")
-		default:
-			t.Skip("kubeadm plans it")
 		}
 		live := objects{stored(t, podKind, "db-1", "labels: {app: db}", "nodeName: n1")}
 		for _, name := range []string{"n1", "n2"} {
@@ -39,5 +37,5 @@ func TestCasesOfAllPlatforms(t *testing.T) {
 		}
 		update := changing(deployment(t, "db", "", pod("n1", "a")), deployment(t, "db", "", next))
 		return effectsIn(live, plan.Inquiry{}, update)
-	})
+	}, datatest.Update, datatest.Exclusion)
 }

@@ -70,12 +70,9 @@ func drainOf(c datatest.Case) *plan.Inquiry {
 
 func TestCasesOfAllPlatforms(t *testing.T) {
 	datatest.Run(t, datatest.Kubernetes, func(t *testing.T, c datatest.Case) []plan.Effect {
-		if c.Cause != datatest.Drain && c.Cause != datatest.Departure {
-			t.Skip("the workload plans it")
-		}
 		d := localData{node: Node{Host: "w1"}, moves: true, leaves: c.Cause == datatest.Departure}
 		return d.Effects(drainOf(c), "w1")
-	})
+	}, datatest.Drain, datatest.Departure)
 }
 
 func TestPinnedPodMayMoveToADeclaredNode(t *testing.T) {

@@ -191,9 +191,6 @@ func hostVolume(dir string) string {
 
 func TestCasesOfAllPlatforms(t *testing.T) {
 	datatest.Run(t, datatest.Mesos, func(t *testing.T, c datatest.Case) []plan.Effect {
-		if c.Cause != datatest.Update {
-			t.Skip("the agents plan it")
-		}
 		fields := hostVolume(c.Source)
 		if c.Source == datatest.Volume {
 			fields = `"container": {"type": "MESOS",
@@ -203,7 +200,7 @@ func TestCasesOfAllPlatforms(t *testing.T) {
 			fields += `, "constraints": [["hostname", "IS", "a1"]]`
 		}
 		return updateEffects(t, `"instances": 1, `+fields)
-	})
+	}, datatest.Update)
 }
 
 func TestOneTaskPerAgentStaysWithItsData(t *testing.T) {

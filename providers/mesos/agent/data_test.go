@@ -102,8 +102,6 @@ func TestCasesOfAllPlatforms(t *testing.T) {
 		q, in := inquiryOf(f), plan.Input{Facts: f}
 		var change plan.Change
 		switch c.Cause {
-		case datatest.Update:
-			t.Skip("Marathon plans it")
 		case datatest.Drain:
 			change = a.Evacuate(process.Daemon{}, process.Running{}, in).Change
 		case datatest.Exclusion:
@@ -115,7 +113,7 @@ func TestCasesOfAllPlatforms(t *testing.T) {
 			q.Ended = map[plan.Ident]bool{plan.Tasks("a1"): true}
 		}
 		return effectsOf(change, q)
-	})
+	}, datatest.Drain, datatest.Exclusion, datatest.Departure)
 }
 
 func TestPinnedTaskReturnsToItsChangedAgent(t *testing.T) {

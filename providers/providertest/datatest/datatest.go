@@ -6,6 +6,7 @@ package datatest
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -70,7 +71,7 @@ var (
 	podWaits          = difference{Kubernetes, named, "the plan says that the pod is down until its node is back"}
 	settingsOnMesos   = difference{Mesos, silent,
 		"tasks often mount /etc or /usr/lib writable and only read them, and their drains must not need consent"}
-	updateOnMarathon = difference{Mesos, named,
+	updateOnMesos = difference{Mesos, named,
 		"a deployment reads no agent, so it can't tell data from an empty directory or a network file system"}
 )
 
@@ -94,7 +95,7 @@ var rows = []struct {
 	{Case{Drain, pinned, Logs}, silent, nil},
 
 	{Case{Update, free, Volume}, consent, except{boundOnMesos, boundOnKubernetes}},
-	{Case{Update, free, Directory}, consent, except{updateOnMarathon}},
+	{Case{Update, free, Directory}, consent, except{updateOnMesos}},
 	{Case{Update, free, Logs}, named, nil},
 	{Case{Update, free, Temporary}, named, nil},
 	{Case{Update, free, Sockets}, silent, nil},
@@ -118,8 +119,12 @@ var rows = []struct {
 
 // Run checks all cases on a platform. effects returns those of the plan for one case. It may skip a cause that its
 // package doesn't plan.
-func Run(t *testing.T, p Platform, effects func(*testing.T, Case) []plan.Effect) {
+// A package that plans only some causes names them.
+func Run(t *testing.T, p Platform, effects func(*testing.T, Case) []plan.Effect, only ...Cause) {
 	for _, row := range rows {
+		if only != nil && !slices.Contains(only, row.Cause) {
+			continue
+		}
 		want, reason := row.want, "as on all platforms"
 		for _, d := range row.except {
 			if d.on == p {
