@@ -68,7 +68,8 @@ func verify(file string, needed int, inCI bool) error {
 
 // unfinished lists the packages that have no result. If a process exits with status 0 during a test, go test
 // succeeds, and reports the result of the package as that of the test. It also succeeds if TestMain doesn't call
-// m.Run or drops its result, so a pass only counts after the line PASS, which m.Run prints.
+// m.Run or drops its result, so a pass only counts after the line PASS, which m.Run prints. A package without test
+// files is skipped, or, with coverage, has a line that begins with its name instead of "ok".
 func unfinished(from *events) []string {
 	started := map[string]bool{}
 	from.each(func(line []byte) {
@@ -79,7 +80,8 @@ func unfinished(from *events) []string {
 		switch {
 		case e.Action == "start":
 			started[e.Package] = true
-		case e.Action == "fail", e.Action == "skip", e.Output == "PASS\n":
+		case e.Action == "fail", e.Action == "skip", e.Output == "PASS\n",
+			strings.HasPrefix(e.Output, "\t"+e.Package+"\t\tcoverage: "):
 			delete(started, e.Package)
 		}
 	})

@@ -146,6 +146,10 @@ func TestPackagesThatOnlySeemToPass(t *testing.T) {
 	}{
 		{"success", []string{began, at(1, "pass", "TestA", ""), says("PASS"), passed}, true},
 		{"no test files", []string{at(1, "skip", "", "")}, true},
+		{"no test files, with coverage",
+			[]string{says("\texample.com/x/acceptance\t\tcoverage: 0.0% of statements"), passed}, true},
+		{"TestMain runs nothing, with coverage",
+			[]string{says("ok  \texample.com/x/acceptance\t0.1s\tcoverage: 0.0% of statements"), passed}, false},
 		{"exit during a test", []string{began, at(1, "pass", "TestA", "")}, false},
 		{"TestMain runs nothing", []string{says("ok"), passed}, false},
 		{"TestMain drops the result", []string{began, at(1, "fail", "TestA", ""), says("FAIL"), passed}, false},
