@@ -2,6 +2,7 @@ package histories
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"github.com/google/shlex"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/kit/framework"
 	"github.com/clusterform/clusterform/providers/mesos/survey"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
@@ -60,8 +62,9 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 	m.put(steps.PathsFor("test", "").Dir, m.Files["/etc"]) // the lock of a real host makes it
 	enabled := conformance.Service{Active: "inactive", Enabled: "enabled"}
 	m.Offers = map[string][]string{"zookeeper": {"3.8.0-11"}, "zookeeperd": {"3.8.0-11"}, "haproxy": {"2.6.12-1"},
-		"mesos": {"1.11.0-2.0.1"}, "marathon": {"1.10.26-1"}}
+		"mesos": {"1.11.0-2.0.1"}, "marathon": {"1.10.26-1"}, "curl": {"7.88.1-10"}, "htop": {"3.2.2-2"}}
 	m.PackageFiles[fmt.Sprintf("%064d", 1)] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-2.0.1"}
+	m.PackageFiles[fmt.Sprintf("%064d", 4)] = conformance.PackageFile{Name: "mesos", Version: "1.10.0-2.0.1"}
 	m.PackageFiles[fmt.Sprintf("%064d", 2)] = conformance.PackageFile{Name: "marathon", Version: "1.10.26-1"}
 	m.Brings = map[string]conformance.Brought{
 		"zookeeper":  {Users: []string{"zookeeper"}, Files: map[string]conformance.Node{zooCfg: regular("")}},
@@ -343,7 +346,14 @@ func (w *memory) answer(from *machine, q steps.HTTP) steps.HTTPFact {
 	case service == "mesos-slave":
 		return w.mesos.askAgent(m, u, q.Body)
 	default:
-		return w.mesos.frameworks[m.name+" "+service].ask(q)
+		framework := w.mesos.frameworks[m.name+" "+service]
+		f := framework.ask(q)
+		if f.Status == http.StatusUnauthorized && from != nil && q.Credentials != "" {
+			login := from.variables(q.Credentials)["MARATHON_HTTP_CREDENTIALS"]
+			q.Authorization = secret.New("Basic " + base64.StdEncoding.EncodeToString([]byte(login)))
+			f = framework.ask(q)
+		}
+		return f
 	}
 	return refused
 }

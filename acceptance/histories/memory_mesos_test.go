@@ -329,7 +329,7 @@ func (s *mesos) startFramework(m *machine, service string) {
 		at, _ := s.w.listener(nil, host)
 		return s.answerAt(at, port) != ""
 	}}
-	for name, value := range m.variables("/etc/default/" + service) {
+	for name, value := range m.variables("/etc/default/"+service, "/etc/"+service+"/secrets") {
 		in.Environ = append(in.Environ, name+"="+value)
 	}
 	var started marathon.Simulated
@@ -372,6 +372,7 @@ func (f *scheduler) ask(q steps.HTTP) steps.HTTPFact {
 	if err != nil {
 		return steps.HTTPFact{Error: err.Error()}
 	}
+	r.Header.Set("Authorization", q.Authorization.Reveal())
 	w := httptest.NewRecorder()
 	f.ServeHTTP(w, r)
 	return steps.HTTPFact{Status: w.Code, Body: w.Body.Bytes(), Taken: true}

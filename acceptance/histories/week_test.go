@@ -1,0 +1,216 @@
+package histories
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
+	"flag"
+	"fmt"
+	"math/big"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rogpeppe/go-internal/diff"
+	"github.com/rogpeppe/go-internal/txtar"
+)
+
+// The plans of ordinary changes, as an operator reads them.
+
+var (
+	rewrite = flag.Bool("update", false, "write testdata/week/plans.txtar anew")
+	expand  = flag.Bool("expand", false, "log the plans of TestOrdinaryChanges with -expand, too")
+)
+
+// edit changes the configuration's text.
+type edit func(string) string
+
+// in replaces the first occurrence of a text after the heading of a block.
+func in(block, old, now string) edit {
+	return func(text string) string {
+		before, rest, _ := strings.Cut(text, block)
+		if !strings.Contains(rest, old) {
+			panic(block + " has no " + old)
+		}
+		return before + block + strings.Replace(rest, old, now, 1)
+	}
+}
+
+func add(block string) edit { return func(text string) string { return text + "\n" + block + "\n" } }
+
+// blockOf returns a top-level block.
+func blockOf(text, heading string) string {
+	_, rest, _ := strings.Cut(text, heading)
+	body, _, _ := strings.Cut(rest, "\n}\n")
+	return heading + body + "\n}\n"
+}
+
+func remove(heading string) edit {
+	return func(text string) string { return strings.Replace(text, blockOf(text, heading), "", 1) }
+}
+
+func both(first, second edit) edit { return func(text string) string { return second(first(text)) } }
+
+const (
+	reportJob = `job "report" {
+  platform = metronome.main
+  command  = "date"
+  cpus     = 0.1
+  memory   = "32MB"
+  schedule { cron = "0 2 * * *" }
+}`
+	staffLogin = "login {\n user = \"staff\"\n password_hash = var.secrets.admin_hash\n}\n"
+	baseBlocks = `package "htop" { on = [host.m, host.a] }
+file "motd" {
+  on      = [host.m, host.a]
+  path    = "/etc/motd"
+  content = "Managed by clusterform.\n"
+}`
+)
+
+// ordinary are thirty changes of a year. Each starts from testdata/week/start.hcl.
+var ordinary = []struct {
+	name string
+	edit edit
+}{
+	{"new release", in(`app "web"`, "site:1.0", "site:1.1")},
+	{"variable", in(`app "api"`, `"info"`, `"info", FEATURE_X = "on"`)},
+	{"scale up", in(`app "web"`, "instances = 2", "instances = 3")},
+	{"scale down", in(`app "api"`, "instances = 2", "instances = 1")},
+	{"memory", in(`app "api"`, "48MB", "64MB")},
+	{"add an app", func(text string) string {
+		return add(strings.ReplaceAll(blockOf(text, `app "blog"`), "blog", "docs"))(text)
+	}},
+	{"remove an app", remove(`app "blog"`)},
+	{"rename a block", in("", `app "web" {`, "app \"frontend\" {\n name = \"web\"")},
+	{"move into a module", both(remove(`app "web"`), add("module \"apps\" {\n source = \"./apps\"\n "+
+		"platform = marathon.main\n}"))},
+	{"host of a route", in(`app "admin"`, "admin.example.com", "staff.example.com")},
+	{"alias", in(`app "web"`, `{ host = "www.example.com" }`,
+		"{\n host = \"www.example.com\"\n aliases = [\"shop.example.com\"]\n}")},
+	{"add a login", in(`app "api"`, `{ host = "api.example.com" }`, "{\n host = \"api.example.com\"\n"+staffLogin+"}")},
+	{"password of a login", in("admin_hash = \"", "2ug/HS", "3vh/IT")},
+	{"second network", in(`app "admin"`, `"10.0.0.0/24"`, `"10.0.0.0/24", "198.51.100.0/24"`)},
+	{"path of a health check", in(`app "api"`, `"/index.html"`, `"/"`)},
+	{"fixed port", in(`app "blog"`, `port "http" {`, "port \"http\" {\n host = 31080")},
+	{"secret of an app", in("", "first-db-secret", "second-db-secret")},
+	{"add a job", add(strings.ReplaceAll(reportJob, "report", "cleanup"))},
+	{"schedule of a job", in(`job "report"`, "0 2 *", "30 3 *")},
+	{"add an agent", in(`host "a"`, `"10.0.0.14"`, `"10.0.0.14", a3 = "10.0.0.15"`)},
+	{"remove an agent", in(`host "a"`, `a1 = "10.0.0.13", `, "")},
+	{"attribute", in(`agents "default"`, `"r1"`, `"r2"`)},
+	{"isolator", in(`agents "default"`, `"posix/mem"`, `"posix/mem", "disk/du"`)},
+	{"log level", both(in("masters {", "\n", "\n logging_level = \"WARNING\"\n"),
+		in(`agents "default" {`, "\n", "\n logging_level = \"WARNING\"\n"))},
+	{"secret of Marathon", in("", "first-mesos-secret", "second-mesos-secret")},
+	{"password of the API", in("", "first-api-secret", "second-api-secret")},
+	{"renew a certificate", in("", "site.pem", "renewed.pem")},
+	{"heaps", both(in(`marathon "main"`, "256MB", "384MB"), in(`zookeeper "main"`, "128MB", "192MB"))},
+	{"upgrade", both(in(`mesos "prod"`, "1.10.0", "1.11.0"),
+		both(in("", "mesos_1.10.0", "mesos_1.11.0"), in("", fmt.Sprintf("%064d", 4), fmt.Sprintf("%064d", 1))))},
+	{"package and file", add(baseBlocks)},
+}
+
+// sitePEM is a certificate with its key, the same in every run.
+func sitePEM(t *testing.T, days int) string {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	c := &x509.Certificate{SerialNumber: big.NewInt(int64(days)), DNSNames: []string{"*.example.com"},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 0, days)}
+	der, err := x509.CreateCertificate(nil, c, c, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})) +
+		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
+}
+
+// week is a cluster in memory that has the configuration start.
+type week struct {
+	*memory
+	start string
+}
+
+func newWeek(t *testing.T) week {
+	text, err := os.ReadFile("testdata/week/start.hcl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := week{newMemory(t, hosts, nil), add(reportJob)(string(text))}
+	w.at.mesos = "1.10.0"
+	web := strings.Replace(blockOf(w.start, `app "web"`), "marathon.main", "var.platform", 1)
+	files := map[string]string{"site.pem": sitePEM(t, 90), "renewed.pem": sitePEM(t, 365),
+		"apps/main.cf.hcl": "variable \"platform\" {}\n" + web}
+	for name, content := range files {
+		path := filepath.Join(w.at.configurations, "test", name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return w
+}
+
+// output runs a command that must succeed.
+func (w week) output(hcl string, args ...string) string {
+	var out bytes.Buffer
+	if code := w.run(command{name: "test", hcl: hcl, args: args}, nil, &out); code != 0 {
+		w.t.Errorf("%s: exit code %d\n%s", args, code, &out)
+	}
+	return strings.ReplaceAll(out.String(), filepath.Join(w.at.configurations, "test")+"/", "")
+}
+
+func nonEmptyLines(text string) int {
+	return len(strings.FieldsFunc(text, func(r rune) bool { return r == '\n' }))
+}
+
+func TestOrdinaryChanges(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var plans txtar.Archive
+		w := newWeek(t)
+		plan := func(name, hcl string) int {
+			text := w.output(hcl, "plan")
+			plans.Files = append(plans.Files, txtar.File{Name: name, Data: []byte(text)})
+			if *expand {
+				t.Logf("%s\n%s", name, w.output(hcl, "plan", "-expand"))
+			}
+			return nonEmptyLines(text)
+		}
+		if lines := plan("first plan", w.start); lines > 45 {
+			t.Errorf("the first plan has %d lines", lines)
+		}
+		w.output(w.start, "apply", "-auto-approve")
+		total := 0
+		for _, change := range ordinary {
+			lines := plan(change.name, change.edit(w.start))
+			if total += lines; lines > 20 {
+				t.Errorf("the plan for %q has %d lines", change.name, lines)
+			}
+		}
+		if t.Logf("the plans have %d lines", total); total > 220 {
+			t.Error("that is more than 220")
+		}
+		golden(t, "testdata/week/plans.txtar", txtar.Format(&plans))
+	})
+}
+
+func golden(t *testing.T, path string, got []byte) {
+	if *rewrite {
+		if err := os.WriteFile(path, got, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want, _ := os.ReadFile(path); !bytes.Equal(want, got) { // a missing file differs
+		t.Errorf("the plans differ; -update writes them anew:\n%s", diff.Diff(path, want, "now", got))
+	}
+}
