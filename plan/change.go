@@ -156,6 +156,8 @@ type Change struct {
 	Repairs bool
 	// Starts: the update starts an object of which nothing runs now.
 	Starts bool
+	// Drifted: the object was changed since the last apply, whether or not its declaration was too.
+	Drifted bool
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
 	// Blind: the resource's API doesn't answer, so the operations compare it when it does. Before they begin, a

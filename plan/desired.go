@@ -11,6 +11,7 @@ type Desired struct {
 	Digest    string // of the configuration's sources and variable values
 	Resources []*Resource
 	Groups    []*Group
+	Instances []Instance
 	// Origin says where the files come from. It may take some time, and is nil for commands that
 	// don't apply the configuration.
 	Origin func() Origin

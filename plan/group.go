@@ -42,6 +42,8 @@ type Group struct {
 	Together bool
 	// What names the bound in messages: "quorum", "available agents".
 	What string
+	// Outage continues "none serves meanwhile, ", as in "but tasks keep running". With "", that is downtime.
+	Outage string
 	// Budget is how many members may fail in one run before the rollout stops. Until then it
 	// continues with the others, as far as Decision.Need allows. Members that were unreachable when the
 	// plan was made count as failed; if they exceed Budget, nothing is started. nil: the first
@@ -75,6 +77,8 @@ type Decision struct {
 	// members are missing, the plan is refused: NoOrder says why in full sentences, and what to do.
 	Batches [][]string
 	NoOrder string
+	// Leader is the lane of the member that leads, "" for none.
+	Leader string
 	// Impacts are by lane.
 	Impacts map[string]Impact
 	// Apps says what the rollout costs the apps that run on the members. An error among Problems

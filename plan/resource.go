@@ -60,14 +60,19 @@ func WithoutKey(part string) string {
 
 // Block is an address as the user wrote its block: the first two names, without keys,
 // and the modules around them.
-func (a Addr) Block() string {
+func (a Addr) Block() string { return WithoutKeys(a.blockParts()) }
+
+// Instance is like Block, with the keys.
+func (a Addr) Instance() Addr { return Addr(strings.Join(a.blockParts(), ".")) }
+
+func (a Addr) blockParts() []string {
 	now, _, _ := strings.Cut(string(a), " (was ") // see ledger.Formerly
 	parts := Addr(now).Parts()
 	n := 2
 	for n < len(parts) && parts[n-2] == "module" {
 		n += 2
 	}
-	return WithoutKeys(parts[:min(n, len(parts))])
+	return parts[:min(n, len(parts))]
 }
 
 // WithoutKeys joins parts of an address, each without the key of its instance.
@@ -163,6 +168,7 @@ type Resource struct {
 	// Within is the heading of the block it comes from: mesos "prod".
 	Within string
 	Spec   Spec
+	Words  Words
 	// Needs are resources or barriers that must be done first: keys of
 	// resources (Key) or names listed in somebody's In.
 	Needs []string

@@ -198,6 +198,7 @@ type run struct {
 	reached     []string                   // hosts of other configurations through which their platforms are reached
 	handles     map[string]any
 	resources   []*plan.Resource
+	expanded    []plan.Instance
 	groups      []*plan.Group
 	sequences   []*plan.Sequence
 	gone        []func(string, plan.MemberRef) []*plan.Resource

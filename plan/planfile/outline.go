@@ -34,6 +34,7 @@ type Outline struct {
 	AllowLost    bool              `json:"allow_unreachable,omitempty"`
 	Lanes        []string          `json:"hosts"`
 	Items        []OutlineItem     `json:"items"`
+	Overview     *Overview         `json:"overview,omitempty"` // nil without changes, and in plans of earlier releases
 	Timeline     []rollout.Step    `json:"timeline,omitempty"`
 	Groups       []rollout.Start   `json:"groups,omitempty"`
 	Unreachable  map[string]string `json:"unreachable,omitempty"`
@@ -93,7 +94,7 @@ type OutlineItem struct {
 // come from the configuration.
 func (o *Outline) OnlyDrift() (drift *Outline, intended int) {
 	out := *o
-	out.Items, out.Timeline = nil, nil
+	out.Items, out.Timeline, out.Overview = nil, nil, nil
 	for _, it := range o.Items {
 		if it.Drift || !it.Action.IsChange() {
 			out.Items = append(out.Items, it)
@@ -203,6 +204,9 @@ func (o *Outline) Redact(redact func(string) string, ds diag.List) {
 			d.Before, d.After = redact(d.Before), redact(d.After)
 			it.Deltas[n] = d
 		}
+	}
+	if o.Overview != nil {
+		o.Overview = o.Overview.redacted(redact)
 	}
 	o.Unreachable = maps.Clone(o.Unreachable)
 	for lane, why := range o.Unreachable {

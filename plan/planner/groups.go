@@ -38,6 +38,7 @@ func (p *Plan) rollouts() diag.List {
 	var ds diag.List
 	groups, order := p.groupMembers(), hostOrder{}
 	p.freeGates()
+	p.leaders = map[string]string{}
 	p.rows = make([]rollout.Item, len(p.item))
 	for n, it := range p.item {
 		p.rows[n] = it.Row()
@@ -58,6 +59,7 @@ func (p *Plan) rollouts() diag.List {
 			}
 		}
 		order.impose(ms, d.Batches)
+		p.leaders[g.Name] = d.Leader
 		turn, more := ms.turn(d)
 		ds = append(ds, more...)
 		if !p.Options.Destroy {

@@ -34,8 +34,9 @@ type Item struct {
 	// Covered is the next value of that field of Entry.
 	Covered map[string]bool
 
-	// asked is the input of its diff, kept if the diff must be repeated when its step begins.
-	asked  *plan.Input
+	// input is that of its diff, if it changes. renews says that the diff is repeated when its step begins.
+	input  *plan.Input
+	renews bool
 	digest string
 	reacts bool // to changes of its triggers
 	// successor is the key of the resource that replaces a removed object: the block still
@@ -153,7 +154,7 @@ func (it *Item) IsProcess() bool {
 }
 
 // Renews reports whether the diff must be repeated when the item's step begins.
-func (it *Item) Renews() bool { return it.asked != nil }
+func (it *Item) Renews() bool { return it.renews }
 
 // Renew repeats the diff of an item that disturbs its member or is blind, with the facts as they are now. It
 // returns why the item must not begin, or "".
@@ -161,7 +162,7 @@ func (p *Plan) Renew(it *Item) string {
 	if it.Change.Fixed {
 		return ""
 	}
-	in := *it.asked
+	in := *it.input
 	in.Facts, in.Lanes = p.Read.Facts[it.Lane], p.Read.Facts
 	now := it.Compare(in)
 	unannounced := p.unannounced(it, now.Effects)

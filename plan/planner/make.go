@@ -63,8 +63,9 @@ type Plan struct {
 	// damaged has the hosts on which the ledger of another configuration can't be read.
 	damaged map[string]bool
 
-	rows    []rollout.Item   // of item, for schedules
-	groups  []*rollout.Group // of now, in order
+	rows    []rollout.Item    // of item, for schedules
+	groups  []*rollout.Group  // of now, in order
+	leaders map[string]string // by group
 	byLane  map[string][]*Item
 	listed  *roster
 	pending map[string][]string // who has to react to earlier runs, see pendingTriggers
@@ -273,9 +274,8 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	p.spareNeighbour(it)
 	p.postpone(it)
 	p.audit(it, in)
-	if it.Disturbs() || it.Change.Blind && it.Change.IsChange() {
-		again := in
-		it.asked = &again
+	if it.Change.IsChange() {
+		it.input, it.renews = new(in), it.Disturbs() || it.Change.Blind
 	}
 	it.forgetGone()
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {

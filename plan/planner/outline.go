@@ -8,6 +8,18 @@ import (
 
 // Outline is the plan as data.
 func (p *Plan) Outline() *planfile.Outline {
+	out, items := p.outline()
+	if p.Options.Maintenance == "" {
+		out.Overview = p.overview(items, out)
+	}
+	if out.Overview != nil && out.Omitted() != "" { // views then show every resource
+		out.Overview = nil
+	}
+	return out
+}
+
+// outline returns the outline without its overview, and the items that it has.
+func (p *Plan) outline() (_ *planfile.Outline, items []*Item) {
 	o := p.Options
 	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback,
 		Allow: o.Allow, Force: o.Force, Last: p.Last, Maintenance: o.Maintenance,
@@ -46,13 +58,16 @@ func (p *Plan) Outline() *planfile.Outline {
 		for _, op := range c.Ops {
 			x.Ops = append(x.Ops, describe(op))
 		}
-		out.Items = append(out.Items, x)
+		out.Items, items = append(out.Items, x), append(items, it)
 	}
-	return out
+	return out, items
 }
 
 // Summary counts what the plan does.
-func (p *Plan) Summary() planfile.Summary { return p.Outline().Summary() }
+func (p *Plan) Summary() planfile.Summary {
+	out, _ := p.outline()
+	return out.Summary()
+}
 
 // Redacted returns the outline in a form that may be stored and shared; see Outline.Redact. dir is
 // the directory of the configuration.

@@ -20,6 +20,8 @@ type AppCost struct {
 	Least int `json:"least_serving"`
 	// Why says why the app exceeds its budget or has downtime, "" if neither happens.
 	Why string `json:"why,omitempty"`
+	// Remedy is a sentence with the setting that avoids it, "" if none does.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // Cost returns the worst moment of a rollout that stops some serving tasks of the app. together

@@ -17,6 +17,7 @@ type Step struct {
 	N      int         `json:"step"`
 	Lanes  []string    `json:"lanes"`
 	Groups []GroupStep `json:"groups,omitempty"`
+	Nodes  []int       `json:"-"` // of its items
 	// Seconds is how long it takes at least: pauses, and what the software
 	// imposes. 0 where nothing is known of that.
 	Seconds float64 `json:"expected_seconds,omitempty"`
@@ -119,7 +120,7 @@ func (sim *simulation) moment(n int, batches []*Batch) (Step, diag.List) {
 	step := Step{N: n}
 	working := map[*State]map[string]*work{}
 	for _, b := range batches {
-		step.Lanes = append(step.Lanes, b.Lane)
+		step.Lanes, step.Nodes = append(step.Lanes, b.Lane), append(step.Nodes, b.Nodes...)
 		for _, node := range b.Nodes {
 			for _, c := range sim.s.groupsOf(node) {
 				sim.add(working, c, sim.s.Items[node])

@@ -39,6 +39,8 @@ type Kind struct {
 	Left func(platform string, c plan.Orphan) Workload
 	// Recognise finds what already runs on such platforms; may be nil.
 	Recognise *providers.Recognise
+	// Terms translate the fields of its deltas. The first one that matches counts.
+	Terms []Term
 	// Without has an excuse for each interface of abilities.go that neither its platforms nor its workloads implement.
 	Without []Excuse
 

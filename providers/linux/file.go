@@ -210,6 +210,7 @@ func (s File) Diff(in plan.Input) plan.Change {
 		if have.Digest != s.digest() && !in.Ignores("content") && !in.Ignores("source") {
 			c.Deltas = append(c.Deltas, s.contentDelta(have, in.Owned))
 			c.Why = append(c.Why, s.whyContent(have, in.Owned))
+			c.Drifted = in.Made() && !slices.Contains([]string{"", have.Digest}, in.Owned.Data["sha256"])
 		}
 		meta := metaDeltas(s.mode(), owner, group, have)
 		if len(c.Deltas) == 0 {

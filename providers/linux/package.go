@@ -80,6 +80,12 @@ func (s Package) mark() string {
 	return ""
 }
 
+// Installed returns the version that the host has, "" for none.
+func (s Package) Installed(f plan.Facts) string {
+	have, _ := s.query().In(f)
+	return have.Version
+}
+
 func (s Package) Queries() []plan.Query {
 	qs := []plan.Query{s.query()}
 	for _, other := range s.others() {

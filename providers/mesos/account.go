@@ -43,6 +43,7 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 		bypassed: ro.Foreign || ro.From.OwnUnits(), ownUnit: ro.From.OwnUnits()}
 	a := &daemon.Account{Declared: m.declared, Running: m.running, Stock: m.stock,
 		Protections: protections(ro.Service),
+		Attribute:   func(s setting.Setting) (daemon.Attribute, bool) { return settingAttribute(ro.Daemons, s) },
 		Remedy: "To keep a setting, declare it in the mesos block: with its own argument, or in flags or environment " +
 			"of the masters or agents. Move lines of a unit and commands to a drop-in."}
 	shell := func(text string) setting.List { return settings.Canonical(m.Of, setting.Shell(text)) }
@@ -57,6 +58,7 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 		case process.FlagDir:
 			if spec.Dir == flags.Dir {
 				a.Directory(r, spec.Dir, m.inDirectory)
+				r.Words.Explain = explainFlags(ro.Daemons, running)
 			}
 		case process.Unit:
 			if spec.Service == ro.Service && m.ownUnit {

@@ -44,7 +44,7 @@ func (c *deployment) agentsRules() *plan.Group {
 		Decide: func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 			return c.decideAgents(healthIn, ms, lanes)
 		},
-		Size: len(agents), What: "available agents",
+		Size: len(agents), What: "available agents", Outage: "so no task can start",
 		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause,
 	}
 	if c.view != nil {

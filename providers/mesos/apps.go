@@ -46,6 +46,11 @@ func (c *deployment) appCosts(ms []plan.Member, lanes map[string]plan.Facts) ([]
 		}
 	}
 	costs, ds := c.apps.Outlook(lanes, changes, c.Rollout.Budgeted(), c.Groups[0].At)
+	for i := range costs {
+		if c.Rollout.Drain == "always" {
+			costs[i].Remedy = `Without drain = "always", tasks stay on agents that can keep them`
+		}
+	}
 	drained, found := providers.First(changes, func(x workload.Change) bool { return x.Moves && x.Drains })
 	if found && c.HidesTasks() && !c.Rollout.AllowsKills {
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Tasks are hidden", Subject: c.Groups[0].At.Ptr(),

@@ -20,13 +20,13 @@ func (c *deployment) mastersRules() *plan.Group {
 	return &plan.Group{
 		Name: c.mastersGroup(), Source: c.Masters.At,
 		Serving: c.masterServes, Ask: c.askMaster, Decide: c.decideMasters,
-		Size: len(c.Masters.Nodes), What: "quorum", Together: true,
+		Size: len(c.Masters.Nodes), What: "quorum", Together: true, Outage: "but tasks keep running",
 	}
 }
 
 func (c *deployment) decideMasters(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 	servers := c.masterServers(ms)
-	d := plan.Decision{Need: master.Need(servers), NoOrder: c.noMastersOrder(ms)}
+	d := plan.Decision{Need: master.Need(servers), NoOrder: c.noMastersOrder(ms), Leader: rolling.Leader(servers)}
 	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
 		return plan.Impact{Takes: c.masterTakes(m), Restarts: c.exitWithLeader(m, lanes)}
 	})

@@ -45,7 +45,7 @@ func (c *deployment) member(of release.Component, n cluster.Node) (prefix, group
 func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResources {
 	prefix, group, _ := c.member(first.Of, n)
 	d := daemon.New(c.in, n.Host.Name, prefix, group, "")
-	d.Source = first.At
+	d.Source, d.Part, d.Version = first.At, first.Part, c.Version.Original()
 	r := &hostResources{node: n, from: first.From, shared: d, empty: d.Fork(prefix, group, ""),
 		dirs: map[string]string{}, roles: map[release.Component]string{}}
 	var programs *plan.Resource
@@ -99,6 +99,7 @@ type role struct {
 func (c *deployment) newRole(r *hostResources, of *cluster.Daemons, n cluster.Node) role {
 	prefix, group, ready := c.member(of.Of, n)
 	r.shared.Source, r.empty.Source, r.roles[of.Of] = of.At, of.At, of.Service
+	r.shared.Part, r.empty.Part = of.Part, of.Part
 	return role{Daemons: of, d: r.shared.Fork(prefix, group, of.Service), node: n, ready: ready}
 }
 
@@ -165,9 +166,14 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	switch {
 	case window != nil:
 		back := agent.Back{Window: *window, Latest: state.Latest(), Metrics: state.Metrics, Masters: c.view, Test: test}
-		ro.d.Gate("back", back, ro.ready, gate.Key()).Return = true
+		gate = ro.d.Gate("back", back, ro.ready, gate.Key())
 	case test != nil:
-		ro.d.Gate("task", trial(test), ro.ready, gate.Key()).Return = true
+		gate = ro.d.Gate("task", trial(test), ro.ready, gate.Key())
+	default:
+		return
+	}
+	if gate.Return = true; test != nil {
+		gate.Words.Verb = "test"
 	}
 }
 

@@ -28,6 +28,13 @@ func Provider() providers.Provider {
 // Kind is Metronome as a kind of platform.
 func Kind() app.Kind {
 	return app.Kind{
+		Terms: []app.Term{
+			app.Means(`run\.(cmd|args)`, "command", nil),
+			app.Means(`run\.(docker\.image|ucr\.image\.id)`, "image", nil),
+			app.Means(`run\.mem`, "memory", providers.InMegabytes),
+			app.Means(`run\.disk`, "disk", providers.InMegabytes),
+			app.Means(`run\.(cpus|env\..*)`, "$1", nil),
+		},
 		Runs: app.Jobs, Block: "metronome", Schema: &nativeBlock{}, Recognise: recognise, Left: abandoned,
 		Doc: "other settings of a run, under Metronome's names", Split: split, Describe: describe,
 		Without: without,

@@ -98,7 +98,7 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 	slices.SortFunc(spec.list, func(a, b table.Route) int { return strings.Compare(a.Name(), b.Name()) })
 	spec.file = fileOf(spec.list)
 	for _, r := range p.tables {
-		r.Spec = spec
+		r.Spec, r.Words.Explain = spec, spec.explain(rs)
 	}
 	for _, r := range p.signed {
 		c := r.Spec.(tls.Certificate)

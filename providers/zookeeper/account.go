@@ -46,6 +46,8 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 			return slices.Concat(e.startedWith(s, declared), e.defaultsInUse(s, me, f))
 		},
 		Stock:       shipped.Contains,
+		Attribute:   attributeOf,
+		ReadOwn:     withHeap,
 		Protections: protections,
 		Remedy: "To keep a setting, declare it in the zookeeper block: with its own argument, or in java_options, " +
 			"config_lines, environment or shell_lines. Move lines of a unit to a drop-in.",

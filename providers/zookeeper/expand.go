@@ -162,7 +162,7 @@ func (e *ensemble) group(in *providers.Instance) *plan.Group {
 	return &plan.Group{
 		Name: string(in.Addr), Source: in.Range, Shared: []*plan.Resource{clients},
 		Serving: e.serving, Fault: e.fault, Restarts: daemon.Restarts(e.service), Ask: e.ask, Decide: e.decide,
-		Size: len(e.servers), What: "quorum", Together: true,
+		Size: len(e.servers), What: "quorum", Together: true, Outage: "so its clients wait",
 	}
 }
 
@@ -172,6 +172,7 @@ func (e *ensemble) decide(ms []plan.Member, lanes map[string]plan.Facts) plan.De
 		return plan.Impact{Restarts: e.clients.Restarts(m, lanes)}
 	})
 	if d.NoOrder == "" && len(d.Impacts) > 0 {
+		d.Leader = rolling.Leader(e.members(ms))
 		d.Batches = order(e.members(ms), e.moved(ms), e.runs(ms))
 	}
 	return d

@@ -222,7 +222,16 @@ func (a *app) newView(h hostFlags, src view.Sources, operation string) view.Run 
 	if h.apart {
 		out = a.err
 	}
-	return view.NewHuman(out, a.err, src)
+	return a.human(out, src)
+}
+
+// formVariable set to "resources" makes plans list their resources instead of the overview.
+const formVariable = "CLUSTERFORM_PLAN"
+
+func (a *app) human(out *view.Stream, src view.Sources) *view.Human {
+	h := view.NewHuman(out, a.err, src)
+	h.Resources = a.env(formVariable) == "resources"
+	return h
 }
 
 // renew updates the session after images were built, which evaluates the configuration again.

@@ -51,7 +51,7 @@ way to build on macOS. It contacts no host.`,
 		if ds != nil {
 			return a.fail(ds)
 		}
-		var v view.Run = view.NewHuman(a.out, a.err, nil)
+		var v view.Run = a.human(a.out, nil)
 		if asJSON {
 			v = view.NewJSON(a.out, nil, version, "plan")
 		}

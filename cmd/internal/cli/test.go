@@ -89,7 +89,7 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 	t.Options.View = func(res *eval.Result) view.Run {
 		a.hide(res)
 		if f.verbose && !f.json {
-			return view.NewHuman(a.out, a.err, sourcesOf(res))
+			return a.human(a.out, sourcesOf(res))
 		}
 		return view.NewHuman(view.NewStream(io.Discard), view.NewStream(io.Discard), sourcesOf(res))
 	}

@@ -18,7 +18,9 @@ import (
 type Human struct {
 	Out, Err *Stream
 	Sources  Sources
-	progress *progress
+	// Resources is that of PlanOptions, for all plans.
+	Resources bool
+	progress  *progress
 }
 
 // NewHuman makes the view of a run and starts its clock; Close stops it.
@@ -34,7 +36,7 @@ func (h *Human) Diagnostics(list diag.List) {
 // Plan shows a plan.
 func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	h.progress.rest()
-	if !o.Repeated {
+	if o.Resources = h.Resources; !o.Repeated {
 		h.Out.show(h.Out.plan(p, o), (*secret.Set).RedactPlan)
 	}
 }

@@ -154,12 +154,43 @@ func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 	for _, h := range slices.Sorted(maps.Keys(p.Unreachable)) {
 		j.line("lane_lost", "warn", h+" was not reached", map[string]any{"host": h, "reason": p.Unreachable[h]})
 	}
+	if p.Overview != nil {
+		j.overview(p)
+	}
 	s := p.Summary()
+	o.Resources = true // the message keeps the highest risk
 	more := map[string]any{"forget": s.Forget, "unknown": s.Unknown, "hosts": s.Hosts, "risk": s.Risk.String()}
 	if len(p.Clusters) > 0 {
 		more["clusters"] = p.Clusters
 	}
 	j.summary(s.Add, s.Change, s.Remove, j.Operation, strings.TrimSpace(NewStream(nil).summaryLine(p, s, o)), more)
+}
+
+// overview writes a line for each edit, effect and row of the order. Changes are named as in planned_change.
+func (j *JSON) overview(p *planfile.Outline) {
+	resources := func(items []int) (out []jsonResource) {
+		for _, n := range items {
+			out = append(out, jsonResource{p.Items[n].Addr, p.Items[n].Lane})
+		}
+		return out
+	}
+	for _, b := range p.Overview.Blocks {
+		for _, l := range b.Lines {
+			fields := map[string]any{"block": b.Addr, "resources": resources(l.Items)}
+			l.Delta, l.Items = l.Redacted(), nil
+			if fields["edit"] = l; !b.Source.IsZero() {
+				fields["range"] = b.Source
+			}
+			j.planLine("planned_edit", "info", strings.TrimSpace(fmt.Sprintf("%s %s %s", l.Action.Symbol(), b.Addr, l.Field)), fields)
+		}
+	}
+	for _, x := range p.Overview.Impacts {
+		j.planLine("planned_effect", "info", string(x.Kind)+" "+impactText(x), map[string]any{"effect": x})
+	}
+	for _, t := range p.Overview.Order {
+		t.Items = nil
+		j.planLine("planned_turn", "info", strings.Join(t.Names, ", ")+": "+turnText(t), map[string]any{"turn": t})
+	}
 }
 
 func (j *JSON) summary(add, change, remove int, operation, message string, more map[string]any) {

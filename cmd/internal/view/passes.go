@@ -37,3 +37,15 @@ func (s *Stream) passes(b *strings.Builder, p *planfile.Outline, o PlanOptions) 
 		b.WriteString(wrap(text, s.width(), "  "))
 	}
 }
+
+// firstPassText says in the last line of a plan that other passes follow.
+func firstPassText(notes []planfile.PassNote) string {
+	passes := 0
+	for _, n := range notes {
+		passes = max(passes, len(n.Passes))
+	}
+	if passes == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", in the first of %d passes", passes)
+}

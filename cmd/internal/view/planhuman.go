@@ -18,10 +18,17 @@ import (
 type PlanOptions struct {
 	// Expand shows every resource on its own, with its operations.
 	Expand bool
+	// Resources shows the resources instead of the overview, and those that change alike on several hosts together.
+	Resources bool
 	// Drift words the plan as what was found, not as what will be done.
 	Drift bool
 	// Repeated says that a plan with the same changes has just been shown. Only programs get it again.
 	Repeated bool
+}
+
+// overview reports whether a plan is shown by its overview.
+func (o PlanOptions) overview(p *planfile.Outline) bool {
+	return p.Overview != nil && !o.Expand && !o.Resources
 }
 
 const (
@@ -47,9 +54,13 @@ func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 		default:
 			fmt.Fprintf(&b, "\nclusterform will change %s:\n", p.Name)
 		}
-		s.sections(&b, changed, o)
 	}
-	s.timeline(&b, p, o)
+	if o.overview(p) {
+		s.planOverview(&b, p.Overview)
+	} else {
+		s.sections(&b, changed, o)
+		s.timeline(&b, p, o)
+	}
 	s.passes(&b, p, o)
 	s.notes(&b, noted)
 	s.unreachable(&b, p)
@@ -377,7 +388,9 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		text += fmt.Sprintf(", %d to forget", sum.Forget)
 	}
 	text += " on " + plural(sum.Hosts, "host")
-	if sum.Risk.Level > plan.Safe && !o.Drift {
+	if o.overview(p) {
+		text += firstPassText(p.Passes) + worstText(p.Overview)
+	} else if sum.Risk.Level > plan.Safe && !o.Drift {
 		text += "; highest risk: " + riskText(sum.Risk) + " (" + someOf(sum.At, 4) + ")"
 	}
 	head := "Plan: "

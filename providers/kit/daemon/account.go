@@ -24,6 +24,10 @@ type Account struct {
 	// Stock reports whether a setting is one that packages ship, which nobody chose.
 	Stock  func(setting.Setting) bool
 	Remedy string
+	// Attribute returns what the block calls a setting, and false if it has no word for it. ReadOwn may take settings
+	// out of the lines that clusterform writes around them.
+	Attribute func(setting.Setting) (Attribute, bool)
+	ReadOwn   func(setting.List) setting.List
 	// Protections are compared whoever wrote the files. Named may add the present settings of files that
 	// others name.
 	Protections Protections
@@ -89,6 +93,12 @@ func (a *Account) File(r *plan.Resource, file linux.File, read func(text string)
 	x.query = steps.File{Path: file.Path, Digest: true, Content: readContent, Unless: plan.Hash([]byte(x.text))}
 	a.files = append(a.files, x)
 	r.Asks = append(r.Asks, x.query)
+	r.Words.Explain = func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		if d.Field != "content" {
+			return nil, in.Owned == nil // the mode and the owner of a file that becomes clusterform's
+		}
+		return a.explain(x, in.Facts)
+	}
 	a.part(r, file.Path, x.found, func(in plan.Input) bool { return asFound(in) || existed(in) && !x.ours(in.Facts) })
 }
 

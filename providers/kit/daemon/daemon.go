@@ -25,6 +25,8 @@ type Daemon struct {
 	Host   string
 	Group  string     // that bounds its restarts
 	Source diag.Range // of the block that declares it
+	// Part is that of plan.Words. Version is the one that the block declares, "" for none.
+	Part, Version string
 	// Service is what Run adds. Install and Settings complete it.
 	Service Service
 	// Needs are the keys that come before all further settings and before the service.
@@ -67,6 +69,7 @@ func (d *Daemon) Add(name string, spec plan.Spec, needs ...string) *plan.Resourc
 	}
 	r := d.in.Resource(strings.TrimRight(d.prefix+name, "._"), d.Host, spec)
 	r.Group, r.Needs, r.Source = d.Group, slices.Clone(needs), d.Source
+	r.Words.Part = d.Part
 	*d.resources = append(*d.resources, r)
 	return r
 }
@@ -89,6 +92,7 @@ func (d *Daemon) Package(name string, from *source.Source, pkg linux.Package) *p
 // Install adds the package of the daemon, as from.Package makes it. All further parts come after it.
 func (d *Daemon) Install(from *source.Source, pkg linux.Package) *plan.Resource {
 	r := d.Package("package", from, pkg)
+	r.Words.Verb, r.Words.Explain = "install the package", explainVersion(pkg, d.Version)
 	d.Needs = []string{r.Key()}
 	d.Service.WatchPackages = append(d.Service.WatchPackages, pkg.Name)
 	return d.RestartOn(r)

@@ -31,6 +31,7 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 	a := &daemon.Account{
 		Declared:    func(inFiles setting.List) setting.List { return f.declared(i, inFiles) },
 		Running:     f.startedWith,
+		Attribute:   attributeOf,
 		Protections: f.protections(),
 		Stock: func(s setting.Setting) bool {
 			limit, err := strconv.Atoi(s.Value)

@@ -21,6 +21,7 @@ const secretPart = "mesos_secret"
 func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resource {
 	host := i.Host.Name
 	d := daemon.New(in, host, fmt.Sprintf("instance[%q].", host), string(in.Addr), f.Name)
+	d.Version = f.Version.Original()
 	library := d.Fork(fmt.Sprintf("instance[%q].", host), d.Group, "")
 	f.install(d)
 	libraries := f.bringLibrary(d, library)

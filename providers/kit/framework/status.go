@@ -153,7 +153,7 @@ func (f *Framework) exports(in *providers.Instance) (map[string]cty.Value, map[s
 func (f *Framework) group(in *providers.Instance) *plan.Group {
 	service := steps.Service{Name: f.Name}
 	return &plan.Group{
-		Name: string(in.Addr), Source: in.Range, Size: len(f.Instances), What: "instances",
+		Name: string(in.Addr), Source: in.Range, Size: len(f.Instances), What: "instances", Outage: "but tasks keep running",
 		Serving: func(facts plan.Facts) bool { s, _ := service.In(facts); return s.Running() },
 		Ask: func(lane string) []plan.Query {
 			qs := []plan.Query{service}
@@ -175,7 +175,7 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 			var b rolling.Batches
 			b.Together(down)
 			b.OneByOne(rolling.LeaderLast(serving))
-			return plan.Decision{Batches: b, Need: min(1, len(f.Instances)-1)}
+			return plan.Decision{Batches: b, Need: min(1, len(f.Instances)-1), Leader: rolling.Leader(serving)}
 		},
 	}
 }

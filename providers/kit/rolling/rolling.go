@@ -88,6 +88,14 @@ func HasLeader(list []Server) bool {
 	return slices.ContainsFunc(list, func(s Server) bool { return s.Leads })
 }
 
+// Leader returns the lane of the server that leads, "" for none.
+func Leader(list []Server) string {
+	if at := slices.IndexFunc(list, func(s Server) bool { return s.Leads }); at >= 0 {
+		return list[at].Lane
+	}
+	return ""
+}
+
 // LeaderLast moves the leader behind the others: if it changed earlier, a member that has yet
 // to change could take over.
 func LeaderLast(list []Server) []Server {

@@ -28,6 +28,7 @@ func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 		Doc:       "settings of Kubernetes that other platforms don't have",
 		Export:    app.Export{Format: blockName, Write: export},
 		OwnRoutes: "ingress",
+		Terms:     terms,
 		Without:   appsWithout,
 		Of: func(handle any) app.Platform {
 			if c, ok := handle.(*kubernetes.Cluster); ok {

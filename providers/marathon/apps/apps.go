@@ -86,7 +86,8 @@ func (m *Marathons) remember(h *marathon.Handle) {
 // Kind is Marathon as a kind of platform.
 func (m *Marathons) Kind() app.Kind {
 	return app.Kind{
-		Runs: app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise, Split: split,
+		Terms: terms,
+		Runs:  app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise, Split: split,
 		Describe: describe, Mentions: mentions, Without: without,
 		Doc: "settings of Marathon that other platforms don't have, under Marathon's names",
 		Of: func(handle any) app.Platform {

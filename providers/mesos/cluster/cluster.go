@@ -43,8 +43,11 @@ type Cluster struct {
 
 // Daemons are the masters, or a group of agents: processes with the same settings.
 type Daemons struct {
-	Of    release.Component
-	At    diag.Range // of their block
+	Of release.Component
+	At diag.Range // of their block
+	// Part is the heading of that block, and Given are its flags.
+	Part  string
+	Given map[string]string
 	Nodes []Node
 	From  process.Origin
 	// Version is that of the cluster, with the release if they are ClusterD's.
@@ -164,6 +167,7 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def process.Origi
 	add := func(more diag.List) { ds = append(ds, more...) }
 	d := &c.Masters.Daemons
 	*d = Daemons{Of: release.Master, At: m.Range, WorkDir: m.WorkDir.Or(process.DefaultWorkDir), environment: c.variables(m.Environment.V), Start: startTimeout(m.StartTimeout)}
+	d.Part, d.Given = "masters", m.Flags.V
 	var more diag.List
 	d.Nodes, more = pick(m.Hosts, in, b, p, "masters")
 	add(more)
@@ -201,6 +205,7 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	g := &Group{name: a.Group, Principal: a.Credential.V, companions: a.companions, disks: a.Disks, Daemons: Daemons{
 		Of: release.Agent, At: a.Range, WorkDir: a.WorkDir.Or(process.DefaultWorkDir), environment: c.variables(a.Environment.V), Start: startTimeout(a.StartTimeout),
 	}}
+	g.Part, g.Given = `agents "`+a.Group+`"`, a.Flags.V
 	c.Groups = append(c.Groups, g)
 	var more diag.List
 	g.Nodes, more = pick(a.Hosts, in, b, p, "the agents \""+a.Group+"\"")

@@ -1,0 +1,339 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+)
+
+// editor gives each change of a plan at least one line of the overview.
+type editor struct {
+	*overview
+	order  []*block
+	blocks map[plan.Addr]*block
+	// causes has a line of each change, by its key and by the names of its barriers.
+	causes  map[string]*line
+	guessed guesses
+}
+
+type block struct {
+	planfile.Block
+	lines  []*line
+	byText map[lineText]*line
+	notes  map[string]*hostSet
+	// whole says that nothing of it is set up yet.
+	whole bool
+}
+
+// lineText tells the lines of a block apart.
+type lineText struct {
+	action plan.Action
+	plan.Delta
+	remark string
+}
+
+type line struct {
+	lineText
+	hosts hostSet
+	// members says that the hosts are what the line adds or removes.
+	members bool
+	items   []int
+}
+
+const (
+	undoesDrift     = "undoes a change made outside clusterform"
+	overwritesDrift = "also changed outside clusterform; that is overwritten"
+)
+
+func (v *overview) edits() (out []planfile.Block) {
+	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{}, guessed: guesses{}}
+	running := map[plan.Addr]bool{}
+	for _, s := range v.shares {
+		running[s.block()] = running[s.block()] || s.declared && !s.isNew()
+	}
+	var followers []*shownItem
+	for _, x := range v.changes {
+		if x.Change.IsChange() {
+			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
+		}
+	}
+	for _, x := range v.changes {
+		if x.Change.IsChange() && !e.place(x) {
+			followers = append(followers, x)
+		}
+	}
+	for _, x := range followers {
+		if b := e.blocks[x.share.block()]; len(b.lines) > 0 && !x.Drift {
+			b.lines[0].items = append(b.lines[0].items, x.index)
+		} else {
+			e.verbatim(x)
+		}
+	}
+	for _, x := range v.changes {
+		e.note(x)
+	}
+	for _, b := range e.order {
+		if done := e.finish(b); len(done.Lines)+len(done.Notes) > 0 {
+			out = append(out, done)
+		}
+	}
+	return out
+}
+
+func (e *editor) block(addr, instance plan.Addr) *block {
+	if e.blocks[addr] == nil {
+		b := &block{Block: planfile.Block{Addr: addr, Source: e.instances[instance].Source},
+			byText: map[lineText]*line{}, notes: map[string]*hostSet{}}
+		e.blocks[addr], e.order = b, append(e.order, b)
+	}
+	return e.blocks[addr]
+}
+
+// add puts a change on a line of a block.
+func (e *editor) add(b *block, x *shownItem, text lineText) *line {
+	l := b.byText[text]
+	if l == nil {
+		l = &line{lineText: text}
+		b.byText[text], b.lines = l, append(b.lines, l)
+	}
+	if b.Addr == x.share.block() {
+		l.hosts.add(x.share)
+	}
+	e.join(l, x)
+	return l
+}
+
+func (e *editor) join(l *line, x *shownItem) {
+	if !slices.Contains(l.items[max(0, len(l.items)-1):], x.index) {
+		l.items = append(l.items, x.index)
+	}
+	e.causes[x.Key()] = l
+	for _, barrier := range x.In {
+		e.causes[barrier] = l
+	}
+}
+
+// place finds the lines of a change. It reports false if the change has no edit of its own, and follows from others of
+// its block.
+func (e *editor) place(x *shownItem) bool {
+	b, s := e.blocks[x.share.block()], x.share
+	switch {
+	case x.Removal && !s.declared:
+		e.add(b, x, e.departure(x)).members = true
+	case !x.Removal && s.isNew() && x.Change.Action == plan.Create && !x.Drift:
+		e.add(b, x, e.arrival(b, x)).members = true
+	case e.cause(x) != nil:
+		e.join(e.cause(x), x)
+	case x.Removal || x.Change.Action == plan.Create && x.Words.Explain == nil:
+		e.add(b, x, x.whole())
+	case len(x.deltas) == 0 || !slices.ContainsFunc(x.deltas, isDifference):
+		e.add(b, x, x.whole())
+	default:
+		return e.explain(b, x)
+	}
+	return true
+}
+
+func isDifference(d plan.Delta) bool { return !d.Effect }
+
+// arrival is the line of a new block, or of a new host of a block.
+func (e *editor) arrival(b *block, x *shownItem) lineText {
+	text := lineText{action: plan.Create}
+	if x.share.group != "" && (!b.whole || x.share.part != "") {
+		text.Field = x.share.hostsName()
+	}
+	if text.Field == "" {
+		text.After = e.mainFacts(x.share.instance)
+	} else if b.whole {
+		whole := e.add(b, x, lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(x.share.instance)}})
+		whole.members = true
+	}
+	return text
+}
+
+// longestFact is the length from which a fact of a new block is left to -expand.
+const longestFact = 80
+
+func (e *editor) mainFacts(instance plan.Addr) string {
+	written := e.instances[instance].Block
+	if written == nil {
+		return ""
+	}
+	var facts []string
+	for _, d := range written.MainFacts() {
+		if strings.ContainsAny(d.After, " ,") {
+			d.After = `"` + d.After + `"`
+		}
+		if len(d.After) < longestFact && !e.guessed.secret(d) {
+			facts = append(facts, d.Field+" "+d.After)
+		}
+	}
+	return strings.Join(facts, ", ")
+}
+
+// departure is the line of a block that is gone, or of a host that leaves a block.
+func (e *editor) departure(x *shownItem) lineText {
+	text := lineText{action: plan.Delete}
+	if _, stays := e.instances[x.share.instance]; stays && x.share.group != "" {
+		text.Field = x.share.hostsName()
+	}
+	if x.Change.Action == plan.Forget && x.share.group == "" {
+		text.action, text.remark = plan.Forget, strings.Join(x.Change.Why, "; ")
+	}
+	return text
+}
+
+// cause returns the line of a change that x only reacts to, nil if x has a reason of its own.
+func (e *editor) cause(x *shownItem) *line {
+	if x.input == nil || len(x.input.Late) > 0 {
+		return nil
+	}
+	at := slices.IndexFunc(x.input.Changed, func(trigger string) bool { return e.causes[trigger] != nil })
+	if at < 0 {
+		return nil
+	}
+	alone := *x.input
+	alone.Changed = nil
+	if slices.ContainsFunc(x.deltas, isDifference) && x.Compare(alone).IsChange() {
+		return nil
+	}
+	return e.causes[x.input.Changed[at]]
+}
+
+// whole is the line of a change that has no values to compare.
+func (x *shownItem) whole() lineText {
+	text := lineText{action: x.Change.Action, Delta: plan.Delta{Field: x.attribute(""), After: x.Path()}}
+	if x.Removal && x.name() == "" {
+		text.Field, text.After = "previous", x.Entry.ID
+	}
+	if text.Field == "" {
+		text.Field = plan.WithoutKey(x.share.instance.Parts()[len(x.share.instance.Parts())-2])
+	}
+	if x.Change.Action != plan.Delete {
+		text.remark = strings.ReplaceAll(strings.Join(x.Change.Why, "; "), `["`+x.Lane+`"]`, "")
+	}
+	return text
+}
+
+// attribute names a field of an item that no attribute of its block explains.
+func (x *shownItem) attribute(field string) string {
+	if x.name() != "" && field == "content" {
+		field = ""
+	}
+	names := []string{x.share.part, x.name(), field}
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return name == "" }), ".")
+}
+
+// explain adds a line for each edit that the deltas of a change stand for, and reports whether there is any.
+func (e *editor) explain(b *block, x *shownItem) (placed bool) {
+	for n, shown := range x.deltas {
+		if shown.Effect {
+			continue
+		}
+		var edits []plan.Edit
+		explained := false
+		if x.Words.Explain != nil && x.input != nil {
+			edits, explained = x.Words.Explain(*x.input, x.Change.Deltas[n])
+		}
+		if !explained {
+			edits = []plan.Edit{{Delta: shown}}
+			edits[0].Field = x.attribute(shown.Field)
+		}
+		for _, edit := range edits {
+			e.edit(b, x, edit, shown)
+			placed = true
+		}
+	}
+	if x.Change.Drifted && !x.Drift {
+		e.add(b, x, lineText{plan.Update, plan.Delta{Field: x.Path()}, overwritesDrift})
+		placed = true
+	}
+	return placed
+}
+
+// edit adds the line of an edit. It is hidden like the delta that it comes from.
+func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
+	text := lineText{action: plan.Update, Delta: edit.Delta}
+	text.Closed = from.Closed
+	switch {
+	case from.Secret || text.Secret || edit.Delta != from && e.guessed.secret(text.Delta):
+		text.Delta = plan.Delta{Field: text.Field, Secret: true}
+	case text.Before == "" && !text.Text:
+		text.action = plan.Create
+	case text.After == "" && !text.Text:
+		text.action = plan.Delete
+	}
+	if x.Drift {
+		text.remark = undoesDrift
+	}
+	if edit.Of != "" {
+		b = e.block(edit.Of, edit.Of)
+	}
+	if b.whole && edit.Of != "" { // the line of the new block says enough
+		text = lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(edit.Of)}}
+	}
+	e.add(b, x, text)
+}
+
+// verbatim adds the lines of a change whose deltas follow from no edit that the plan has.
+func (e *editor) verbatim(x *shownItem) {
+	b := e.blocks[x.share.block()]
+	if path := x.Path(); path != "" {
+		text := lineText{plan.Update, plan.Delta{Field: path}, "is rewritten with the same settings"}
+		if x.Drift {
+			text.remark = undoesDrift
+		}
+		e.add(b, x, text)
+		return
+	}
+	for _, d := range x.deltas {
+		edit := plan.Edit{Delta: d}
+		edit.Field = x.attribute(d.Field)
+		e.edit(b, x, edit, d)
+	}
+}
+
+func (e *editor) note(x *shownItem) {
+	if !x.Change.IsChange() {
+		return
+	}
+	b := e.blocks[x.share.block()]
+	for _, text := range x.Change.Notes {
+		if b.notes[text] == nil {
+			b.notes[text], b.Notes = &hostSet{}, append(b.Notes, planfile.Note{Text: text})
+		}
+		b.notes[text].add(x.share)
+	}
+}
+
+// listedHosts is how many hosts the facts of a new block name for each of its parts.
+const listedHosts = 4
+
+// finish completes a block. The new parts of a new block become facts of its line.
+func (e *editor) finish(b *block) planfile.Block {
+	for _, l := range b.lines {
+		done := planfile.Line{Action: l.action, Delta: l.Delta, Hosts: l.hosts.list, Remark: l.remark, Items: l.items}
+		if !l.members {
+			done.Hosts = e.unlessAll(l.hosts)
+		}
+		first := slices.IndexFunc(b.Lines, func(x planfile.Line) bool { return x.Field == "" })
+		if b.whole && l.members && l.action == plan.Create && l.Field != "" && first >= 0 {
+			head := &b.Lines[first]
+			head.After = strings.TrimPrefix(head.After+"; "+l.Field+" "+diag.Listed(done.Hosts, listedHosts), "; ")
+			head.Hosts = nil
+			continue
+		}
+		b.Lines = append(b.Lines, done)
+	}
+	slices.SortStableFunc(b.Lines, func(x, y planfile.Line) int {
+		return cmp.Compare(min(1, len(x.Field)), min(1, len(y.Field)))
+	})
+	for i, note := range b.Notes {
+		b.Notes[i].Hosts = e.unlessAll(*b.notes[note.Text])
+	}
+	return b.Block
+}

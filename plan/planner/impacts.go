@@ -1,0 +1,149 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// impacts returns what users notice of the plan: the effects and risks of its changes, and the cost of its rollouts.
+func (v *overview) impacts() (all []planfile.Impact) {
+	type text struct {
+		kind                  plan.EffectKind
+		object, detail, needs string
+	}
+	at, hosts := map[text]int{}, map[int]*hostSet{}
+	for _, x := range v.changes {
+		for _, one := range x.impacts() {
+			key := text{one.Kind, one.Object, one.Detail, one.Needs}
+			if _, known := at[key]; !known {
+				at[key], hosts[len(all)], all = len(all), &hostSet{}, append(all, one)
+			}
+			if one.Hosts != nil {
+				hosts[at[key]].add(x.share)
+			}
+		}
+	}
+	for n := range all {
+		all[n].Hosts = hosts[n].list
+	}
+	all = slices.Concat(all, v.appImpacts(), v.outages())
+	planfile.SortImpacts(all)
+	return all
+}
+
+func impact(kind plan.EffectKind, object, detail string) planfile.Impact {
+	return planfile.Impact{Kind: kind, Object: object, Detail: detail, Harm: planfile.HarmOf(kind, "")}
+}
+
+// isAddress has the kinds of effects whose objects are the same on every host.
+var isAddress = map[plan.EffectKind]bool{plan.Opens: true, plan.Closes: true, plan.Exposes: true}
+
+func (x *shownItem) impacts() (out []planfile.Impact) {
+	if !x.Change.IsChange() {
+		return nil
+	}
+	for _, e := range x.Change.Effects {
+		one := planfile.Impact{Kind: e.Kind, Object: e.Object, Detail: e.Detail, Needs: e.Needs}
+		if !e.OnlyTransient {
+			one.Harm = planfile.HarmOf(e.Kind, e.Needs)
+		}
+		if !isAddress[e.Kind] || e.Needs != "" {
+			one.Hosts = x.share.hosts()
+		}
+		out = append(out, one)
+	}
+	if users := x.Change.UsedBy; len(users) > 0 {
+		out = append(out, impact(plan.Breaks, diag.Listed(users, listedUsers), "it uses "+string(x.share.block())))
+	}
+	if one := x.risk(); one.Kind != "" {
+		one.Hosts = x.share.hosts()
+		out = append(out, one)
+	}
+	return out
+}
+
+const listedUsers = 12
+
+// risk returns the impact that the risk of a change stands for. It has no Kind if users notice nothing, or if the order
+// tells it.
+func (x *shownItem) risk() planfile.Impact {
+	risk, block, rolled := x.Change.Risk, string(x.share.block()), x.Group != ""
+	tasks := plan.CountTasks(risk.Tasks)
+	switch {
+	case risk.Tasks > 0 && risk.Level >= plan.Kills && (rolled || x.share.lane != ""):
+		return impact(planfile.Kills, tasks+" of "+block, "")
+	case risk.Level == plan.Kills && x.Removal && x.Replacement == nil:
+		return impact(plan.Stops, block, "it has "+tasks)
+	case risk.Level == plan.Kills && !x.Removal:
+		return impact(planfile.Downtime, block, "none of its tasks keeps serving")
+	case risk.Level == plan.Irreversible && !x.Removal:
+		return impact(planfile.Irreversible, block, "no rollback undoes the change of "+x.whole().Field)
+	case risk.Level == plan.Restart && !rolled && x.IsProcess() && x.Removal:
+		return impact(plan.Stops, block, "")
+	case risk.Level == plan.Restart && !rolled && x.IsProcess():
+		return impact(plan.Restarts, block, "it has no rollout, so its hosts don't wait for each other")
+	}
+	return planfile.Impact{}
+}
+
+// appImpacts names the apps that rollouts take down, or below their budgets.
+func (v *overview) appImpacts() (out []planfile.Impact) {
+	blocks := map[string][]plan.Addr{}
+	for _, r := range v.declared.Resources {
+		if r.Words.Name != "" {
+			blocks[r.Words.Name] = append(blocks[r.Words.Name], r.Addr)
+		}
+	}
+	for _, g := range v.Groups {
+		for _, a := range g.Apps {
+			name := a.Name
+			if len(blocks[name]) == 1 {
+				name = string(blocks[name][0])
+			}
+			if a.Why != "" {
+				out = append(out, appImpact(name, a))
+			}
+		}
+	}
+	return out
+}
+
+func appImpact(name string, a rollout.AppCost) planfile.Impact {
+	why := a.Why
+	if a.Remedy != "" {
+		why += ". " + a.Remedy
+	}
+	if a.Least == 0 {
+		return impact(planfile.Downtime, name, "while its agent changes, because "+why)
+	}
+	return impact(planfile.Weakens, name, fmt.Sprintf("%d of %d tasks serve, because %s", a.Least, a.Wanted, why))
+}
+
+// outages names the groups of which no member serves at some moment, if that is downtime for their users.
+func (v *overview) outages() (out []planfile.Impact) {
+	for _, g := range v.Desired.Groups {
+		if down := v.allDown(g.Name); down != nil && g.Outage == "" {
+			one := impact(planfile.Downtime, g.Name, "no other host serves while it restarts")
+			one.Hosts = down
+			out = append(out, one)
+		}
+	}
+	return out
+}
+
+// allDown returns the members with which a group that stays stops serving, nil if it never does.
+func (v *overview) allDown(group string) []string {
+	for _, step := range v.Timeline {
+		for _, g := range step.Groups {
+			if g.Group == group && g.Serving == 0 && len(g.Down) > 0 && !v.Options.Destroy {
+				return g.Down
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,175 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
+)
+
+// overview sums up a plan in the words of its configuration. It reads changes and the words of their resources, and
+// never the texts of reasons, notes or operations. edits.go has its lines, impacts.go and turns.go the rest.
+type overview struct {
+	*Plan
+	changes   []*shownItem // with the gates, in the plan's order
+	instances map[plan.Addr]plan.Instance
+	shares    map[shareKey]*share
+	// lanes has the hosts of each part of a block.
+	lanes map[partKey]map[string]bool
+}
+
+// shownItem is an item of the outline.
+type shownItem struct {
+	*Item
+	index  int
+	deltas []plan.Delta // as shownDeltas returns them
+	share  *share
+}
+
+// share is what one instance of a block has on one host for one group, or in an API.
+type share struct {
+	shareKey
+	part     string // see plan.Words
+	declared bool
+	// These say which of its items change, and how.
+	startsProcess, changesProcess, hasProcess, hasOther bool
+}
+
+type shareKey struct {
+	instance    plan.Addr
+	lane, group string // lane is "" for an object in an API
+}
+
+type partKey struct {
+	block plan.Addr
+	part  string
+}
+
+// isNew reports whether the plan sets it up: it makes its processes or, if it has none, all that it has.
+func (s *share) isNew() bool {
+	if s.hasProcess {
+		return s.startsProcess && !s.changesProcess
+	}
+	return s.declared && !s.hasOther
+}
+
+// block is the address under which the overview shows it. Instances for single hosts are shown together.
+func (k shareKey) block() plan.Addr {
+	return plan.Addr(strings.ReplaceAll(string(k.instance), `["`+k.lane+`"]`, ""))
+}
+
+// overview returns nil for a plan without changes. items are those of the outline.
+func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview {
+	if p.Empty() {
+		return nil
+	}
+	v := &overview{Plan: p, instances: map[plan.Addr]plan.Instance{}, shares: map[shareKey]*share{},
+		lanes: map[partKey]map[string]bool{}}
+	for _, x := range p.declared.Instances {
+		v.instances[x.Addr] = x
+	}
+	for _, r := range p.declared.Resources {
+		v.declare(r)
+	}
+	for _, it := range p.Items {
+		if !it.Removal && !it.Gate {
+			v.shareOf(it.Resource, it.claim().Shared).count(it)
+		}
+	}
+	for n, it := range items {
+		if it.Change.IsChange() || it.Change.Action == plan.Wait {
+			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.claim().Shared)})
+		}
+	}
+	return &planfile.Overview{Blocks: v.edits(), Impacts: v.impacts(), Order: v.turns()}
+}
+
+func (v *overview) declare(r *plan.Resource) {
+	s := v.shareOf(r, r.Spec.Claim().Shared)
+	if s.declared {
+		return
+	}
+	s.declared, s.part = true, r.Words.Part
+	part := partKey{s.block(), s.part}
+	if v.lanes[part] == nil {
+		v.lanes[part] = map[string]bool{}
+	}
+	if s.lane != "" {
+		v.lanes[part][s.lane] = true
+	}
+}
+
+func (v *overview) shareOf(r *plan.Resource, inAPI bool) *share {
+	k := shareKey{r.Addr.Instance(), r.HostName(), r.Group}
+	if inAPI {
+		k.lane = ""
+	}
+	if v.shares[k] == nil {
+		v.shares[k] = &share{shareKey: k}
+	}
+	return v.shares[k]
+}
+
+func (s *share) count(it *Item) {
+	made := it.Change.Action == plan.Create && !it.Drift
+	s.hasOther = s.hasOther || !made && !it.New || it.Change.IsChange() && !made
+	if it.IsProcess() && s.group != "" {
+		s.hasProcess = true
+		s.startsProcess = s.startsProcess || made
+		s.changesProcess = s.changesProcess || !made && !it.New
+	}
+}
+
+// name returns the address of an item within its block, without its host.
+func (x *shownItem) name() string {
+	now, _, _ := strings.Cut(string(x.Addr), " (was ")
+	parts := plan.Addr(now).Parts()[len(x.share.instance.Parts()):]
+	parts = slices.DeleteFunc(parts, func(part string) bool { return strings.HasSuffix(part, `["`+x.Lane+`"]`) })
+	return strings.Join(parts, ".")
+}
+
+// hosts returns its host, if it has one.
+func (s *share) hosts() []string {
+	if s.lane == "" {
+		return nil
+	}
+	return []string{s.lane}
+}
+
+// hostsName is what the block calls the hosts of a share. Of one that is no longer declared, only the group is known.
+func (s *share) hostsName() string {
+	group, _ := strings.CutPrefix(s.group, string(s.instance)+".")
+	if group == s.group {
+		group = ""
+	}
+	return cmp.Or(s.part, group, "hosts")
+}
+
+// hostSet collects hosts in their order, each once.
+type hostSet struct {
+	list  []string
+	has   map[string]bool
+	parts map[partKey]int // how many are in each part
+}
+
+func (h *hostSet) add(s *share) {
+	if h.has == nil {
+		h.has, h.parts = map[string]bool{}, map[partKey]int{}
+	}
+	if s.lane != "" && !h.has[s.lane] {
+		h.has[s.lane], h.list = true, append(h.list, s.lane)
+		h.parts[partKey{s.block(), s.part}]++
+	}
+}
+
+// unlessAll returns the hosts, or none if they are all hosts of their parts.
+func (v *overview) unlessAll(h hostSet) []string {
+	for part, n := range h.parts {
+		if n != len(v.lanes[part]) {
+			return h.list
+		}
+	}
+	return nil
+}

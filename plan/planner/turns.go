@@ -1,0 +1,260 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// actor is what changes as one: a member of a group, or an app or a service outside of groups.
+type actor struct {
+	name, lane string // lane is "" outside of groups
+	items      []*shownItem
+	// first and last are its steps of the timeline. What is installed ahead doesn't count.
+	first, last int
+}
+
+// role tells actors apart that don't share a row.
+type role int
+
+const (
+	changes role = iota
+	arrives
+	leaves
+)
+
+func (a *actor) role() role {
+	switch {
+	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return !x.Removal && !x.Gate }):
+		return leaves
+	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return !x.Removal && !x.Gate && !x.share.isNew() }):
+		return arrives
+	}
+	return changes
+}
+
+// noticed reports whether it does more than wait, or write files that nothing reads yet.
+func (a *actor) noticed() bool {
+	return slices.ContainsFunc(a.items, func(x *shownItem) bool {
+		if !x.Change.IsChange() || x.Change.Action == plan.Forget {
+			return false
+		}
+		return x.Change.Risk.Level > plan.Safe && (a.lane != "" || !x.Removal || x.IsProcess()) ||
+			x.Words.Name != "" || a.lane != "" && x.IsProcess()
+	})
+}
+
+// actors returns those of the plan that matter for its order, as they begin.
+func (v *overview) actors() (all []*actor) {
+	step := map[*Item]int{}
+	for _, s := range v.Timeline {
+		for _, node := range s.Nodes {
+			step[v.item[node]] = s.N
+		}
+	}
+	byKey := map[string]*actor{}
+	for _, x := range v.changes {
+		name, lane := x.Group, x.Lane
+		if v.Rules(name) == nil {
+			name, lane = string(x.share.block()), ""
+		}
+		key := plan.MemberKey(name, lane)
+		if lane == "" && x.Removal {
+			key += "removed"
+		}
+		if byKey[key] == nil {
+			byKey[key] = &actor{name: name, lane: lane}
+			all = append(all, byKey[key])
+		}
+		a, n := byKey[key], step[x.Item]
+		a.items, a.last = append(a.items, x), max(a.last, n)
+		if !x.Row().Preinstall && (a.first == 0 || n < a.first) {
+			a.first = n
+		}
+	}
+	all = slices.DeleteFunc(all, func(a *actor) bool { return a.first == 0 || !a.noticed() })
+	for _, a := range all {
+		slices.SortStableFunc(a.items, func(x, y *shownItem) int { return cmp.Compare(step[x.Item], step[y.Item]) })
+	}
+	slices.SortStableFunc(all, func(a, b *actor) int { return cmp.Compare(a.first, b.first) })
+	return all
+}
+
+// turns returns the order of the plan. It has none if everything happens at once, outside of groups.
+func (v *overview) turns() (out []planfile.Turn) {
+	var runs [][]*actor
+	open := map[string]int{} // the last run of each group, and with "" of the other actors
+	for _, a := range v.actors() {
+		group := a.name
+		if a.lane == "" {
+			group = ""
+		}
+		at, known := open[group]
+		if known && runs[at][0].role() == a.role() && (group != "" || at == len(runs)-1) {
+			runs[at] = append(runs[at], a)
+		} else {
+			open[group], runs = len(runs), append(runs, []*actor{a})
+		}
+	}
+	if _, others := open[""]; others && len(open) == 1 && runs[0][0].first == runs[len(runs)-1][0].first {
+		return nil
+	}
+	number, busyUntil := 0, 0
+	for i, run := range runs {
+		t := v.turn(run)
+		if i == 0 || run[0].first > runs[i-1][0].first {
+			number++
+			if run[0].first < busyUntil && run[0].role() == changes {
+				t.Remarks = append(t.Remarks, "begins before the row above has ended")
+			}
+		}
+		t.N, busyUntil = number, run[len(run)-1].first
+		out = append(out, t)
+	}
+	return out
+}
+
+func (v *overview) turn(run []*actor) (t planfile.Turn) {
+	together := map[int]int{}
+	for _, a := range run {
+		if a.lane != "" {
+			t.Hosts = append(t.Hosts, a.lane)
+			together[a.first]++
+			t.AtOnce = max(t.AtOnce, together[a.first])
+		}
+		if a.lane == "" || t.Names == nil {
+			t.Names = append(t.Names, a.name)
+		}
+		for _, x := range a.items {
+			t.Items = append(t.Items, x.index)
+		}
+	}
+	t.Verbs = verbs(run)
+	if run[0].lane != "" {
+		t.Restarts = slices.Contains(t.Verbs, restart)
+		v.remark(&t)
+	}
+	return t
+}
+
+const (
+	restart = "restart"
+	// The numbers of tasks are filled in for the whole run.
+	moveTasks, killTasks = "move %s", "kill %s"
+)
+
+// verbs merges those of the actors of a run, and keeps the order of each.
+func verbs(run []*actor) (all []string) {
+	tasks := map[string]int{}
+	for _, a := range run {
+		at := 0
+		own, counts := a.verbs()
+		for _, verb := range own {
+			if known := slices.Index(all, verb); known >= 0 {
+				at = known
+			} else {
+				all = slices.Insert(all, at, verb)
+			}
+			tasks[verb] += counts[verb]
+			at++
+		}
+	}
+	for i, verb := range all {
+		if tasks[verb] > 0 {
+			all[i] = fmt.Sprintf(verb, plan.CountTasks(tasks[verb]))
+		}
+	}
+	return all
+}
+
+// verbs returns what an actor does, in order, and the tasks that it moves or kills.
+func (a *actor) verbs() (list []string, tasks map[string]int) {
+	tasks = map[string]int{}
+	role := a.role()
+	say := func(verb string) {
+		if verb != "" && !slices.Contains(list, verb) {
+			list = append(list, verb)
+		}
+	}
+	if a.lane == "" {
+		return []string{[...]string{changes: "update", arrives: "create", leaves: "remove"}[role]}, nil
+	}
+	if role == arrives {
+		say("install")
+	}
+	for _, x := range a.items {
+		if risk := x.Change.Risk; risk.Tasks > 0 {
+			verb := moveTasks
+			if risk.Level > plan.Drains {
+				verb = killTasks
+			}
+			tasks[verb] = max(tasks[verb], risk.Tasks)
+			say(verb)
+		}
+		if role == changes || x.Gate {
+			say(x.verb())
+		}
+	}
+	if role == leaves {
+		say("remove")
+	}
+	return list, tasks
+}
+
+// verb is what an item of a member that stays does to it, "" if that isn't worth a word.
+func (x *shownItem) verb() string {
+	switch level := x.Change.Risk.Level; {
+	case x.Words.Verb != "":
+		return x.Words.Verb
+	case x.Gate:
+		return ""
+	case level == plan.Reload:
+		return "reload"
+	case x.IsProcess() && level >= plan.Restart && x.Change.Action == plan.Delete:
+		return "stop " + x.name()
+	case x.IsProcess() && level >= plan.Restart:
+		return restart
+	case level >= plan.Restart:
+		return "change " + cmp.Or(x.name(), string(x.share.block()))
+	case x.IsProcess() && !x.Served && x.input != nil && len(x.input.Changed) == 0:
+		return "start"
+	}
+	return ""
+}
+
+// remark adds what the rules of its group say of a turn.
+func (v *overview) remark(t *planfile.Turn) {
+	name := t.Names[0]
+	group := v.groups[slices.IndexFunc(v.groups, func(g *rollout.Group) bool { return g.Name == name })]
+	others := map[string]bool{}
+	var waits time.Duration
+	for n, lane := range t.Hosts {
+		m := group.Member(lane)
+		if !m.Disruptive {
+			continue
+		}
+		if n%t.AtOnce == 0 {
+			waits += m.Expect + group.Pause*time.Duration(min(1, n))
+		}
+		for _, other := range m.Restarts {
+			others[other] = true
+		}
+	}
+	t.Seconds = waits.Seconds()
+	if len(t.Hosts) > t.AtOnce && t.Hosts[len(t.Hosts)-1] == v.leaders[name] {
+		t.Remarks = append(t.Remarks, "the leader last")
+	}
+	if down := v.allDown(name); len(down) > 0 && slices.Contains(t.Hosts, down[0]) && v.Rules(name).Outage != "" {
+		t.Remarks = append(t.Remarks, "none serves meanwhile, "+v.Rules(name).Outage)
+	}
+	if len(others) > 0 {
+		t.Remarks = append(t.Remarks, "also restarts "+strings.Join(slices.Sorted(maps.Keys(others)), ", "))
+	}
+}

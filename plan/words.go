@@ -1,0 +1,40 @@
+package plan
+
+import "github.com/clusterform/clusterform/plan/diag"
+
+// Words say how the overview of a plan speaks of a resource. They change nothing that is done.
+type Words struct {
+	// Part is the nested block that declares its host, such as masters or agents "ssd"; "" if the block has none.
+	Part string
+	// Name is what the rules of groups call it, such as /web for an app; "" for most resources.
+	Name string
+	// Verb is what its member does during its change, such as "test"; by default, its action and risk decide.
+	Verb string
+	// Explain returns the edits that a delta stands for. There are none if the delta only follows from other edits.
+	// With ok false, or without Explain, the overview shows the delta itself. It is pure.
+	Explain func(Input, Delta) (edits []Edit, ok bool)
+}
+
+// Edit is a difference between a block and its hosts. Field is an attribute, and the values have the block's units.
+// Before is "" for a setting that is new, and After for one that goes.
+type Edit struct {
+	Delta
+	// Of is the instance of the block with the attribute, if that isn't the block of the resource.
+	Of Addr
+}
+
+// Edited returns one edit.
+func Edited(attribute, before, after string) []Edit {
+	return []Edit{{Delta: Delta{Field: attribute, Before: before, After: after}}}
+}
+
+// Instance is a block after for_each, count and modules.
+type Instance struct {
+	Addr   Addr
+	Source diag.Range
+	// Block has its values.
+	Block interface {
+		// MainFacts returns a few of its short attributes, each with Field and After.
+		MainFacts() []Delta
+	}
+}

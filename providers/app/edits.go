@@ -1,0 +1,128 @@
+package app
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// Term is a row of a platform's vocabulary: the attribute of the blocks app and job behind a field of its deltas.
+type Term struct {
+	// Field matches the whole field. Attribute may refer to its groups, as in regexp.Regexp.Expand.
+	Field     *regexp.Regexp
+	Attribute string
+	// Unit writes a value as the block does; may be nil.
+	Unit func(value string) string
+	// Switch is a field without which the platform chooses the value itself; "" for none.
+	Switch string
+}
+
+// Generated is the Attribute of a field that follows from others.
+const Generated = ""
+
+// Means returns a Term.
+func Means(field, attribute string, unit func(string) string) Term {
+	return Term{Field: regexp.MustCompile("^(?:" + field + ")$"), Attribute: attribute, Unit: unit}
+}
+
+// With returns the term with a Switch.
+func (t Term) With(field string) Term {
+	t.Switch = field
+	return t
+}
+
+// Seconds is the Unit of a duration that a platform has in seconds.
+func Seconds(number string) string { return number + "s" }
+
+// routeRule matches the label with the addresses of a route.
+var routeRule = regexp.MustCompile(`^labels\.traefik\..*\.rule$`)
+
+// explain translates the deltas of a resource by the terms of its platform. Fields that the block has in the platform's
+// own words, such as those in json, keep their names.
+func explain(r *plan.Resource) func(plan.Input, plan.Delta) ([]plan.Edit, bool) {
+	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		block := WrittenOf(r)
+		if block == nil || block.hasLabel(d.Field) {
+			return nil, false
+		}
+		if self, _ := r.Spec.(Resource); routeRule.MatchString(d.Field) && len(self.reached) == 0 {
+			return plan.Edited("route", d.Before, d.After), true // no proxy tells of it
+		}
+		term, known := providers.First(block.Kind.Terms, func(t Term) bool { return t.Field.MatchString(d.Field) })
+		attribute := ""
+		if known {
+			attribute = term.Field.ReplaceAllString(d.Field, term.Attribute)
+		}
+		switch {
+		case !known, block.hasJSON() && !block.has(attribute):
+			return nil, false
+		case attribute == Generated:
+			return nil, true
+		}
+		if term.Switch != "" {
+			d = term.switched(d, WorkloadOf(r).Compare(in).Deltas)
+		}
+		return plan.Edited(attribute, term.written(d.Before), term.written(d.After)), true
+	}
+}
+
+// switched returns a delta without the value that the platform has chosen, or will choose.
+func (t Term) switched(d plan.Delta, all []plan.Delta) plan.Delta {
+	switch flip, flips := providers.First(all, func(x plan.Delta) bool { return x.Field == t.Switch }); {
+	case flips && flip.Before == "":
+		d.Before = ""
+	case flips:
+		d.After = ""
+	}
+	return d
+}
+
+func (t Term) written(value string) string {
+	if t.Unit == nil || value == "" {
+		return value
+	}
+	return t.Unit(value)
+}
+
+// has reports whether the block has an attribute, or the nested block that it is in.
+func (d *Declaration) has(attribute string) bool {
+	name := attribute[:strings.IndexAny(attribute+".", ".[")]
+	_, written := d.In.Body.Attrs[name]
+	return written || slices.ContainsFunc(d.In.Body.Blocks, func(b providers.NestedBlock) bool { return b.Type == name })
+}
+
+func (d *Declaration) hasJSON() bool {
+	return slices.ContainsFunc(d.In.Body.Blocks, func(b providers.NestedBlock) bool {
+		_, has := b.Body.Attrs["json"]
+		return b.Type == d.Kind.Block && has
+	})
+}
+
+// hasLabel reports whether a field is a label that the block declares.
+func (d *Declaration) hasLabel(field string) bool {
+	name, isLabel := strings.CutPrefix(field, "labels.")
+	labels, declares := d.In.Body.Attrs["labels"]
+	if !isLabel || !declares {
+		return false
+	}
+	all, _ := labels.Value.UnmarkDeep()
+	if all.IsNull() || !all.CanIterateElements() {
+		return false
+	}
+	_, has := all.AsValueMap()[name]
+	return has
+}
+
+// Written implements providers.Writable.
+func (i Image) Written() string {
+	if i.block != "" {
+		return i.block
+	}
+	return i.Ref
+}
+
+// Written implements providers.Writable.
+func (c Command) Written() string { return c.Line + strings.Join(c.Args, " ") }
