@@ -57,6 +57,12 @@ func QuickstartWithoutDocker(examples, dir string) error {
 	return nil
 }
 
+// PlanForm is the variable that chooses what plans show.
+const PlanForm = "CLUSTERFORM_PLAN"
+
+// ShowResources makes all further plans list their resources, which most suites check one by one.
+func ShowResources() error { return os.Setenv(PlanForm, "resources") }
+
 // Long reports whether suites try all their cases, however long that takes, or only a sample.
 func Long() bool { return os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" }
 

@@ -20,6 +20,7 @@ var invariants = []struct {
 	}},
 	{"nothing foreign is touched", values(foreign)},
 	{"the plan names each difference", allNamed},
+	{"the overview has each change and each restart", overviewIsComplete},
 	{"the proxy grants what marathon-lb did", doorsHold},
 	{"names lead to the platforms of their apps", namesHold},
 	{"the data of volumes survives", volumesSurvive},

@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -21,10 +22,7 @@ import (
 
 // The plans of ordinary changes, as an operator reads them.
 
-var (
-	rewrite = flag.Bool("update", false, "write testdata/week/plans.txtar anew")
-	expand  = flag.Bool("expand", false, "log the plans of TestOrdinaryChanges with -expand, too")
-)
+var rewrite = flag.Bool("update", false, "write the plans in testdata/week anew")
 
 // edit changes the configuration's text.
 type edit func(string) string
@@ -63,6 +61,14 @@ const (
   memory   = "32MB"
   schedule { cron = "0 2 * * *" }
 }`
+	database = `app "db" {
+  platform = marathon.main
+  command  = "serve db:1.0"
+  cpus     = 0.1
+  memory   = "32MB"
+  port "http" {}
+  marathon { constraints = [["hostname", "CLUSTER", "10.0.0.13"]] }
+}`
 	staffLogin = "login {\n user = \"staff\"\n password_hash = var.secrets.admin_hash\n}\n"
 	baseBlocks = `package "htop" { on = [host.m, host.a] }
 file "motd" {
@@ -71,6 +77,9 @@ file "motd" {
   content = "Managed by clusterform.\n"
 }`
 )
+
+var upgrade = both(in(`mesos "prod"`, "1.10.0", "1.11.0"),
+	both(in("", "mesos_1.10.0", "mesos_1.11.0"), in("", fmt.Sprintf("%064d", 4), fmt.Sprintf("%064d", 1))))
 
 // ordinary are thirty changes of a year. Each starts from testdata/week/start.hcl.
 var ordinary = []struct {
@@ -110,8 +119,7 @@ var ordinary = []struct {
 	{"password of the API", in("", "first-api-secret", "second-api-secret")},
 	{"renew a certificate", in("", "site.pem", "renewed.pem")},
 	{"heaps", both(in(`marathon "main"`, "256MB", "384MB"), in(`zookeeper "main"`, "128MB", "192MB"))},
-	{"upgrade", both(in(`mesos "prod"`, "1.10.0", "1.11.0"),
-		both(in("", "mesos_1.10.0", "mesos_1.11.0"), in("", fmt.Sprintf("%064d", 4), fmt.Sprintf("%064d", 1))))},
+	{"upgrade", upgrade},
 	{"package and file", add(baseBlocks)},
 }
 
@@ -138,7 +146,7 @@ type week struct {
 	start string
 }
 
-func newWeek(t *testing.T) week {
+func newWeek(t *testing.T, hosts []string) week {
 	text, err := os.ReadFile("testdata/week/start.hcl")
 	if err != nil {
 		t.Fatal(err)
@@ -177,13 +185,10 @@ func TestOrdinaryChanges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var plans txtar.Archive
-		w := newWeek(t)
+		w := newWeek(t, hosts)
 		plan := func(name, hcl string) int {
 			text := w.output(hcl, "plan")
 			plans.Files = append(plans.Files, txtar.File{Name: name, Data: []byte(text)})
-			if *expand {
-				t.Logf("%s\n%s", name, w.output(hcl, "plan", "-expand"))
-			}
 			return nonEmptyLines(text)
 		}
 		if lines := plan("first plan", w.start); lines > 45 {
@@ -202,6 +207,76 @@ func TestOrdinaryChanges(t *testing.T) {
 		}
 		golden(t, "testdata/week/plans.txtar", txtar.Format(&plans))
 	})
+}
+
+// TestUnusualPlans has what the ordinary changes lack: downtime, drift, rollbacks and removals.
+func TestUnusualPlans(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var plans txtar.Archive
+		w := newWeek(t, hosts)
+		run := regexp.MustCompile(`\(run \w+\)|began at \S+`)
+		plan := func(name string, change edit, args ...string) {
+			text := run.ReplaceAllString(w.output(change(w.start), append([]string{"plan"}, args...)...), "…")
+			plans.Files = append(plans.Files, txtar.File{Name: name, Data: []byte(text)})
+		}
+		w.start = add(database)(w.start)
+		w.output(w.start, "apply", "-auto-approve")
+		same := func(text string) string { return text }
+		settings := in(`zookeeper "main"`, "\n", "\n tick_time = \"3s\"\n config = { preAllocSize = 1024 }\n"+
+			"java_options = [\"-Djute.maxbuffer=8388608\"]\n")
+		flags := in(`agents "default"`, `"false" }`, `"false", gc_delay = "2days" }`)
+
+		plan("avoidable downtime", both(both(flags, in(`app "blog"`, "\n", "\n overlap = false\n")),
+			in(`mesos "prod"`, "\n", "\n rollout { drain = \"always\" }\n")), "-allow=kills")
+		plan("settings of ZooKeeper", settings)
+		plan("resources and flags", both(in(`agents "default"`, `"1GB"`, `"1536MB"`),
+			in(`marathon "main"`, `"task_killing" }`, `"task_killing", max_instances_per_offer = 2 }`)))
+		plan("a flag goes", in(`agents "default"`, `systemd_enable_support = "false"`, ""))
+		plan("another name of an app", in(`app "web"`, "\n", "\n name = \"www\"\n"))
+		plan("remove Metronome", both(remove(`metronome "main"`), remove(`job "report"`)))
+		plan("destroy", same, "-destroy", "-allow=kills,in-use,data-loss,access")
+
+		w.output(flags(w.start), "apply", "-auto-approve")
+		plan("rollback", flags, "-rollback")
+		w.output("", "apply", "-auto-approve", "-rollback")
+
+		files, _ := w.inspect("m1")
+		w.write("m1", map[string]string{zooCfg: files[zooCfg] + "# tuned at night"})
+		w.write("a2", map[string]string{"/etc/mesos-slave/attributes/rack": "r9", "/etc/index.html": "broken"})
+		plan("edits by hand", same)
+		plan("an edit by hand, and one in the block", settings, "-target=zookeeper.main")
+		golden(t, "testdata/week/unusual.txtar", txtar.Format(&plans))
+	})
+}
+
+func TestPlanOfManyAgentsIsShort(t *testing.T) {
+	t.Parallel()
+	many := 40
+	if os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" {
+		many = 1000
+	}
+	lines := map[int]int{}
+	for _, count := range []int{10, many} {
+		synctest.Test(t, func(t *testing.T) {
+			names := []string{"m1", "m2"}
+			for n := range count {
+				names = append(names, fmt.Sprint("a", n+1))
+			}
+			w, addresses := newWeek(t, names), ""
+			for _, name := range names[2:] {
+				addresses += fmt.Sprintf("%s = %q\n", name, w.at.addresses[name])
+			}
+			start := in(`host "a"`, `a1 = "10.0.0.13", a2 = "10.0.0.14"`, "\n"+addresses)(w.start)
+			w.output(start, "apply", "-auto-approve")
+			text := w.output(upgrade(start), "plan")
+			t.Log(text)
+			lines[count] = nonEmptyLines(text)
+		})
+	}
+	if lines[many] > lines[10] {
+		t.Errorf("an upgrade of %d agents has %d lines, and one of 10 has %d", many, lines[many], lines[10])
+	}
 }
 
 func golden(t *testing.T, path string, got []byte) {

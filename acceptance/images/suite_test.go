@@ -88,7 +88,8 @@ func environment(t *testing.T) []string {
 	if shared.Daemon != nil {
 		builder += shared.Daemon.Address
 	}
-	return []string{builder, "XDG_CACHE_HOME=" + t.TempDir(), "DOCKER_CONFIG=" + t.TempDir(), "SOURCE_DATE_EPOCH=1700000000", "CLUSTERFORM_VAR_images=" + shared.Bases()}
+	return []string{builder, "XDG_CACHE_HOME=" + t.TempDir(), "DOCKER_CONFIG=" + t.TempDir(), "SOURCE_DATE_EPOCH=1700000000",
+		"CLUSTERFORM_VAR_images=" + shared.Bases(), harness.PlanForm + "=resources"}
 }
 
 // example copies an example to a directory of its own.

@@ -22,10 +22,7 @@ func (f savedFile) contradiction() string {
 	if f.Destroy && f.Rollback {
 		return "it is both a destroy and a rollback"
 	}
-	if f.Overview != nil && f.Omitted() != "" {
-		return "its overview lacks the change of " + f.Omitted()
-	}
-	return cmp.Or(f.itemContradiction(), f.rolloutContradiction())
+	return cmp.Or(f.itemContradiction(), f.rolloutContradiction(), f.overviewContradiction())
 }
 
 func (s *Outline) itemContradiction() string {

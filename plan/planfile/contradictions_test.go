@@ -27,7 +27,11 @@ func TestContradictoryPlansAreRefused(t *testing.T) {
 		"takes a2 down, where nothing":    func(o *Outline) { o.Timeline[0].Groups[0].Down = []string{"a2"} },
 		"has a2 in agents, but not":       func(o *Outline) { o.Timeline[0].Groups[0].Working = []string{"a2"} },
 		"moves or kills more tasks":       func(o *Outline) { o.Items[0].Risk.Tasks = 1 },
-		"kills more tasks":                func(o *Outline) { o.Timeline[0].Groups[0].Kills = 3 },
+		"its overview lacks the change":   func(o *Outline) { o.Overview = &Overview{} },
+		"its overview has a change": func(o *Outline) {
+			o.Overview = &Overview{Blocks: []Block{{Lines: []Line{{Items: []int{0, len(o.Items)}}}}}}
+		},
+		"kills more tasks": func(o *Outline) { o.Timeline[0].Groups[0].Kills = 3 },
 	} {
 		o := drainsAgent()
 		edit(o)

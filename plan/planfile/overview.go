@@ -17,10 +17,12 @@ type Overview struct {
 
 // Block has the edits of one instance of a block.
 type Block struct {
-	Addr   plan.Addr  `json:"address"`
-	Source diag.Range `json:"source,omitzero"`
-	Lines  []Line     `json:"edits,omitempty"`
-	Notes  []Note     `json:"notes,omitempty"`
+	Addr plan.Addr `json:"address"`
+	// Instances are set if it stands for many instances with the same edits. Addr then has no keys.
+	Instances []plan.Addr `json:"instances,omitempty"`
+	Source    diag.Range  `json:"source,omitzero"`
+	Lines     []Line      `json:"edits,omitempty"`
+	Notes     []Note      `json:"notes,omitempty"`
 }
 
 // Line is one edit. Without a Field, it is about the whole block, and After has the main facts of a new one.
@@ -161,6 +163,29 @@ func (s *Outline) Omitted() string {
 		if it.Action.IsChange() && !covered[n] {
 			return plan.Key(it.Addr, it.Lane)
 		}
+	}
+	return ""
+}
+
+// overviewContradiction says why the overview can't be that of the items, or "".
+func (s *Outline) overviewContradiction() string {
+	if s.Overview == nil {
+		return ""
+	}
+	if key := s.Omitted(); key != "" {
+		return "its overview lacks the change of " + key
+	}
+	var named []int
+	for _, b := range s.Overview.Blocks {
+		for _, l := range b.Lines {
+			named = append(named, l.Items...)
+		}
+	}
+	for _, t := range s.Overview.Order {
+		named = append(named, t.Items...)
+	}
+	if slices.ContainsFunc(named, func(n int) bool { return n < 0 || n >= len(s.Items) }) {
+		return "its overview has a change that it doesn't list"
 	}
 	return ""
 }

@@ -16,8 +16,10 @@ type editor struct {
 	order  []*block
 	blocks map[plan.Addr]*block
 	// causes has a line of each change, by its key and by the names of its barriers.
-	causes  map[string]*line
-	guessed guesses
+	causes map[string]*line
+	// successors has the lines of objects that replace others, by the ids of those.
+	successors map[string]*line
+	guessed    guesses
 }
 
 type block struct {
@@ -38,9 +40,12 @@ type lineText struct {
 
 type line struct {
 	lineText
+	block *block
 	hosts hostSet
 	// members says that the hosts are what the line adds or removes.
 	members bool
+	// pending marks the stand-in for the line of a change that follow has yet to place.
+	pending bool
 	items   []int
 }
 
@@ -50,38 +55,40 @@ const (
 )
 
 func (v *overview) edits() (out []planfile.Block) {
-	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{}, guessed: guesses{}}
+	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
+		successors: map[string]*line{}, guessed: guesses{}}
 	running := map[plan.Addr]bool{}
 	for _, s := range v.shares {
 		running[s.block()] = running[s.block()] || s.declared && !s.isNew()
 	}
-	var followers []*shownItem
 	for _, x := range v.changes {
 		if x.Change.IsChange() {
 			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
 		}
 	}
+	var followers []*shownItem
 	for _, x := range v.changes {
 		if x.Change.IsChange() && !e.place(x) {
 			followers = append(followers, x)
+			e.join(&line{block: e.blocks[x.share.block()], pending: true}, x)
 		}
 	}
 	for _, x := range followers {
-		if b := e.blocks[x.share.block()]; len(b.lines) > 0 && !x.Drift {
-			b.lines[0].items = append(b.lines[0].items, x.index)
-		} else {
-			e.verbatim(x)
-		}
+		e.follow(x)
 	}
 	for _, x := range v.changes {
-		e.note(x)
+		for _, text := range x.Change.Notes {
+			if x.Change.IsChange() {
+				e.blocks[x.share.block()].note(text, x.share)
+			}
+		}
 	}
 	for _, b := range e.order {
 		if done := e.finish(b); len(done.Lines)+len(done.Notes) > 0 {
 			out = append(out, done)
 		}
 	}
-	return out
+	return foldInstances(out)
 }
 
 func (e *editor) block(addr, instance plan.Addr) *block {
@@ -97,7 +104,7 @@ func (e *editor) block(addr, instance plan.Addr) *block {
 func (e *editor) add(b *block, x *shownItem, text lineText) *line {
 	l := b.byText[text]
 	if l == nil {
-		l = &line{lineText: text}
+		l = &line{lineText: text, block: b}
 		b.byText[text], b.lines = l, append(b.lines, l)
 	}
 	if b.Addr == x.share.block() {
@@ -120,22 +127,49 @@ func (e *editor) join(l *line, x *shownItem) {
 // place finds the lines of a change. It reports false if the change has no edit of its own, and follows from others of
 // its block.
 func (e *editor) place(x *shownItem) bool {
-	b, s := e.blocks[x.share.block()], x.share
-	switch {
-	case x.Removal && !s.declared:
+	b, action := e.blocks[x.share.block()], x.Change.Action
+	switch cause := e.cause(x); {
+	case x.Removal && (x.Replacement != nil || action == plan.Forget && e.departs(x)):
+		return false
+	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
-	case !x.Removal && s.isNew() && x.Change.Action == plan.Create && !x.Drift:
+	case len(x.Predecessors) > 0 && action == plan.Create:
+		move := plan.Delta{Field: "runs as", Before: x.Predecessors[0].ID, After: x.claim().ID}
+		e.successors[move.Before] = e.add(b, x, lineText{action: plan.Update, Delta: move})
+	case e.arrives(b, x):
 		e.add(b, x, e.arrival(b, x)).members = true
-	case e.cause(x) != nil:
-		e.join(e.cause(x), x)
-	case x.Removal || x.Change.Action == plan.Create && x.Words.Explain == nil:
-		e.add(b, x, x.whole())
-	case len(x.deltas) == 0 || !slices.ContainsFunc(x.deltas, isDifference):
+	case x.Change.Blind && len(x.deltas) == 0:
+		e.add(b, x, lineText{action: plan.Unknown, remark: strings.Join(x.Change.Why, "; ")})
+	case cause != nil && cause.block == b:
+		e.join(cause, x)
+		return !cause.pending
+	case cause != nil, x.Removal, action == plan.Create && !e.Options.Rollback,
+		!slices.ContainsFunc(x.deltas, isDifference):
 		e.add(b, x, x.whole())
 	default:
 		return e.explain(b, x)
 	}
 	return true
+}
+
+// arrives reports whether a change is part of a new block, or of a new host of its block.
+func (e *editor) arrives(b *block, x *shownItem) bool {
+	if x.Change.Action != plan.Create || x.Removal || x.Drift || e.Options.Rollback {
+		return false
+	}
+	if x.share.object != "" {
+		return b.whole || x.name() == ""
+	}
+	return x.share.isNew() && (b.whole || x.share.group != "" || x.name() == "")
+}
+
+// departs reports whether a removal is part of a block that is gone, or of a host that leaves its block.
+func (e *editor) departs(x *shownItem) bool {
+	_, stays := e.instances[x.share.instance]
+	if !stays || e.Options.Destroy {
+		return true
+	}
+	return !x.share.declared && x.share.object == "" && (x.share.group != "" || x.name() == "")
 }
 
 func isDifference(d plan.Delta) bool { return !d.Effect }
@@ -163,25 +197,30 @@ func (e *editor) mainFacts(instance plan.Addr) string {
 	if written == nil {
 		return ""
 	}
-	var facts []string
-	for _, d := range written.MainFacts() {
+	return facts(slices.DeleteFunc(written.MainFacts(), e.guessed.secret))
+}
+
+// facts lists the short values of something new.
+func facts(deltas []plan.Delta) string {
+	var list []string
+	for _, d := range deltas {
 		if strings.ContainsAny(d.After, " ,") {
 			d.After = `"` + d.After + `"`
 		}
-		if len(d.After) < longestFact && !e.guessed.secret(d) {
-			facts = append(facts, d.Field+" "+d.After)
+		if d.After != "" && len(d.After) < longestFact && !d.Closed && !strings.Contains(d.After, "\n") {
+			list = append(list, d.Field+" "+d.After)
 		}
 	}
-	return strings.Join(facts, ", ")
+	return strings.Join(list, ", ")
 }
 
 // departure is the line of a block that is gone, or of a host that leaves a block.
 func (e *editor) departure(x *shownItem) lineText {
 	text := lineText{action: plan.Delete}
-	if _, stays := e.instances[x.share.instance]; stays && x.share.group != "" {
+	if _, stays := e.instances[x.share.instance]; stays && x.share.group != "" && !e.Options.Destroy {
 		text.Field = x.share.hostsName()
 	}
-	if x.Change.Action == plan.Forget && x.share.group == "" {
+	if x.Change.Action == plan.Forget {
 		text.action, text.remark = plan.Forget, strings.Join(x.Change.Why, "; ")
 	}
 	return text
@@ -192,8 +231,13 @@ func (e *editor) cause(x *shownItem) *line {
 	if x.input == nil || len(x.input.Late) > 0 {
 		return nil
 	}
-	at := slices.IndexFunc(x.input.Changed, func(trigger string) bool { return e.causes[trigger] != nil })
-	if at < 0 {
+	var first *line
+	for _, trigger := range x.input.Changed {
+		if l := e.causes[trigger]; l != nil && (first == nil || l.block.Addr == x.share.block()) {
+			first = l
+		}
+	}
+	if first == nil {
 		return nil
 	}
 	alone := *x.input
@@ -201,19 +245,21 @@ func (e *editor) cause(x *shownItem) *line {
 	if slices.ContainsFunc(x.deltas, isDifference) && x.Compare(alone).IsChange() {
 		return nil
 	}
-	return e.causes[x.input.Changed[at]]
+	return first
 }
 
 // whole is the line of a change that has no values to compare.
 func (x *shownItem) whole() lineText {
 	text := lineText{action: x.Change.Action, Delta: plan.Delta{Field: x.attribute(""), After: x.Path()}}
-	if x.Removal && x.name() == "" {
+	switch {
+	case x.Removal && x.name() == "":
 		text.Field, text.After = "previous", x.Entry.ID
+	case text.After == "" && text.action == plan.Create:
+		text.After = facts(x.deltas)
+	case text.After == "" && (x.IsProcess() || x.Words.Verb != "") && text.action != plan.Delete:
+		text.After = x.verb()
 	}
-	if text.Field == "" {
-		text.Field = plan.WithoutKey(x.share.instance.Parts()[len(x.share.instance.Parts())-2])
-	}
-	if x.Change.Action != plan.Delete {
+	if text.action != plan.Delete {
 		text.remark = strings.ReplaceAll(strings.Join(x.Change.Why, "; "), `["`+x.Lane+`"]`, "")
 	}
 	return text
@@ -221,6 +267,9 @@ func (x *shownItem) whole() lineText {
 
 // attribute names a field of an item that no attribute of its block explains.
 func (x *shownItem) attribute(field string) string {
+	if strings.HasPrefix(field, "/") {
+		return field
+	}
 	if x.name() != "" && field == "content" {
 		field = ""
 	}
@@ -236,7 +285,7 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 		}
 		var edits []plan.Edit
 		explained := false
-		if x.Words.Explain != nil && x.input != nil {
+		if x.Words.Explain != nil && x.input != nil && !e.Options.Rollback { // its words are those of the declaration
 			edits, explained = x.Words.Explain(*x.input, x.Change.Deltas[n])
 		}
 		if !explained {
@@ -258,10 +307,13 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 // edit adds the line of an edit. It is hidden like the delta that it comes from.
 func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	text := lineText{action: plan.Update, Delta: edit.Delta}
-	text.Closed = from.Closed
+	text.Closed = text.Closed || from.Closed
 	switch {
 	case from.Secret || text.Secret || edit.Delta != from && e.guessed.secret(text.Delta):
 		text.Delta = plan.Delta{Field: text.Field, Secret: true}
+		if x.Change.Action == plan.Create || x.Change.Action == plan.Delete {
+			text.action = x.Change.Action
+		}
 	case text.Before == "" && !text.Text:
 		text.action = plan.Create
 	case text.After == "" && !text.Text:
@@ -273,15 +325,39 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	if edit.Of != "" {
 		b = e.block(edit.Of, edit.Of)
 	}
-	if b.whole && edit.Of != "" { // the line of the new block says enough
+	if b.whole && edit.Of != "" && text.action == plan.Create { // the line of the new block says enough
 		text = lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(edit.Of)}}
 	}
 	e.add(b, x, text)
 }
 
-// verbatim adds the lines of a change whose deltas follow from no edit that the plan has.
-func (e *editor) verbatim(x *shownItem) {
+// follow places a change that has no edit of its own. It belongs to the other lines of its block, if there are any.
+func (e *editor) follow(x *shownItem) {
 	b := e.blocks[x.share.block()]
+	leaves := slices.IndexFunc(b.lines, func(l *line) bool { return l.action == plan.Delete && l.members })
+	switch cause := e.cause(x); {
+	case x.Removal && leaves >= 0:
+		e.join(b.lines[leaves], x)
+		if !x.gone {
+			b.note(strings.TrimPrefix(x.Path()+": "+strings.Join(x.Change.Why, "; "), ": "), x.share)
+		}
+	case x.Removal && e.departs(x):
+		e.add(b, x, e.departure(x)).members = true
+	case x.Removal && (x.Change.Action != plan.Delete || e.successors[x.Entry.ID] == nil):
+		e.add(b, x, x.whole())
+	case x.Removal:
+		e.join(e.successors[x.Entry.ID], x)
+	case cause != nil && !cause.pending:
+		e.join(cause, x)
+	case len(b.lines) > 0 && !x.Drift:
+		e.join(b.lines[0], x)
+	default:
+		e.verbatim(b, x)
+	}
+}
+
+// verbatim adds the lines of a change whose deltas follow from no edit that the plan has.
+func (e *editor) verbatim(b *block, x *shownItem) {
 	if path := x.Path(); path != "" {
 		text := lineText{plan.Update, plan.Delta{Field: path}, "is rewritten with the same settings"}
 		if x.Drift {
@@ -297,17 +373,11 @@ func (e *editor) verbatim(x *shownItem) {
 	}
 }
 
-func (e *editor) note(x *shownItem) {
-	if !x.Change.IsChange() {
-		return
+func (b *block) note(text string, of *share) {
+	if b.notes[text] == nil {
+		b.notes[text], b.Notes = &hostSet{}, append(b.Notes, planfile.Note{Text: text})
 	}
-	b := e.blocks[x.share.block()]
-	for _, text := range x.Change.Notes {
-		if b.notes[text] == nil {
-			b.notes[text], b.Notes = &hostSet{}, append(b.Notes, planfile.Note{Text: text})
-		}
-		b.notes[text].add(x.share)
-	}
+	b.notes[text].add(of)
 }
 
 // listedHosts is how many hosts the facts of a new block name for each of its parts.
@@ -335,5 +405,6 @@ func (e *editor) finish(b *block) planfile.Block {
 	for i, note := range b.Notes {
 		b.Notes[i].Hosts = e.unlessAll(*b.notes[note.Text])
 	}
+	b.Lines = foldHosts(b.Lines)
 	return b.Block
 }

@@ -17,8 +17,14 @@ func (v *overview) impacts() (all []planfile.Impact) {
 		object, detail, needs string
 	}
 	at, hosts := map[text]int{}, map[int]*hostSet{}
+	v.killed = map[plan.Addr]int{}
 	for _, x := range v.changes {
-		for _, one := range x.impacts() {
+		if x.Change.Risk.Level >= plan.Kills {
+			v.killed[x.share.block()] += x.Change.Risk.Tasks
+		}
+	}
+	for _, x := range v.changes {
+		for _, one := range v.impactsOf(x) {
 			key := text{one.Kind, one.Object, one.Detail, one.Needs}
 			if _, known := at[key]; !known {
 				at[key], hosts[len(all)], all = len(all), &hostSet{}, append(all, one)
@@ -43,7 +49,7 @@ func impact(kind plan.EffectKind, object, detail string) planfile.Impact {
 // isAddress has the kinds of effects whose objects are the same on every host.
 var isAddress = map[plan.EffectKind]bool{plan.Opens: true, plan.Closes: true, plan.Exposes: true}
 
-func (x *shownItem) impacts() (out []planfile.Impact) {
+func (v *overview) impactsOf(x *shownItem) (out []planfile.Impact) {
 	if !x.Change.IsChange() {
 		return nil
 	}
@@ -60,7 +66,7 @@ func (x *shownItem) impacts() (out []planfile.Impact) {
 	if users := x.Change.UsedBy; len(users) > 0 {
 		out = append(out, impact(plan.Breaks, diag.Listed(users, listedUsers), "it uses "+string(x.share.block())))
 	}
-	if one := x.risk(); one.Kind != "" {
+	if one := v.risk(x); one.Kind != "" {
 		one.Hosts = x.share.hosts()
 		out = append(out, one)
 	}
@@ -71,24 +77,31 @@ const listedUsers = 12
 
 // risk returns the impact that the risk of a change stands for. It has no Kind if users notice nothing, or if the order
 // tells it.
-func (x *shownItem) risk() planfile.Impact {
-	risk, block, rolled := x.Change.Risk, string(x.share.block()), x.Group != ""
-	tasks := plan.CountTasks(risk.Tasks)
+func (v *overview) risk(x *shownItem) planfile.Impact {
+	risk, block, rolled := x.Change.Risk, string(x.share.block()), v.Rules(x.Group) != nil
+	several := len(v.lanes[partKey{x.share.block(), x.share.part}]) > 1
 	switch {
 	case risk.Tasks > 0 && risk.Level >= plan.Kills && (rolled || x.share.lane != ""):
-		return impact(planfile.Kills, tasks+" of "+block, "")
-	case risk.Level == plan.Kills && x.Removal && x.Replacement == nil:
-		return impact(plan.Stops, block, "it has "+tasks)
-	case risk.Level == plan.Kills && !x.Removal:
+		return impact(planfile.Kills, "tasks of "+block, plan.CountTasks(v.killed[x.share.block()])+" in all")
+	case risk.Level == plan.Kills && x.Change.Action == plan.Delete && x.Replacement == nil:
+		return impact(plan.Stops, block, "it has "+plan.CountTasks(risk.Tasks))
+	case risk.Level == plan.Kills && x.Change.Action != plan.Delete:
 		return impact(planfile.Downtime, block, "none of its tasks keeps serving")
 	case risk.Level == plan.Irreversible && !x.Removal:
-		return impact(planfile.Irreversible, block, "no rollback undoes the change of "+x.whole().Field)
-	case risk.Level == plan.Restart && !rolled && x.IsProcess() && x.Removal:
+		return impact(planfile.Irreversible, block, "no rollback undoes this change")
+	case risk.Level == plan.Restart && !rolled && x.IsProcess() && x.stops():
 		return impact(plan.Stops, block, "")
-	case risk.Level == plan.Restart && !rolled && x.IsProcess():
+	case risk.Level == plan.Restart && !rolled && x.IsProcess() && several:
 		return impact(plan.Restarts, block, "it has no rollout, so its hosts don't wait for each other")
+	case risk.Level == plan.Restart && !rolled && x.IsProcess():
+		return impact(plan.Restarts, block, "")
 	}
 	return planfile.Impact{}
+}
+
+// stops reports whether the process of an item doesn't run after its change.
+func (x *shownItem) stops() bool {
+	return x.Change.Action == plan.Delete || x.Change.Action == plan.Update && len(x.Change.Ends) > 0
 }
 
 // appImpacts names the apps that rollouts take down, or below their budgets.

@@ -39,6 +39,7 @@ type Item struct {
 	renews bool
 	digest string
 	reacts bool // to changes of its triggers
+	gone   bool // the object of a removal doesn't exist any more
 	// successor is the key of the resource that replaces a removed object: the block still
 	// exists, but declares something else now.
 	successor string
@@ -79,6 +80,7 @@ func (it *Item) forgetGone() {
 	if it.Removal && !it.New && it.Change.Action == plan.None && it.Change.Refusal == nil {
 		it.Change = plan.Change{Action: plan.Forget, Why: []string{"it is already gone from the host"},
 			Notes: it.Change.Notes}
+		it.gone = true
 	}
 }
 

@@ -16,6 +16,7 @@ type overview struct {
 	changes   []*shownItem // with the gates, in the plan's order
 	instances map[plan.Addr]plan.Instance
 	shares    map[shareKey]*share
+	killed    map[plan.Addr]int // tasks, by block
 	// lanes has the hosts of each part of a block.
 	lanes map[partKey]map[string]bool
 }
@@ -28,7 +29,7 @@ type shownItem struct {
 	share  *share
 }
 
-// share is what one instance of a block has on one host for one group, or in an API.
+// share is what one instance of a block has on one host for one group, or one of its objects in an API.
 type share struct {
 	shareKey
 	part     string // see plan.Words
@@ -39,7 +40,8 @@ type share struct {
 
 type shareKey struct {
 	instance    plan.Addr
-	lane, group string // lane is "" for an object in an API
+	lane, group string
+	object      string // the id of an object in an API, which has no lane
 }
 
 type partKey struct {
@@ -71,23 +73,25 @@ func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview
 		v.instances[x.Addr] = x
 	}
 	for _, r := range p.declared.Resources {
-		v.declare(r)
+		if !p.Options.Destroy {
+			v.declare(r)
+		}
 	}
 	for _, it := range p.Items {
 		if !it.Removal && !it.Gate {
-			v.shareOf(it.Resource, it.claim().Shared).count(it)
+			v.shareOf(it.Resource, it.claim()).count(it, p.Options.Rollback)
 		}
 	}
 	for n, it := range items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait {
-			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.claim().Shared)})
+			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.claim())})
 		}
 	}
 	return &planfile.Overview{Blocks: v.edits(), Impacts: v.impacts(), Order: v.turns()}
 }
 
 func (v *overview) declare(r *plan.Resource) {
-	s := v.shareOf(r, r.Spec.Claim().Shared)
+	s := v.shareOf(r, r.Spec.Claim())
 	if s.declared {
 		return
 	}
@@ -101,10 +105,10 @@ func (v *overview) declare(r *plan.Resource) {
 	}
 }
 
-func (v *overview) shareOf(r *plan.Resource, inAPI bool) *share {
-	k := shareKey{r.Addr.Instance(), r.HostName(), r.Group}
-	if inAPI {
-		k.lane = ""
+func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
+	k := shareKey{r.Addr.Instance(), r.HostName(), r.Group, ""}
+	if c.Shared {
+		k.lane, k.object = "", c.ID
 	}
 	if v.shares[k] == nil {
 		v.shares[k] = &share{shareKey: k}
@@ -112,8 +116,8 @@ func (v *overview) shareOf(r *plan.Resource, inAPI bool) *share {
 	return v.shares[k]
 }
 
-func (s *share) count(it *Item) {
-	made := it.Change.Action == plan.Create && !it.Drift
+func (s *share) count(it *Item, goesBack bool) {
+	made := it.Change.Action == plan.Create && !it.Drift && !goesBack
 	s.hasOther = s.hasOther || !made && !it.New || it.Change.IsChange() && !made
 	if it.IsProcess() && s.group != "" {
 		s.hasProcess = true

@@ -17,8 +17,8 @@ import (
 type actor struct {
 	name, lane string // lane is "" outside of groups
 	items      []*shownItem
-	// first and last are its steps of the timeline. What is installed ahead doesn't count.
-	first, last int
+	// first is the step of the timeline at which it is disturbed, or else at which it starts.
+	first int
 }
 
 // role tells actors apart that don't share a row.
@@ -43,7 +43,7 @@ func (a *actor) role() role {
 // noticed reports whether it does more than wait, or write files that nothing reads yet.
 func (a *actor) noticed() bool {
 	return slices.ContainsFunc(a.items, func(x *shownItem) bool {
-		if !x.Change.IsChange() || x.Change.Action == plan.Forget {
+		if !x.Change.IsChange() || x.Change.Action == plan.Forget || x.Change.Blind && len(x.deltas) == 0 {
 			return false
 		}
 		return x.Change.Risk.Level > plan.Safe && (a.lane != "" || !x.Removal || x.IsProcess()) ||
@@ -73,21 +73,25 @@ func (v *overview) actors() (all []*actor) {
 			byKey[key] = &actor{name: name, lane: lane}
 			all = append(all, byKey[key])
 		}
-		a, n := byKey[key], step[x.Item]
-		a.items, a.last = append(a.items, x), max(a.last, n)
-		if !x.Row().Preinstall && (a.first == 0 || n < a.first) {
-			a.first = n
-		}
+		byKey[key].items = append(byKey[key].items, x)
 	}
-	all = slices.DeleteFunc(all, func(a *actor) bool { return a.first == 0 || !a.noticed() })
+	all = slices.DeleteFunc(all, func(a *actor) bool { return len(step) == 0 || !a.noticed() })
 	for _, a := range all {
 		slices.SortStableFunc(a.items, func(x, y *shownItem) int { return cmp.Compare(step[x.Item], step[y.Item]) })
+		for _, x := range a.items {
+			if x.Change.IsChange() {
+				a.first = step[x.Item]
+			}
+			if x.Change.Risk.Level > plan.Safe {
+				break
+			}
+		}
 	}
 	slices.SortStableFunc(all, func(a, b *actor) int { return cmp.Compare(a.first, b.first) })
 	return all
 }
 
-// turns returns the order of the plan. It has none if everything happens at once, outside of groups.
+// turns returns the order of the plan. It has none if that would be one row outside of groups.
 func (v *overview) turns() (out []planfile.Turn) {
 	var runs [][]*actor
 	open := map[string]int{} // the last run of each group, and with "" of the other actors
@@ -103,7 +107,7 @@ func (v *overview) turns() (out []planfile.Turn) {
 			open[group], runs = len(runs), append(runs, []*actor{a})
 		}
 	}
-	if _, others := open[""]; others && len(open) == 1 && runs[0][0].first == runs[len(runs)-1][0].first {
+	if _, others := open[""]; others && len(runs) == 1 {
 		return nil
 	}
 	number, busyUntil := 0, 0
@@ -183,7 +187,9 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 			list = append(list, verb)
 		}
 	}
-	if a.lane == "" {
+	if last := a.items[len(a.items)-1]; a.lane == "" && role == changes && last.Words.Name == "" {
+		return []string{cmp.Or(last.verb(), "update")}, nil
+	} else if a.lane == "" {
 		return []string{[...]string{changes: "update", arrives: "create", leaves: "remove"}[role]}, nil
 	}
 	if role == arrives {
@@ -217,13 +223,13 @@ func (x *shownItem) verb() string {
 		return ""
 	case level == plan.Reload:
 		return "reload"
-	case x.IsProcess() && level >= plan.Restart && x.Change.Action == plan.Delete:
-		return "stop " + x.name()
+	case x.IsProcess() && level >= plan.Restart && x.stops():
+		return "stop"
 	case x.IsProcess() && level >= plan.Restart:
 		return restart
 	case level >= plan.Restart:
 		return "change " + cmp.Or(x.name(), string(x.share.block()))
-	case x.IsProcess() && !x.Served && x.input != nil && len(x.input.Changed) == 0:
+	case x.IsProcess() && x.Group != "" && !x.Served && x.input != nil && len(x.input.Changed) == 0:
 		return "start"
 	}
 	return ""

@@ -1,6 +1,8 @@
 package app
 
 import (
+	"slices"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -15,7 +17,7 @@ func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	in, s := next.Written.In, new(Spec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
-	return r.dropped(r.App, fields, ok)
+	return r.dropped(r.App, slices.DeleteFunc(fields, next.Written.generates), ok)
 }
 
 // lostDrift does for a job what it does for an app. It also finds a schedule that somebody has paused.

@@ -18,6 +18,8 @@ type Term struct {
 	Unit func(value string) string
 	// Switch is a field without which the platform chooses the value itself; "" for none.
 	Switch string
+	// Shared says that the platform's own block can set the field too.
+	Shared bool
 }
 
 // Generated is the Attribute of a field that follows from others.
@@ -31,6 +33,12 @@ func Means(field, attribute string, unit func(string) string) Term {
 // With returns the term with a Switch.
 func (t Term) With(field string) Term {
 	t.Switch = field
+	return t
+}
+
+// IfWritten returns the term as a Shared one: it only applies to blocks that have its attribute.
+func (t Term) IfWritten() Term {
+	t.Shared = true
 	return t
 }
 
@@ -51,13 +59,13 @@ func explain(r *plan.Resource) func(plan.Input, plan.Delta) ([]plan.Edit, bool) 
 		if self, _ := r.Spec.(Resource); routeRule.MatchString(d.Field) && len(self.reached) == 0 {
 			return plan.Edited("route", d.Before, d.After), true // no proxy tells of it
 		}
-		term, known := providers.First(block.Kind.Terms, func(t Term) bool { return t.Field.MatchString(d.Field) })
+		term, known := block.term(d.Field)
 		attribute := ""
 		if known {
 			attribute = term.Field.ReplaceAllString(d.Field, term.Attribute)
 		}
 		switch {
-		case !known, block.hasJSON() && !block.has(attribute):
+		case !known, (term.Shared || block.hasJSON()) && !block.has(attribute):
 			return nil, false
 		case attribute == Generated:
 			return nil, true
@@ -85,6 +93,16 @@ func (t Term) written(value string) string {
 		return value
 	}
 	return t.Unit(value)
+}
+
+// generates reports whether a field only follows from other attributes of the block.
+func (d *Declaration) generates(field string) bool {
+	term, known := d.term(field)
+	return known && term.Attribute == Generated && !d.hasLabel(field) && !d.hasJSON()
+}
+
+func (d *Declaration) term(field string) (Term, bool) {
+	return providers.First(d.Kind.Terms, func(t Term) bool { return t.Field.MatchString(field) })
 }
 
 // has reports whether the block has an attribute, or the nested block that it is in.

@@ -212,3 +212,8 @@ func (s Command) effectMissing(f plan.Facts) (missing bool, why string, unknown 
 	}
 	return unknown == nil, strings.Join(reasons, ", and "), unknown
 }
+
+// explainCommand says that the command runs. Whether its text has changed is unknown.
+func explainCommand(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	return plan.Edited("runs", "", d.After), d.Field == "command"
+}

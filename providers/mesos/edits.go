@@ -2,6 +2,7 @@ package mesos
 
 import (
 	"cmp"
+	"maps"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -60,17 +61,37 @@ func explainFlags(d *cluster.Daemons, own process.Daemon) func(plan.Input, plan.
 		name := delta.Field
 		live, _ := own.ProcessIn(in.Facts)
 		flags, _ := settings.Running(live)
-		running, runs := flags[name]
-		switch {
+		running, wanted := withItems(flags), withItems(own.Want)
+		switch before, runs := running[name]; {
 		case strings.HasSuffix(name, ".mode"):
 			return nil, false
-		case delta.Secret:
-		case delta.Before == "" || delta.After == "":
-			if runs && running == own.Want[name] {
-				return nil, true
-			}
-			delta.Before = cmp.Or(running, delta.Before)
+		case delta.Secret, delta.Before != "" && delta.After != "":
+		case runs && before == wanted[name]:
+			return nil, true
+		case runs && wanted[name] != "": // it moves to other files, such as one for each resource
+			delta.Before, delta.After = before, wanted[name]
+		case runs:
+			delta.Before = before
 		}
-		return flagAttribute(d, name).Edit(delta.Before, delta.After), true
+		edits := flagAttribute(d, name).Edit(delta.Before, delta.After)
+		edits[0].Secret = settings.Withheld(own.Secret[name], delta.Before, delta.After)
+		return edits, true
 	}
+}
+
+// withItems returns flags, and each attribute and resource under the name of its file. These two flags are sorted.
+func withItems(flags map[string]string) map[string]string {
+	all := maps.Collect(maps.All(flags))
+	for _, flag := range []string{"attributes", "resources"} {
+		if flags[flag] == "" {
+			continue
+		}
+		items := providers.SortedSet(strings.Split(flags[flag], ";"))
+		all[flag] = strings.Join(items, ";")
+		for _, item := range items {
+			name, value, _ := strings.Cut(item, ":")
+			all[flag+"/"+name] = value
+		}
+	}
+	return all
 }

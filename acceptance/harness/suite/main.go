@@ -64,6 +64,9 @@ func run(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if err := harness.ShowResources(); err != nil {
+		return 0, err
+	}
 	flag.Parse()
 	// The parent is go test, which starts the processes of all packages.
 	queue = shared.Queue{Dir: filepath.Join(dir, "queue"), Run: strconv.Itoa(os.Getppid()), HasRoom: roomRule()}

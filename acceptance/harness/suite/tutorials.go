@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -64,7 +65,7 @@ func FollowPages(t *testing.T, texts []string, run func(command string, shell Sh
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "bash", "-c", tutorialShell, "bash", command)
 		path := filepath.Dir(Binary) + ":" + os.Getenv("PATH")
-		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile)
+		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile, harness.PlanForm+"=")
 		cmd.WaitDelay = time.Minute
 		out, err := cmd.CombinedOutput()
 		if err != nil {

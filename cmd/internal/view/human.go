@@ -36,7 +36,7 @@ func (h *Human) Diagnostics(list diag.List) {
 // Plan shows a plan.
 func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	h.progress.rest()
-	if o.Resources = h.Resources; !o.Repeated {
+	if o.Resources = o.Resources || h.Resources; !o.Repeated {
 		h.Out.show(h.Out.plan(p, o), (*secret.Set).RedactPlan)
 	}
 }

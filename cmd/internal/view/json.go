@@ -166,22 +166,25 @@ func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 	j.summary(s.Add, s.Change, s.Remove, j.Operation, strings.TrimSpace(NewStream(nil).summaryLine(p, s, o)), more)
 }
 
-// overview writes a line for each edit, effect and row of the order. Changes are named as in planned_change.
+// jsonEdit is a line of the overview. It names its changes as planned_change does.
+type jsonEdit struct {
+	Block plan.Addr   `json:"block"`
+	Range *diag.Range `json:"range,omitempty"`
+	planfile.Line
+	Resources []jsonResource `json:"resources"`
+}
+
+// overview writes a line for each edit, effect and row of the order.
 func (j *JSON) overview(p *planfile.Outline) {
-	resources := func(items []int) (out []jsonResource) {
-		for _, n := range items {
-			out = append(out, jsonResource{p.Items[n].Addr, p.Items[n].Lane})
-		}
-		return out
-	}
 	for _, b := range p.Overview.Blocks {
 		for _, l := range b.Lines {
-			fields := map[string]any{"block": b.Addr, "resources": resources(l.Items)}
-			l.Delta, l.Items = l.Redacted(), nil
-			if fields["edit"] = l; !b.Source.IsZero() {
-				fields["range"] = b.Source
+			edit := jsonEdit{Block: b.Addr, Range: b.Source.Ptr(), Line: l}
+			edit.Delta, edit.Items = l.Redacted(), nil
+			for _, n := range l.Items {
+				edit.Resources = append(edit.Resources, jsonResource{p.Items[n].Addr, p.Items[n].Lane})
 			}
-			j.planLine("planned_edit", "info", strings.TrimSpace(fmt.Sprintf("%s %s %s", l.Action.Symbol(), b.Addr, l.Field)), fields)
+			text := strings.TrimSpace(fmt.Sprintf("%s %s %s", l.Action.Symbol(), b.Addr, l.Field))
+			j.planLine("planned_edit", "info", text, map[string]any{"edit": edit})
 		}
 	}
 	for _, x := range p.Overview.Impacts {

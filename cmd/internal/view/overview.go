@@ -36,6 +36,9 @@ func (s *Stream) planOverview(b *strings.Builder, v *planfile.Overview) {
 
 func (s *Stream) block(b *strings.Builder, block planfile.Block) {
 	heading, lines := s.paint(bold, string(block.Addr)), block.Lines
+	if n := len(block.Instances); n > 0 {
+		heading += fmt.Sprintf(" (%d instances)", n)
+	}
 	if !block.Source.IsZero() {
 		heading += s.paint(dim, fmt.Sprintf("  %s:%d", block.Source.File, block.Source.Start.Line))
 	}
@@ -137,8 +140,11 @@ func foldedNotes(notes []planfile.Note) (out []string) {
 	for _, start := range starts {
 		f := folds[start]
 		text := strings.TrimPrefix(onHosts(slices.Compact(f.hosts))+", "+start, ", ")
-		if ends := someOf(f.ends, namedVariants); ends != "" {
+		if ends := strings.Join(f.ends[:min(len(f.ends), namedVariants)], "; "); ends != "" {
 			text += ": " + ends
+		}
+		if more := len(f.ends) - namedVariants; more > 0 {
+			text += fmt.Sprintf("; … %d more", more)
 		}
 		out = append(out, text)
 	}

@@ -80,6 +80,7 @@ func (a *Account) explain(x accountedFile, f plan.Facts) (edits []plan.Edit, ok 
 		before, had := inUse.Last(s.Name)
 		if own, _ := declared.Last(s.Name); x.ours(f) || had && !before.AnyValue && !s.AnyValue || !own.Implied && !had {
 			edit(s, valueOf(before, had), valueOf(s, true))
+			edits[len(edits)-1].Closed = had && !found.Contains(before) // from the process, or from another file
 		}
 	}
 	for _, s := range found {

@@ -1,6 +1,8 @@
 package apps
 
 import (
+	"strconv"
+
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -21,7 +23,10 @@ var terms = []app.Term{
 	app.Means(`portDefinitions(\[\d+\])\.port`, "port$1.host", nil).With("requirePorts"),
 	app.Means(`container\.portMappings(\[\d+\])\.(host|container)Port`, "port$1.$2", nil),
 	app.Means(`container\.volumes`, "volume", nil),
+	app.Means(`upgradeStrategy\.(maximumOverCapacity|minimumHealthCapacity)`, "overlap", isPositive).IfWritten(),
 	app.Means(`requirePorts`, app.Generated, nil),
 	app.Means(`labels\.traefik\.(enable|http\.routers\.[^.]+\.(rule|service)|http\.services\.[^.]+\.loadbalancer\..*)`,
 		app.Generated, nil),
 }
+
+func isPositive(share string) string { return strconv.FormatBool(share != "0") }
