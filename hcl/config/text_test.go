@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // Files that were edited on other systems mean the same, or are rejected with the reason.
@@ -34,6 +36,35 @@ func TestText(t *testing.T) {
 				t.Errorf("got %#v %v", v, hds)
 			}
 		})
+	}
+}
+
+// A comment ends only at LF, so one at the beginning of a file with CR line ends would hide the whole file.
+func TestCarriageReturns(t *testing.T) {
+	readers := map[string]func(src []byte) diag.List{
+		"configuration": func(src []byte) diag.List {
+			_, ds := Load(Source{FS: fstest.MapFS{"main.cf.hcl": {Data: src}}}, Kinds{})
+			return ds
+		},
+		"variables": func(src []byte) diag.List { _, ds := ParseVars(src, "a.cfvars.hcl"); return ds },
+		"test":      func(src []byte) diag.List { _, ds := ParseTest(src, "a.cftest.hcl"); return ds },
+		"fmt":       func(src []byte) diag.List { _, ds := Format(src, "main.cf.hcl"); return ds },
+	}
+	for src, line := range map[string]int{
+		"# hosts\rlocals {\r}\r":      1,
+		"// hosts\rlocals {\r}\n":     1,
+		"locals {\r}\r":               1,
+		"# one\n# two\rlocals {}\n":   2,
+		"# one\r\n# two\r\r\n# end\r": 0,
+		"/* one\rtwo */\n":            0,
+	} {
+		for name, read := range readers {
+			ds := read([]byte(src))
+			refused := len(ds) == 1 && ds[0].Summary == "Unsupported line ends" && ds[0].Subject.Start.Line == line
+			if line == 0 && ds != nil || line > 0 && !refused {
+				t.Errorf("%s, %q: %v", name, src, ds)
+			}
+		}
 	}
 }
 

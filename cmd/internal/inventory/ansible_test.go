@@ -183,3 +183,12 @@ func FuzzAnsible(f *testing.F) {
 		}
 	})
 }
+
+// Like Ansible, the reader ends a comment at a carriage return.
+func TestCarriageReturnEndsLines(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFiles(t, map[string]string{"hosts.ini": "# prod\r[web]\rw1\rw2\r"})
+	if hosts, _, ds := Read(t.Context(), Sources{From: []string{"hosts.ini"}}); len(hosts) != 2 || len(ds) > 0 {
+		t.Errorf("%v, %v", hosts, ds)
+	}
+}
