@@ -15,13 +15,16 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
-// confirm asks for approval: only the answer yes continues. Without a terminal, it returns an
-// error that names the flag to use instead.
+// confirm asks for approval: only the answer yes continues, and only if it is typed after the question. Without
+// a terminal, it returns an error that names the flag to use instead.
 func (a *app) confirm(ctx context.Context, canAsk bool, question string) diag.List {
 	if !canAsk || !a.interactive() {
 		return problem("Nobody to ask", "This command asks for confirmation, but there is no terminal (or "+
 			"-input=false or -json is set). Add -auto-approve. With apply, you can review a saved plan instead: "+
 			"clusterform plan -out=FILE.")
+	}
+	if err := discardInput(int(a.Stdin.(*os.File).Fd())); err != nil {
+		return asList(err, "Terminal cannot be used")
 	}
 	a.err.Print("\n" + question + "\nOnly \"yes\" goes on: ")
 	line, err := a.readLine(ctx)

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -111,5 +113,67 @@ host "h1" {
 		case <-time.After(30 * time.Second):
 			t.Fatalf("%+v: it waits for an answer", c)
 		}
+	}
+}
+
+// screen collects what a program writes to a terminal. The channel is closed when the text has appeared.
+func screen(person *os.File, text string) <-chan struct{} {
+	seen := make(chan struct{})
+	go func() {
+		var all []byte
+		for buf := make([]byte, 4096); !bytes.Contains(all, []byte(text)); {
+			n, err := person.Read(buf)
+			if err != nil {
+				return
+			}
+			all = append(all, buf[:n]...)
+		}
+		close(seen)
+		_, _ = io.Copy(io.Discard, person) // ends with the test
+	}()
+	return seen
+}
+
+// Only what is typed after the question answers it: a plan is never approved unseen.
+func TestInputBeforeTheQuestionIsDiscarded(t *testing.T) {
+	for _, c := range []struct {
+		early, answer string
+		applied       bool
+	}{
+		{"yes\n", "no\n", false},
+		{"yes", "\n", false},
+		{"\nno\n", "yes\n", true},
+	} {
+		dir := t.TempDir()
+		t.Setenv("STATE", filepath.Join(dir, ".state"))
+		made := filepath.Join(dir, "made")
+		config := fmt.Sprintf("host \"h\" { address = \"192.0.2.1\" }\n"+
+			"directory \"d\" {\n  on = host.h\n  path = %q\n}\n", made)
+		if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(config), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		person, program := terminal(t)
+		asked, ended := screen(person, "goes on:"), make(chan int, 1)
+		fmt.Fprint(person, c.early)
+		go func() {
+			ended <- Main(t.Context(), World{Args: []string{"apply", dir}, Stdin: program, Stdout: program,
+				Stderr: program, Environ: []string{"TERM=xterm"}, Hosts: localHosts})
+		}()
+		limit := time.After(time.Minute)
+		select {
+		case <-asked:
+			fmt.Fprint(person, c.answer)
+		case <-limit:
+			t.Fatalf("%+v: apply doesn't ask", c)
+		}
+		select {
+		case code := <-ended:
+			if _, err := os.Stat(made); (err == nil) != c.applied || (code == exitOK) != c.applied {
+				t.Errorf("%#v: exit code %d, the directory: %v", c, code, err)
+			}
+		case <-limit:
+			t.Fatalf("%+v: apply doesn't take the answer", c)
+		}
+		program.Close()
 	}
 }
