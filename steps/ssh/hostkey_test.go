@@ -70,7 +70,8 @@ func TestHostKeys(t *testing.T) {
 	t.Run("unknown", func(t *testing.T) {
 		target.KnownHosts = file("elsewhere " + s.hostKey["ed25519"] + "\n")
 		err := reach(t, target)
-		wantText(t, err, "is unknown under the name "+name, "SHA256:", target.KnownHosts[0], "accept-new", "m1 (root@127.0.0.1")
+		wantText(t, err, "Unknown host key for m1 (root@127.0.0.1", "SHA256:",
+			"\n"+name+" isn't in "+target.KnownHosts[0]+".\nCheck the fingerprint", "accept-new")
 		var lost *plan.UnreachableError
 		if !errors.As(err, &lost) || lost.Lane != "m1" {
 			t.Errorf("%T", err)
@@ -117,11 +118,11 @@ func TestHostKeys(t *testing.T) {
 			writeFile(t, target.ConfigFile, fmt.Sprintf("Host *\n StrictHostKeyChecking %s\n UserKnownHostsFile %s\n GlobalKnownHostsFile %s\n HashKnownHosts yes\n", strict, own, global))
 		}
 		configure("no", kh)
-		wantText(t, reach(t, target), "is unknown", "accept-new")
+		wantText(t, reach(t, target), "Unknown host key", "accept-new")
 		// What is recorded nowhere, or for everybody, is not accepted.
 		for _, own := range []string{"/dev/null", "none"} {
 			configure("accept-new", own)
-			wantText(t, reach(t, target), "is unknown", "set known_hosts to a file")
+			wantText(t, reach(t, target), "Unknown host key", "set known_hosts to a file")
 		}
 		if got := read(t, global); got != "" {
 			t.Errorf("the file of all users has %q", got)

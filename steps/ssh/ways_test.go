@@ -133,7 +133,7 @@ Host *
 	wantText(t, reach(t, Target{Name: "m1", Address: "a", ConfigFile: circle}), "form a loop")
 	unknown := target
 	unknown.KnownHosts = []string{writeFile(t, filepath.Join(dir, "kh2"), read(t, mid.known())+read(t, near.known()))}
-	wantText(t, reach(t, unknown), "is unknown", fmt.Sprintf("(ssh-keyscan -p %d 127.0.0.1, run on mid)", far.port))
+	wantText(t, reach(t, unknown), "Unknown host key", fmt.Sprintf("ssh-keyscan -p %d 127.0.0.1, run on mid.", far.port))
 }
 
 func TestProxyCommand(t *testing.T) {

@@ -1,7 +1,6 @@
 package dial
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,34 +100,13 @@ func (a *attempt) aboutHop(hop *hopError) string {
 }
 
 func (a *attempt) aboutHostKey() string {
-	files := cmp.Or(strings.Join(a.h.known, ", "), "no file, since none is configured")
-	scan := "ssh-keyscan"
-	if a.h.set.Port != 22 {
-		scan += fmt.Sprintf(" -p %d", a.h.set.Port)
-	}
-	scan += " " + a.h.set.HostName
-	if n := len(a.h.jumps); n > 0 {
-		scan += ", run on " + a.h.jumps[n-1].Host
-	}
 	var unknown *hostkey.UnknownError
 	var changed *hostkey.ChangedError
 	var revoked *hostkey.RevokedError
 	var cert *hostkey.CertError
 	switch err := a.hostErr; {
 	case errors.As(err, &unknown):
-		more := ""
-		if unknown.Authority != nil {
-			more = fmt.Sprintf(" The certificate authority at %s covers this host, but the host sent no certificate signed by it.", unknown.Authority)
-		}
-		if len(unknown.Unread) > 0 {
-			more += fmt.Sprintf(" Could not be read: %s.", strings.Join(unknown.Unread, "; "))
-		}
-		record := "set host_key_check = \"accept-new\" to record the keys of new hosts"
-		if a.h.strict == "accept-new" {
-			record = "set known_hosts to a file in which keys of new hosts can be recorded"
-		}
-		return fmt.Sprintf("The host key of %s is unknown under the name %s, so that this may be another machine. It offers %s %s; clusterform looked in: %s.%s Compare the fingerprint with the host's own, then add the key (%s), or %s.",
-			a.h, unknown.Name, unknown.Key.Type(), hostkey.Fingerprint(unknown.Key), files, more, scan, record)
+		return a.aboutUnknownKey(unknown)
 	case errors.As(err, &changed):
 		var known []string
 		for _, l := range changed.Known {
@@ -147,6 +125,36 @@ func (a *attempt) aboutHostKey() string {
 	default:
 		return sentence(fmt.Sprintf("The host key of %s can't be checked: %v", a.h, err))
 	}
+}
+
+// aboutUnknownKey gives the cause and the remedy, each on its own line.
+func (a *attempt) aboutUnknownKey(unknown *hostkey.UnknownError) string {
+	cause := "No known_hosts file is configured."
+	if len(a.h.known) > 0 {
+		cause = fmt.Sprintf("%s isn't in %s.", unknown.Name, a.h.known[0])
+	}
+	if unknown.Authority != nil {
+		cause += fmt.Sprintf(" The certificate authority at %s covers this host, but the host sent no certificate "+
+			"signed by it.", unknown.Authority)
+	}
+	if len(unknown.Unread) > 0 {
+		cause += fmt.Sprintf(" Could not be read: %s.", strings.Join(unknown.Unread, "; "))
+	}
+	scan := "ssh-keyscan"
+	if a.h.set.Port != 22 {
+		scan += fmt.Sprintf(" -p %d", a.h.set.Port)
+	}
+	scan += " " + a.h.set.HostName
+	if n := len(a.h.jumps); n > 0 {
+		scan += ", run on " + a.h.jumps[n-1].Host
+	}
+	record := `To trust new hosts, set host_key_check = "accept-new".`
+	if a.h.strict == "accept-new" {
+		record = "To record the keys of new hosts, set known_hosts to a file that can be written."
+	}
+	return fmt.Sprintf("Unknown host key for %s: %s %s.\n%s\n"+
+		"Check the fingerprint. Then log in once with ssh, or add the output of %s.\n%s",
+		a.h, unknown.Key.Type(), hostkey.Fingerprint(unknown.Key), cause, scan, record)
 }
 
 func (a *attempt) aboutAuth(err error) string {
