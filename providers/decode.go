@@ -24,7 +24,10 @@ import (
 type Schema struct {
 	Attrs  map[string]AttrSchema
 	Blocks map[string]BlockSchema
-	names  []string // of the attributes, in order
+	// Renamed has the names of earlier releases, which stay valid, and today's name for each. The tag
+	// was:"NAME" of a field gives one.
+	Renamed map[string]string
+	names   []string // of the attributes, in order
 	// labels and ranges are the indexes of the fields that take the labels and the place of a nested block.
 	labels, ranges [][]int
 }
@@ -91,6 +94,9 @@ type Extended interface {
 // Names returns the attribute names in order. The caller must not change them.
 func (s *Schema) Names() []string { return s.names }
 
+// Current returns today's name of an attribute or a nested block.
+func (s *Schema) Current(name string) string { return cmp.Or(s.Renamed[name], name) }
+
 // NamesAsDeclared returns the names of the attributes in the order of their fields.
 func (s *Schema) NamesAsDeclared() []string {
 	return slices.SortedStableFunc(slices.Values(s.names), func(a, b string) int {
@@ -124,11 +130,14 @@ var schemas sync.Map // *Schema by reflect.Type
 
 func schemaOf(t reflect.Type) *Schema {
 	t = deref(t)
-	s := &Schema{Attrs: map[string]AttrSchema{}, Blocks: map[string]BlockSchema{}}
+	s := &Schema{Attrs: map[string]AttrSchema{}, Blocks: map[string]BlockSchema{}, Renamed: map[string]string{}}
 	for _, f := range reflect.VisibleFields(t) {
 		name, opts, tagged := fieldTag(f)
 		if !tagged || f.Anonymous {
 			continue
+		}
+		if former := f.Tag.Get("was"); former != "" {
+			s.Renamed[former] = name
 		}
 		switch {
 		case opts["label"]:

@@ -48,7 +48,7 @@ func TestRouteMistakes(t *testing.T) {
 			"differ in more than weight"},
 		{edge + appRouted("a", web+`; redirect_from = ["web.example.com"]`, ""), "Host named twice"},
 		{edge + appRouted("a", "listen = 80", ""), "proxy.edge uses the port 80 itself"},
-		{edge + appRouted("a", web+"; https_only = true", ""), "has no https block"},
+		{edge + appRouted("a", web+"; https_only = true", ""), "has no tls block"},
 		{edge + appRouted("a", web+`; group = "internal"`, ""), `a proxy block that has "internal" in groups`},
 		{edge + appRouted("a", `path = "/a"`, ""), "Route without a host"},
 		{edge + appRouted("a", web+`; path = "/a\u0001"`, ""), "Invalid path"},

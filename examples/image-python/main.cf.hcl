@@ -45,7 +45,7 @@ image "app" {
     }
   }
 
-  healthcheck {
+  health {
     command  = ["python3", "-c", "import os, urllib.request as u; u.urlopen('http://127.0.0.1:' + os.environ.get('PORT', '8000'), timeout=2)"]
     interval = "10s"
     timeout  = "3s"

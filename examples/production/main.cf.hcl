@@ -41,7 +41,7 @@ host "a" {
 # Download the key once, check it, and put in its digest.
 package_source "clusterd" {
   apt {
-    uri        = "http://rpm.aventer.biz/Ubuntu/noble"
+    url        = "http://rpm.aventer.biz/Ubuntu/noble"
     suite      = "noble"
     key_url    = "https://www.aventer.biz/assets/support_aventer.asc"
     key_sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -103,7 +103,7 @@ mesos "prod" {
 
   # Written to every host, and handed on to executors. A cluster that runs
   # without TLS gets it in two passes.
-  ssl {
+  tls {
     certificate = file("tls/cert.pem")
     key         = sensitive(file("tls/key.pem"))
     ca          = file("tls/cert.pem")

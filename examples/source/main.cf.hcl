@@ -51,7 +51,7 @@ package_source "mesos" {
 # own, whose packages win over those of others.
 package_source "mirror" {
   apt {
-    uri        = "https://mirror.example.com/mesos"
+    url        = "https://mirror.example.com/mesos"
     suite      = "bookworm"
     key_url    = "https://mirror.example.com/mesos/key.asc"
     key_sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"

@@ -29,7 +29,7 @@ mesos "dev" {
   masters { hosts = host.m1 }
   agents "default" { hosts = host.a1 }
 
-  ssl {
+  tls {
     certificate   = file("tls/cert.pem")
     key           = sensitive(file("tls/key.pem"))
     ca            = file("tls/cert.pem")

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"slices"
 	"sort"
 	"strings"
@@ -29,9 +28,8 @@ func (d *decoder) block(hb *hcl.Block) {
 	d.m.Blocks = append(d.m.Blocks, b)
 
 	schema := d.schema(own, kind)
-	content, ds := hb.Body.Content(schema)
-	misplaced(hb.Body, own, ds)
-	misnamedHosts(hb.Body, own, kind, ds)
+	content, ds := contentOf(hb.Body, own, schema)
+	explainUnknown(hb.Body, own, kind, ds)
 	b.Broken = d.unexpected(ds) || b.Broken
 	for _, m := range metaAttrs {
 		a := content.Attributes[m]
@@ -70,28 +68,6 @@ func (d *decoder) block(hb *hcl.Block) {
 	b.Body, b.Broken = body, b.Broken || bad
 }
 
-// misplaced says in the messages about unknown arguments which nested blocks have them.
-func misplaced(body hcl.Body, s *providers.Schema, ds hcl.Diagnostics) {
-	native, ok := body.(*hclsyntax.Body)
-	if !ok || len(ds) == 0 {
-		return
-	}
-	for name, a := range native.Attributes {
-		var homes []string
-		for typ, nested := range s.Blocks {
-			if _, has := nested.Schema.Attrs[name]; has {
-				homes = append(homes, fmt.Sprintf("%s { %s = … }", typ, name))
-			}
-		}
-		sort.Strings(homes)
-		for _, d := range ds {
-			if len(homes) > 0 && d.Subject != nil && *d.Subject == a.NameRange {
-				d.Detail += " It belongs in a nested block: " + strings.Join(homes, " or ") + "."
-			}
-		}
-	}
-}
-
 // required reports arguments that are missing, unless an unknown one, reported
 // already, is likely what was meant.
 func (d *decoder) required(body hcl.Body, have hcl.Attributes, s *providers.Schema, known *hcl.BodySchema, header diag.Range) bool {
@@ -101,7 +77,7 @@ func (d *decoder) required(body hcl.Body, have hcl.Attributes, s *providers.Sche
 			continue
 		}
 		bad = true
-		if !misspelt(body, n, s.Attrs[n], known) {
+		if !misspelt(body, n, s, known) {
 			d.errorf(header, "Missing required argument", "The argument %q is required, but missing.", n)
 		}
 	}
@@ -109,8 +85,8 @@ func (d *decoder) required(body hcl.Body, have hcl.Attributes, s *providers.Sche
 }
 
 // misspelt reports whether a body has an attribute that the schema does not know
-// and that is nearly called name, or is another word for its hosts.
-func misspelt(body hcl.Body, name string, a providers.AttrSchema, known *hcl.BodySchema) bool {
+// and that is nearly called name, or is a synonym of it.
+func misspelt(body hcl.Body, name string, s *providers.Schema, known *hcl.BodySchema) bool {
 	sb, ok := body.(*hclsyntax.Body)
 	if !ok {
 		return false
@@ -120,8 +96,7 @@ func misspelt(body hcl.Body, name string, a providers.AttrSchema, known *hcl.Bod
 		names[a.Name] = true
 	}
 	for n := range sb.Attributes {
-		synonym := (takesHosts(a) || takesPlatform(name, a)) && slices.Contains(wordsForHosts, n)
-		if !names[n] && (synonym || diag.Suggest(n, []string{name}) != "") {
+		if !names[n] && (standsFor(n, name, s) || diag.Suggest(n, []string{name}) != "") {
 			return true
 		}
 	}
@@ -163,6 +138,7 @@ func (d *decoder) lifecycle(nb *hcl.Block, b *Block) (bad bool) {
 		if s, ok := constantKey(e); name == "" && ok {
 			name = s
 		}
+		name = b.Schema.Current(name)
 		if _, ok := b.Schema.Attrs[name]; !ok {
 			d.errorf(Range(e.Range()), "Unknown argument in ignore_changes", "A %s block has no argument %q.%s", b.Type, name, diag.DidYouMean(name, b.Schema.Names()))
 			bad = true
@@ -212,8 +188,8 @@ func (d *decoder) body(attrs hcl.Attributes, blocks hcl.Blocks, s *providers.Sch
 		}
 		first[nb.Type] = Range(nb.DefRange)
 		inner := d.schema(bs.Schema, Kind{Plain: true})
-		content, ds := nb.Body.Content(inner)
-		misnamedHosts(nb.Body, bs.Schema, Kind{}, ds)
+		content, ds := contentOf(nb.Body, bs.Schema, inner)
+		explainUnknown(nb.Body, bs.Schema, Kind{}, ds)
 		bad = d.add(ds) || bad
 		bad = d.required(nb.Body, content.Attributes, bs.Schema, inner, Range(nb.DefRange)) || bad
 		body, nbad := d.body(content.Attributes, content.Blocks, bs.Schema, Range(nb.DefRange))
@@ -229,7 +205,7 @@ var dynamicSchema = &hcl.BodySchema{
 }
 
 func (d *decoder) dynamic(b *hcl.Block, s *providers.Schema) (*Nested, bool) {
-	typ := b.Labels[0]
+	typ := s.Current(b.Labels[0])
 	bs, ok := s.Blocks[typ]
 	if !ok {
 		known := make([]string, 0, len(s.Blocks))
@@ -248,7 +224,7 @@ func (d *decoder) dynamic(b *hcl.Block, s *providers.Schema) (*Nested, bool) {
 		d.errorf(Range(b.DefRange), "Content block needed", "A dynamic block needs exactly one content block, which says what is repeated; this one has %d.", len(content.Blocks))
 		return nil, true
 	}
-	dyn := &Dynamic{ForEach: attr(content.Attributes["for_each"]), Iterator: typ}
+	dyn := &Dynamic{ForEach: attr(content.Attributes["for_each"]), Iterator: b.Labels[0]}
 	if a := content.Attributes["iterator"]; a != nil {
 		if dyn.Iterator = hcl.ExprAsKeyword(a.Expr); !hclsyntax.ValidIdentifier(dyn.Iterator) {
 			d.errorf(Range(a.Expr.Range()), "Invalid name", "The iterator of a dynamic block must be a plain name; the content block uses it to refer to the current entry.")
@@ -268,8 +244,8 @@ func (d *decoder) dynamic(b *hcl.Block, s *providers.Schema) (*Nested, bool) {
 	}
 	inner := content.Blocks[0]
 	schema := d.schema(bs.Schema, Kind{Plain: true})
-	ic, ds := inner.Body.Content(schema)
-	misnamedHosts(inner.Body, bs.Schema, Kind{}, ds)
+	ic, ds := contentOf(inner.Body, bs.Schema, schema)
+	explainUnknown(inner.Body, bs.Schema, Kind{}, ds)
 	bad := d.add(ds)
 	bad = d.required(inner.Body, ic.Attributes, bs.Schema, schema, Range(inner.DefRange)) || bad
 	body, nbad := d.body(ic.Attributes, ic.Blocks, bs.Schema, Range(b.DefRange))

@@ -26,7 +26,7 @@ type From struct {
 	Labels      providers.Attr[providers.StringList] `cf:"labels" doc:"variables of the inventory that become the labels of its hosts"`
 	Version     providers.Attr[int]                  `cf:"version" doc:"version of the secret in Vault; default: the latest"`
 	Program     providers.Attr[string]               `cf:"program" doc:"the program to run instead of the usual one"`
-	Environment providers.Attr[map[string]string]    `cf:"environment" doc:"further environment variables of the program"`
+	Environment providers.Attr[map[string]string]    `cf:"env" was:"environment" doc:"further environment variables of the program"`
 	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long the program may run; default: 2m"`
 }
 
@@ -41,11 +41,11 @@ type fromKind struct {
 }
 
 var fromKinds = []fromKind{
-	{"sops", true, "field format program environment timeout"},
-	{"vault", true, "field version program environment timeout"},
-	{"command", true, "field format environment timeout"},
-	{"terraform", false, "field program environment timeout"},
-	{"ansible", false, "groups labels program environment timeout"},
+	{"sops", true, "field format program env timeout"},
+	{"vault", true, "field version program env timeout"},
+	{"command", true, "field format env timeout"},
+	{"terraform", false, "field program env timeout"},
+	{"ansible", false, "groups labels program env timeout"},
 }
 
 // from decodes the from block of a variable, and reports whether it is valid.
@@ -55,7 +55,7 @@ func (d *decoder) from(b *hcl.Block, v *Variable) bool {
 		d.errorf(at, "Duplicate block", "A variable has one from block; the first is at %s.", v.From.Range)
 		return false
 	}
-	content, ds := b.Body.Content(coreSchema(From{}))
+	content, ds := contentOf(b.Body, providers.SchemaOf(From{}), coreSchema(From{}))
 	v.From = &Body{Range: at}
 	for _, a := range attributes(content.Attributes) {
 		v.From.Attrs = append(v.From.Attrs, attr(a))

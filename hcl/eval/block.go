@@ -314,6 +314,11 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 			attrs[name] = v.Value
 		}
 	}
+	for former, name := range b.schema.Renamed {
+		if v, ok := attrs[name]; ok {
+			attrs[former] = v
+		}
+	}
 	attrs["id"] = cty.StringVal(string(addr))
 	for name, v := range x.Exports {
 		b.explained(name)

@@ -145,6 +145,16 @@ func bodyOf(s *providers.Schema) *schema.BodySchema {
 		}
 		out.Blocks[n] = inner
 	}
+	for former, name := range s.Renamed {
+		if a := out.Attributes[name]; a != nil {
+			out.Attributes[former] = &schema.AttributeSchema{IsOptional: true, IsDeprecated: true,
+				Constraint: a.Constraint, Description: lang.Markdown("The same as `" + name + "`")}
+		} else {
+			b := *out.Blocks[name]
+			b.IsDeprecated, b.Description = true, lang.Markdown("The same as `"+name+"`")
+			out.Blocks[former] = &b
+		}
+	}
 	if len(s.Blocks) > 0 {
 		out.Extensions = &schema.BodyExtensions{DynamicBlocks: true}
 	}

@@ -175,15 +175,15 @@ service "relay" {
 
 # The masters call the manager back, so it uses the network of its host.
 container "manager" {
-  on          = var.host
-  engine      = var.engine
-  name        = "classic-swarm"
-  image       = var.image
-  options     = ["--network=host"]
-  volumes     = var.tls ? ["${local.dir}/manager:${local.dir}/manager:ro"] : []
-  environment = { SWARM_DISCOVERY = var.masters }
-  restart_on  = var.tls ? [certificate.peer["manager"]] : []
-  depends_on  = [certificate.client, service.relay]
+  on         = var.host
+  engine     = var.engine
+  name       = "classic-swarm"
+  image      = var.image
+  options    = ["--network=host"]
+  volumes    = var.tls ? ["${local.dir}/manager:${local.dir}/manager:ro"] : []
+  env        = { SWARM_DISCOVERY = var.masters }
+  restart_on = var.tls ? [certificate.peer["manager"]] : []
+  depends_on = [certificate.client, service.relay]
 
   command = concat(["manage", "--host=tcp://0.0.0.0:${var.port}", "--cluster-driver=mesos-experimental"], local.flags.manager, [
     for option in ["address=${local.address}", "port=3375", "user=${var.user}", "tasktimeout=${var.task_timeout}"] : "--cluster-opt=mesos.${option}"

@@ -70,8 +70,8 @@ func TestWrongWordForHosts(t *testing.T) {
 func TestPlacementHints(t *testing.T) {
 	kinds := config.Kinds{}
 	kinds.AddProviders(Providers())
-	for typ, want := range map[string]string{"app": "takes platform = …", "job": "takes platform = …",
-		"manifest": "takes cluster = …", "swarm": "in managers = … or workers = …"} {
+	for typ, want := range map[string]string{"app": "Write platform = …", "job": "Write platform = …",
+		"manifest": "Write cluster = …", "swarm": "Write managers = … or workers = …"} {
 		for _, wrong := range []string{"on", "hosts"} {
 			files := fstest.MapFS{"main.cf.hcl": {Data: fmt.Appendf(nil, `%s "x" { %s = host.a }`, typ, wrong)}}
 			_, ds := config.Load(config.Source{FS: files}, kinds)

@@ -101,7 +101,7 @@ func (r *reference) describe(block, path string, s *providers.Schema) {
 		if a.Required {
 			need = ", required"
 		}
-		fmt.Fprintf(&r.body, "- `%s` (%s%s): %s\n", n, a.Type, need, a.Doc)
+		fmt.Fprintf(&r.body, "- `%s` (%s%s): %s%s\n", n, a.Type, need, a.Doc, formerName(s, n))
 	}
 	nested := slices.Sorted(maps.Keys(s.Blocks))
 	for _, n := range nested {
@@ -110,7 +110,8 @@ func (r *reference) describe(block, path string, s *providers.Schema) {
 			r.t.Errorf("%s: block %s%s is not explained", block, path, n)
 		}
 		anchor := strings.ToLower(strings.ReplaceAll("block "+path+n, " ", "-"))
-		fmt.Fprintf(&r.body, "- [`%s%s { … }`](#%s): %s\n", n, strings.Repeat(` "NAME"`, nb.Labels), anchor, nb.Doc)
+		fmt.Fprintf(&r.body, "- [`%s%s { … }`](#%s): %s%s\n", n, strings.Repeat(` "NAME"`, nb.Labels), anchor, nb.Doc,
+			formerName(s, n))
 	}
 	for _, n := range nested {
 		top := len(r.contents)
@@ -118,4 +119,14 @@ func (r *reference) describe(block, path string, s *providers.Schema) {
 		r.describe(block, path+n+" ", s.Blocks[n].Schema)
 		r.contents = r.contents[:top+1] // the section itself links to deeper ones
 	}
+}
+
+// formerName mentions the name that an attribute or a block had in earlier releases.
+func formerName(s *providers.Schema, name string) string {
+	for former, now := range s.Renamed {
+		if now == name {
+			return " (also accepted: `" + former + "`)"
+		}
+	}
+	return ""
 }

@@ -27,7 +27,7 @@ type containerBlock struct {
 	Command     providers.Attr[[]string]             `cf:"command" doc:"arguments for the image's entrypoint; default: those of the image"`
 	Ports       providers.Attr[providers.StringList] `cf:"ports" doc:"published ports, such as 8080:80 or 127.0.0.1:53:53/udp"`
 	Volumes     providers.Attr[providers.StringList] `cf:"volumes" doc:"paths of the host or named volumes, with their paths in the container, such as /etc/app:/config:ro or data:/data"`
-	Environment providers.Attr[providers.StringMap]  `cf:"environment" doc:"variables of one line each; they are in a file that only root may read, never on a command line"`
+	Environment providers.Attr[providers.StringMap]  `cf:"env" was:"environment" doc:"variables of one line each; they are in a file that only root may read, never on a command line"`
 	Options     providers.Attr[providers.StringList] `cf:"options" doc:"further arguments of docker run, such as --memory=512m"`
 	RestartOn   providers.Attr[providers.Refs]       `cf:"restart_on" doc:"restart when these blocks or paths change"`
 	Health      *daemon.HealthBlock                  `cf:"health,block" doc:"a check that the container must pass after it starts; a command runs on the host"`

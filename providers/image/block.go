@@ -55,7 +55,7 @@ type imageBlock struct {
 	Annotations providers.Attr[map[string]string]    `cf:"annotations" doc:"annotations of the image's manifest"`
 	Entrypoint  providers.Attr[Command]              `cf:"entrypoint" doc:"program to start, as a list; default: that of the base"`
 	Command     providers.Attr[Command]              `cf:"command" doc:"arguments of the entrypoint, or the program if there is none, as a list"`
-	Healthcheck *healthBlock                         `cf:"healthcheck,block" doc:"how Docker checks the health of the app"`
+	Healthcheck *healthBlock                         `cf:"health,block" was:"healthcheck" doc:"how Docker checks the health of the app"`
 	StopSignal  providers.Attr[string]               `cf:"stopsignal" doc:"signal that stops the app, such as SIGQUIT"`
 	Tests       []testBlock                          `cf:"test,block" doc:"starts the finished image in the builder; an image that fails a test isn't delivered"`
 	MaxSize     providers.Attr[providers.Size]       `cf:"max_size" doc:"maximum size of all files in all layers; larger images aren't delivered"`

@@ -34,8 +34,8 @@ func (x *expander) dockerfile() {
 		health = b.Healthcheck.Range
 	}
 	for name, at := range map[string]diag.Range{
-		"healthcheck": health,
-		"workdir":     b.Workdir.At, "env": b.Env.At, "path": b.Path.At, "arg": b.Arg.At, "shell": b.Shell.At, "user": b.User.At, "expose": b.Expose.At,
+		"health":  health,
+		"workdir": b.Workdir.At, "env": b.Env.At, "path": b.Path.At, "arg": b.Arg.At, "shell": b.Shell.At, "user": b.User.At, "expose": b.Expose.At,
 		"volumes": b.Volumes.At, "entrypoint": b.Entrypoint.At, "command": b.Command.At, "stopsignal": b.StopSignal.At,
 	} {
 		if !at.IsZero() {

@@ -136,7 +136,7 @@ func TestDockerfileSettings(t *testing.T) {
 	at := diag.Range{File: "main.cf.hcl", Start: diag.Pos{Line: 5}}
 	b := &imageBlock{Dockerfile: &dockerfileBlock{}, Healthcheck: &healthBlock{Range: at, Command: given(Command{Line: "true"})}}
 	_, ds := expand(&providers.Instance{Addr: "image.web", Block: "image.web", Label: "web", World: w}, b)
-	if len(ds) != 1 || *ds[0].Subject != at || !strings.Contains(ds[0].Detail, "healthcheck is set by the Dockerfile") {
+	if len(ds) != 1 || *ds[0].Subject != at || !strings.Contains(ds[0].Detail, "health is set by the Dockerfile") {
 		t.Errorf("%v", ds)
 	}
 }

@@ -23,7 +23,7 @@ type commandBlock struct {
 	RunOn        providers.Attr[providers.Refs]     `cf:"run_on" doc:"run only when these blocks change. After an interrupted run it may run twice"`
 	Triggers     providers.Attr[map[string]string]  `cf:"triggers" doc:"run again when these values change"`
 	Stdin        providers.Attr[secret.Text]        `cf:"stdin" doc:"standard input; may be secret. Changing it doesn't run the command again: change triggers too"`
-	Dir          providers.Attr[string]             `cf:"dir" doc:"working directory"`
+	Dir          providers.Attr[string]             `cf:"workdir" was:"dir" doc:"working directory"`
 	Env          providers.Attr[map[string]string]  `cf:"env" doc:"environment variables"`
 	Timeout      providers.Attr[providers.Duration] `cf:"timeout" doc:"how long it may take; default: 10m"`
 	Label        providers.Attr[string]             `cf:"label" doc:"name in plans and progress"`

@@ -15,7 +15,7 @@ type repositoryBlock struct {
 
 type aptBlock struct {
 	Range         diag.Range                           `cf:",range"`
-	URIs          providers.Attr[providers.StringList] `cf:"uris,required" doc:"addresses of the repository"`
+	URIs          providers.Attr[providers.StringList] `cf:"urls,required" was:"uris" doc:"addresses of the repository"`
 	Suites        providers.Attr[providers.StringList] `cf:"suites,required" doc:"such as bookworm, or a path that ends in a slash"`
 	Components    providers.Attr[providers.StringList] `cf:"components" doc:"such as main; default: main"`
 	Architectures providers.Attr[providers.StringList] `cf:"architectures" doc:"such as amd64; default: the host's"`
@@ -59,7 +59,7 @@ func (b *aptBlock) spec(in *providers.Instance) (Repository, diag.List) {
 		ds = append(ds, diag.Errorf(b.Components.At, "Components of a flat repository", "A suite that ends in a slash is a path, which has no components. Remove components.")...)
 	}
 	if len(b.URIs.V) == 0 || len(b.Suites.V) == 0 {
-		ds = append(ds, diag.Errorf(b.Range, "Repository without an address", "uris and suites each need at least one entry.")...)
+		ds = append(ds, diag.Errorf(b.Range, "Repository without an address", "urls and suites each need at least one entry.")...)
 	}
 	s.Sources = r.File(repositoryName(in))
 	s.Replaced = OriginalPath(in.World.Name, s.Sources.Path)

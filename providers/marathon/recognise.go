@@ -18,7 +18,7 @@ func own(r *framework.Running, b *providers.Body, at string) {
 		var auth providers.Body
 		auth.SetText("user", user, at)
 		auth.Set("password", cty.StringVal(password).Mark(providers.SensitiveMark), r.Host+":"+software.SecretsPath())
-		b.Block("basic_auth", auth)
+		b.Block("login", auth)
 	}
 }
 

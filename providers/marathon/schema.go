@@ -19,7 +19,7 @@ type Block struct {
 	FormerRole   providers.Attr[string] `cf:"former_role" doc:"the role until now, as consent to changing it: all apps outside of groups get it in one deployment, which replaces their tasks"`
 	LoggingLevel providers.Attr[string] `cf:"logging_level" doc:"off, error, warn, info, debug, trace or all"`
 
-	Auth *authBlock `cf:"basic_auth,block" doc:"user and password that the API asks for"`
+	Auth *authBlock `cf:"login,block" was:"basic_auth" doc:"user and password that the API asks for"`
 }
 
 type authBlock struct {

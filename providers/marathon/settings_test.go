@@ -159,7 +159,7 @@ func TestRefusedSettings(t *testing.T) {
 		{"1.10.26", flag("framework_name", ""), "is empty"},
 		{"1.10.26", flag("enable_features", "vips,gpus"), "lists"},
 		{"1.10.26", flag("http_port", "80"), "is set by http_port"},
-		{"1.10.26", flag("http_credentials", "a:b"), "is set by the basic_auth block"},
+		{"1.10.26", flag("http_credentials", "a:b"), "is set by the login block"},
 		{"0.7.0", nil, "the oldest supported version is 0.8.2"},
 		{"1.10.26", args{"zk_path": str("/mesos")}, "Choose another zk_path"},
 		{"1.10.26", args{"master": str("10.0.0.1:5050")}, "zookeeper = zookeeper.NAME"},

@@ -23,7 +23,7 @@ var software = &framework.Software{
 	Table: table, Component: "marathon",
 	Elsewhere: map[string]string{
 		"master": "mesos or master", "zk": "zookeeper and zk_path", "hostname": "hostnames", "mesos_role": "role", "http_port": "http_port",
-		"failover_timeout": "failover_timeout", "logging_level": "logging_level", "http_credentials": "the basic_auth block",
+		"failover_timeout": "failover_timeout", "logging_level": "logging_level", "http_credentials": "the login block",
 		"mesos_authentication": "credential", "mesos_authentication_principal": "credential or principal", "mesos_authentication_secret": "credential", "mesos_authentication_secret_file": "credential",
 		"ssl_keystore_path": "the tls block", "ssl_keystore_password": "the tls block", "https_port": "the tls block", "disable_http": "the tls block",
 		"plugin_dir": "the plugins block", "plugin_conf": "the plugins block",

@@ -43,7 +43,7 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 		bypassed: ro.Foreign || ro.From.OwnUnits(), ownUnit: ro.From.OwnUnits()}
 	a := &daemon.Account{Declared: m.declared, Running: m.running, Stock: m.stock,
 		Protections: protections(ro.Service),
-		Remedy: "To keep a setting, declare it in the mesos block: with its own argument, or in flags or environment " +
+		Remedy: "To keep a setting, declare it in the mesos block: with its own argument, or in flags or env " +
 			"of the masters or agents. Move lines of a unit and commands to a drop-in."}
 	shell := func(text string) setting.List { return settings.Canonical(m.Of, setting.Shell(text)) }
 	unit := func(text string) setting.List { return settings.Canonical(m.Of, setting.Unit(text)) }

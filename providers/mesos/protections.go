@@ -11,7 +11,7 @@ import (
 )
 
 // protections are the settings that protect the port of a master or an agent (docs/authentication.md,
-// authorization.md and ssl.md). TLS only ends with enabled = false: the plan refuses a removed ssl block.
+// authorization.md and ssl.md). TLS only ends with enabled = false: the plan refuses a removed tls block.
 func protections(service string) daemon.Protections {
 	const tls = "LIBPROCESS_SSL_ENABLED"
 	table := daemon.Protections{

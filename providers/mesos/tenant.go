@@ -81,7 +81,7 @@ func (t *Tenant) CheckTasks(tasks Tasks) (ds diag.List) {
 		if !tasks.Image && ds == nil && t.cluster.HidesKeyFrom(user) {
 			ds = diag.Errorf(tasks.At, "Tasks can't read the TLS key", "The tasks of %s run as %s, and so do their "+
 				"executors. These need the agent's TLS key, which only root can read, so they would end at once. "+
-				"Set key_group in the ssl block to a group of that user.", tasks.Of, user)
+				"Set key_group in the tls block to a group of that user.", tasks.Of, user)
 		}
 	}
 	if role != t.role {

@@ -15,7 +15,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Ciphers that are set by hand win over those of the ssl block, for daemons and for
+// Ciphers that are set by hand win over those of the tls block, for daemons and for
 // executors, and under the older name as well.
 func TestCiphersByHand(t *testing.T) {
 	for _, name := range []string{"LIBPROCESS_SSL_CIPHERS", "SSL_CIPHERS"} {

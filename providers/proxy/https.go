@@ -9,9 +9,9 @@ import (
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
-// Labels can ask for HTTPS from a proxy that has no https block. validate doesn't know those of running apps.
+// Labels can ask for HTTPS from a proxy that has no tls block. validate doesn't know those of running apps.
 
-var errNoCertificate = errors.New("it needs TLS, and the proxy has no https block")
+var errNoCertificate = errors.New("it needs TLS, and the proxy has no tls block")
 
 // deadEnd reports whether an address redirects to HTTPS, which neither the proxy nor a trusted balancer serves.
 func (s served) deadEnd(address string) bool {
@@ -20,15 +20,15 @@ func (s served) deadEnd(address string) bool {
 
 var (
 	redirectLeadsNowhere = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
-		When: "A proxy loses its `https` block, while labels redirect an address to HTTPS."}
+		When: "A proxy loses its `tls` block, while labels redirect an address to HTTPS."}
 	portLacksCertificate = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
-		When: "A `route` block has a port whose labels ask for TLS, and the proxy has no `https` block. The " +
+		When: "A `route` block has a port whose labels ask for TLS, and the proxy has no `tls` block. The " +
 			"apply would fail."}
 )
 
-// withoutHTTPS returns the addresses that cease to work because the proxy has no https block.
+// withoutHTTPS returns the addresses that cease to work because the proxy has no tls block.
 func (f *forecast) withoutHTTPS(addresses []string) (out []plan.Effect) {
-	const remedy = "Give the proxy an https block, or remove the label "
+	const remedy = "Give the proxy a tls block, or remove the label "
 	for _, address := range addresses {
 		if f.after.deadEnd(address) && !f.before.deadEnd(address) && f.before.at(address).HTTPSOnly {
 			out = append(out, redirectLeadsNowhere.On(f.after.spell(address),

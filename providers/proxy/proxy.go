@@ -59,8 +59,8 @@ type Block struct {
 	Trusted       providers.Attr[providers.StringList] `cf:"trusted_balancers" doc:"IP addresses and networks of the load balancers in front, whose X-Forwarded headers name the client"`
 	ProxyProtocol providers.Attr[bool]                 `cf:"proxy_protocol" doc:"the trusted balancers name the client by the PROXY protocol, and not by headers"`
 	Lines         *linesBlock                          `cf:"haproxy,block" doc:"your own lines for HAProxy's configuration; they follow those of clusterform"`
-	Logins        []loginBlock                         `cf:"login,block" doc:"the user as which the follower reads a Marathon, instead of the one in basic_auth"`
-	HTTPS         *httpsBlock                          `cf:"https,block" doc:"serve all routes with a host over HTTPS, too"`
+	Logins        []loginBlock                         `cf:"login,block" doc:"the user as which the follower reads a Marathon, instead of the one in its own login block"`
+	HTTPS         *httpsBlock                          `cf:"tls,block" was:"https" doc:"serve all routes with a host over HTTPS, too"`
 	DNS           *dnsBlock                            `cf:"dns,block" doc:"answer the names of Mesos-DNS and DC/OS for the apps of all its platforms"`
 	Rollout       *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
 }
@@ -69,7 +69,7 @@ type httpsBlock struct {
 	Range        diag.Range                          `cf:",range"`
 	Port         providers.Attr[int]                 `cf:"port" doc:"default: 443"`
 	Certificates providers.Attr[providers.StringMap] `cf:"certificates" doc:"PEM texts by any name, each with a certificate, its chain and its private key. The first by name is for hosts that none covers"`
-	Authority    providers.Attr[providers.Ref]       `cf:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
+	Authority    providers.Attr[providers.Ref]       `cf:"signed_by" was:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
 }
 
 type linesBlock struct {
@@ -224,7 +224,7 @@ func (p *proxy) secure(in *providers.Instance, b *httpsBlock) (ds diag.List) {
 		return nil
 	}
 	if len(b.Certificates.V.Values) == 0 && !b.Authority.Set {
-		return diag.Errorf(b.Range, "HTTPS without a certificate", "Set certificates, authority, or both.")
+		return diag.Errorf(b.Range, "HTTPS without a certificate", "Set certificates, signed_by, or both.")
 	}
 	p.signer, ds = tls.SignerOf(in, b.Authority)
 	p.certificates = b.Certificates.V.Values

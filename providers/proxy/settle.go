@@ -148,7 +148,7 @@ func (p *proxy) checkSettings(r app.Routed) diag.List {
 		return diag.Errorf(d.Listen.At, "Port of the proxy", "%s uses the port %d itself. Use another one.",
 			p.addr, r.Listen)
 	case r.HTTPSOnly && p.settings.HTTPSPort == 0 && !p.settings.TrustsHeaders():
-		return diag.Errorf(d.HTTPSOnly.At, "Proxy without HTTPS", "%s has no https block, so it can't serve %s. "+
+		return diag.Errorf(d.HTTPSOnly.At, "Proxy without HTTPS", "%s has no tls block, so it can't serve %s. "+
 			"Add one, or remove https_only.", p.addr, r.Name())
 	case len(providers.SortedSet(r.Addresses())) < len(r.Addresses()):
 		return diag.Errorf(d.RedirectFrom.Place(d.Aliases.At), "Host named twice",

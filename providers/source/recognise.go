@@ -190,7 +190,7 @@ func repositoryOf(f plan.Facts, from linux.Origin, host string, out *providers.B
 		out.Block("yum", b)
 		return
 	}
-	b.SetText("uri", from.URI, host+":/etc/apt")
+	b.SetText("url", from.URI, host+":/etc/apt")
 	b.SetText("suite", from.Suite, "")
 	if len(from.Components) > 0 && !slices.Equal(from.Components, []string{"main"}) {
 		b.SetList("components", from.Components, "")

@@ -147,7 +147,7 @@ type Block struct {
 
 type aptBlock struct {
 	Range      diag.Range                           `cf:",range"`
-	URI        providers.Attr[string]               `cf:"uri,required" doc:"address of the repository"`
+	URI        providers.Attr[string]               `cf:"url,required" was:"uri" doc:"address of the repository"`
 	Suite      providers.Attr[string]               `cf:"suite,required" doc:"suite, such as bookworm, or a path that ends in a slash"`
 	Components providers.Attr[providers.StringList] `cf:"components" doc:"components; default: main"`
 	Key        providers.Attr[string]               `cf:"key" doc:"the signing key, ASCII-armoured: file(\"key.asc\")"`

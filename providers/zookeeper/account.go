@@ -48,7 +48,7 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 		Stock:       shipped.Contains,
 		Protections: protections,
 		Remedy: "To keep a setting, declare it in the zookeeper block: with its own argument, or in java_options, " +
-			"config_lines, environment or shell_lines. Move lines of a unit to a drop-in.",
+			"config_lines, env or shell_lines. Move lines of a unit to a drop-in.",
 	}
 }
 

@@ -65,7 +65,7 @@ type Block struct {
 
 	JavaOptions providers.Attr[providers.TextList]  `cf:"java_options" doc:"further options of the Java virtual machine, such as -Djute.maxbuffer=8388608"`
 	ConfigLines providers.Attr[providers.TextList]  `cf:"config_lines" doc:"further lines of zoo.cfg, with keys that config doesn't accept"`
-	Environment providers.Attr[providers.StringMap] `cf:"environment" doc:"variables for the server and its start script"`
+	Environment providers.Attr[providers.StringMap] `cf:"env" was:"environment" doc:"variables for the server and its start script"`
 	ShellLines  providers.Attr[providers.TextList]  `cf:"shell_lines" doc:"lines that the start script runs before the server, such as ulimit -n 65536"`
 }
 

@@ -58,7 +58,7 @@ func checkInstalled(b *Block) (ds diag.List) {
 		{"source", b.Source.Set, b.Source.At}, {"package", b.Package.Set, b.Package.At},
 		{"version", b.Version.Set, b.Version.At}, {"service", b.Service.Set, b.Service.At},
 		{"heap", b.Heap.Set, b.Heap.At}, {"java_options", b.JavaOptions.Set, b.JavaOptions.At},
-		{"environment", b.Environment.Set, b.Environment.At}, {"shell_lines", b.ShellLines.Set, b.ShellLines.At},
+		{"env", b.Environment.Set, b.Environment.At}, {"shell_lines", b.ShellLines.Set, b.ShellLines.At},
 	} {
 		if a.set {
 			ds = append(ds, diag.Errorf(a.at, "Setting has no effect", "With an installed block, clusterform "+

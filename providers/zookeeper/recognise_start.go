@@ -74,7 +74,7 @@ func shellOf(b *providers.Body, written setting.List, at string) {
 			lines = append(lines, s)
 		}
 	}
-	b.SetSecrets("environment", variables, at, func(name, value string) bool {
+	b.SetSecrets("env", variables, at, func(name, value string) bool {
 		return setting.Variable(name, value).LikelySecret()
 	})
 	setRaw(b, "shell_lines", lines, at)

@@ -27,6 +27,7 @@ type blockSchema struct {
 	Blocks     map[string]blockSchema     `json:"blocks,omitempty"`
 	Exports    map[string]string          `json:"exports,omitempty"`
 	Open       string                     `json:"other_attributes,omitempty"` // explains those with names of the user's choice
+	SameAs     string                     `json:"same_as,omitempty"`          // today's name, for one of an earlier release
 }
 
 type attributeSchema struct {
@@ -35,6 +36,7 @@ type attributeSchema struct {
 	Secret   bool   `json:"secret,omitempty"`
 	Default  string `json:"default,omitempty"`
 	Doc      string `json:"doc"`
+	SameAs   string `json:"same_as,omitempty"`
 }
 
 // flagSchema describes a flag of a daemon, for the argument flags of its block. A flag that
@@ -67,12 +69,22 @@ func flagsOf(c release.Component) []flagSchema {
 func schemaOf(s *providers.Schema) blockSchema {
 	out := blockSchema{Labels: 1, Repeatable: true, Attributes: map[string]attributeSchema{}, Blocks: map[string]blockSchema{}}
 	for n, a := range s.Attrs {
-		out.Attributes[n] = attributeSchema{a.Type, a.Required, a.Secret, a.Default(), a.Doc}
+		out.Attributes[n] = attributeSchema{a.Type, a.Required, a.Secret, a.Default(), a.Doc, ""}
 	}
 	for n, b := range s.Blocks {
 		inner := schemaOf(b.Schema)
 		inner.Doc, inner.Labels, inner.Repeatable = b.Doc, b.Labels, !b.Single
 		out.Blocks[n] = inner
+	}
+	for former, name := range s.Renamed {
+		if a, ok := out.Attributes[name]; ok {
+			a.SameAs, a.Required = name, false
+			out.Attributes[former] = a
+		} else {
+			b := out.Blocks[name]
+			b.SameAs = name
+			out.Blocks[former] = b
+		}
 	}
 	return out
 }
@@ -81,10 +93,10 @@ func (a *app) schemaCommand() *cobra.Command {
 	c := &cobra.Command{Use: "schema", Short: "Describes every block and attribute, for editors and other programs", Args: argsBetween(0, 0, "no arguments"),
 		Long: `Lists the blocks of the language. With -json, it writes an object with every block: its
 attributes with type, default and explanation, its nested blocks, and what other blocks
-can refer to. A default is a value, or says where it comes from. The flags of masters and
-agents follow, with the versions of Mesos that have them. With -json-lines, schema
-writes a JSON Schema of the lines that plan, apply, destroy, drift and show write with
--json. New versions only add to both.`,
+can refer to. A default is a value, or says where it comes from. A name of an earlier
+release has same_as. The flags of masters and agents follow, with the versions of Mesos
+that have them. With -json-lines, schema writes a JSON Schema of the lines that plan,
+apply, destroy, drift and show write with -json. New versions only add to both.`,
 		Example: `  clusterform schema -json | jq '.blocks.file.attributes'
   clusterform schema -json-lines > lines.schema.json`}
 	asJSON := c.Flags().Bool("json", false, "everything about each block, as a JSON object")

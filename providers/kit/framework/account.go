@@ -38,7 +38,7 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 				s.Name == "--"+backupFlag && strings.HasPrefix(s.Value, f.backupPrefix())
 		},
 		Remedy: "To keep a setting, declare it in the " + f.Name + " block: with its own argument, or in flags, " +
-			"java_options or environment. Move lines of a unit to a drop-in named override.conf.",
+			"java_options or env. Move lines of a unit to a drop-in named override.conf.",
 	}
 	readers := map[string]func(string) setting.List{f.EnvironmentPath(): setting.EnvironmentFile,
 		f.SecretsPath(): setting.EnvironmentFile, f.UnitPath(): setting.Unit, f.DropInPath(): setting.Unit}

@@ -64,7 +64,7 @@ func (f *Framework) of(i Instance) Flags {
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // written has the variables that the block writes itself, with what to use instead.
-var written = map[string]string{"JAVA_OPTS": "heap and java_options", "MESOSPHERE_HTTP_CREDENTIALS": "the basic_auth block", "MESOSPHERE_KEYSTORE_PATH": "the tls block", "MESOSPHERE_KEYSTORE_PASS": "the tls block"}
+var written = map[string]string{"JAVA_OPTS": "heap and java_options", "MESOSPHERE_HTTP_CREDENTIALS": "the login block", "MESOSPHERE_KEYSTORE_PATH": "the tls block", "MESOSPHERE_KEYSTORE_PASS": "the tls block"}
 
 func (s *Software) environment(given providers.Attr[map[string]string]) (map[string]string, diag.List) {
 	var ds diag.List

@@ -168,7 +168,7 @@ func (f *Framework) findLibrary(in *providers.Instance, b *Block) diag.List {
 		return unsuitable("%s is an image. To run %s with an image's libmesos, set source to an image with both.",
 			id, f.Title)
 	case f.variables[libraryVariable] != "":
-		return unsuitable("environment also names a library. Remove %s there.", libraryVariable)
+		return unsuitable("env also names a library. Remove %s there.", libraryVariable)
 	case own.Library("", steps.SystemFact{}).Bindings == source.NoFile:
 		return unsuitable("%s brings no %s. Use a package or an archive of Mesos; an archive may need strip.",
 			id, own.LibraryPath())

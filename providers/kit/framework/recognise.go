@@ -421,5 +421,5 @@ func (r *Running) rest(b *providers.Body, at string) {
 	}
 	delete(r.Env, "LIBPROCESS_IP")
 	maps.DeleteFunc(r.Env, func(name, _ string) bool { return strings.HasPrefix(name, "LIBPROCESS_SSL_") }) // those of the mesos block
-	b.SetMap("environment", r.Env, at)
+	b.SetMap("env", r.Env, at)
 }

@@ -27,7 +27,7 @@ type Block struct {
 	Heap            providers.Attr[providers.Size]       `cf:"heap" doc:"Java heap; default: 512MB"`
 	JavaOptions     providers.Attr[providers.StringList] `cf:"java_options" doc:"further options of the Java virtual machine, such as those of the garbage collector"`
 	Flags           providers.Attr[providers.StringMap]  `cf:"flags" doc:"any other flag; switches are true or false, times may have a unit"`
-	Environment     providers.Attr[map[string]string]    `cf:"environment" doc:"further environment variables, such as LIBPROCESS_…; flags belong in flags"`
+	Environment     providers.Attr[map[string]string]    `cf:"env" was:"environment" doc:"further environment variables, such as LIBPROCESS_…; flags belong in flags"`
 	StartTimeout    providers.Attr[providers.Duration]   `cf:"start_timeout" doc:"how long an instance may take until it answers and the framework is registered; default: 5m"`
 
 	TLS     *TLS     `cf:"tls,block" doc:"HTTPS for the API and the web page"`

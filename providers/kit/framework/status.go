@@ -96,7 +96,7 @@ func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said
 	case a.Error != "":
 		why = a.Error
 	case a.Status == http.StatusUnauthorized:
-		why = "it rejects the user and password of basic_auth (401)"
+		why = "it rejects the user and password of the login block (401)"
 	case a.Status == http.StatusForbidden:
 		why = "its authorizer forbids clusterform's request (403)"
 	case a.Status == http.StatusNotFound:

@@ -38,7 +38,7 @@ var (
 	// Agents read ContainerConfig of each image (src/docker/docker.cpp), which Docker's API 1.45 omits.
 	DockerImages = Pair{Program: "The containerizer docker of Apache's Mesos", Needs: "a Docker before 26",
 		Otherwise: "every new Docker task fails",
-		Remedy: `Declare version = "< 26" for Docker, set environment = { ` + DockerAPI + ` = "1.44" } in the ` +
+		Remedy: `Declare version = "< 26" for Docker, set env = { ` + DockerAPI + ` = "1.44" } in the ` +
 			"agents block, or use ClusterD 0.5.0 or later",
 		Below: 26, Packages: []string{"docker.io", "docker-ce", "docker-ee", "docker", "moby-engine"},
 		Version: steps.Output{Script: `PATH=$PATH:/usr/sbin:/usr/local/bin dockerd --version 2>/dev/null |

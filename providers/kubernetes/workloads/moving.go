@@ -172,7 +172,7 @@ const (
 var takes = map[app.Feature]app.Equal{
 	app.NoImage: impossible("Kubernetes runs only containers. Name an image with the programs that it uses: in " +
 		"image, or in base_image of the cluster's block. Without that block, as in an export, use -base-image."),
-	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "directory"},
+	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "workdir"},
 	app.Label: {For: func(s app.Setting, _ func(string) bool) app.Equal {
 		if annotationOf(s.Key) == s.Key {
 			return app.Equal{}
@@ -209,7 +209,7 @@ var takes = map[app.Feature]app.Equal{
 	app.GPUs:          carried("The nodes need NVIDIA's device plugin.", "container_spec.resources.limits", gpus),
 	app.Fetch:         {For: takeFiles},
 	app.RegistryLogin: {For: takeLogin},
-	app.Directory:     {Argument: "directory"},
+	app.Directory:     {Argument: "workdir"},
 	app.HostNetwork: {Fit: app.Differs, Argument: "host_network", Says: "The pods use the network of their node, " +
 		"which many clusters forbid. An update stops each pod before its successor starts."},
 	app.OwnAddress: {For: takeOwnAddress},

@@ -33,7 +33,7 @@ type Pod struct {
 	PullPolicy  word     `cf:"image_pull_policy" doc:"Always, IfNotPresent or Never; default: Always for the tag latest, otherwise IfNotPresent"`
 	Entrypoint  words    `cf:"entrypoint" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
 	User        word     `cf:"user" doc:"number of the user, or user:group as numbers"`
-	Directory   word     `cf:"directory" doc:"working directory"`
+	Directory   word     `cf:"workdir" was:"directory" doc:"working directory"`
 	HostNetwork flag     `cf:"host_network" doc:"pods use the network of their node, where each port must be fixed"`
 	Privileged  flag     `cf:"privileged" doc:"containers have all capabilities and the devices of the node"`
 	CapAdd      words    `cf:"cap_add" doc:"capabilities to add, such as \"NET_ADMIN\""`

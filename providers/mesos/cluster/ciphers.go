@@ -42,14 +42,14 @@ func (c *Cluster) checkCurves(b *Block) diag.List {
 	return diag.Errorf(b.SSL.Key.At, "Key isn't an RSA key", "Daemons of Mesos %s don't support key exchange over elliptic curves, and all their other ciphers need an RSA key: with this key (%s), they couldn't connect to each other. Use a certificate with an RSA key. If your build has a cipher for this key, set it as %s in environment, for both masters and agents.", c.Version.Original(), cert.PublicKeyAlgorithm, name)
 }
 
-// These variables of the ssl block may be overridden by hand.
+// These variables of the tls block may be overridden by hand.
 const verifyAddress, ciphers = "VERIFY_IPADD", "CIPHERS"
 
 func byHand(name string) bool {
 	return strings.HasSuffix(name, verifyAddress) || strings.HasSuffix(name, ciphers)
 }
 
-// variables returns those that are set by hand, under names that override the ssl block: from 1.0
+// variables returns those that are set by hand, under names that override the tls block: from 1.0
 // on Mesos ignores SSL_… where LIBPROCESS_SSL_… is set.
 func (c *Cluster) variables(env map[string]string) map[string]string {
 	if !c.TLS.On || !release.TLSPrefix.In(c.Version) {

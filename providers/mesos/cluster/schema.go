@@ -31,7 +31,7 @@ type Block struct {
 	Masters        *mastersBlock        `cf:"masters,block" doc:"the masters"`
 	Agents         []agentsBlock        `cf:"agents,block" doc:"a group of agents with the same settings"`
 	Rollout        *rolloutBlock        `cf:"rollout,block" doc:"how many agents may be unavailable at a time, in which order, and how many may fail"`
-	SSL            *sslBlock            `cf:"ssl,block" doc:"TLS for all connections of the daemons"`
+	SSL            *sslBlock            `cf:"tls,block" was:"ssl" doc:"TLS for all connections of the daemons"`
 	Credentials    []credentialBlock    `cf:"credential,block" doc:"a principal and its secret, known to the masters"`
 	ACLs           []acl.Block          `cf:"acl,block" doc:"an access control rule for masters and, where it applies to them, agents; rules are tried in order"`
 	Authentication *authenticationBlock `cf:"authentication,block" doc:"who must authenticate"`
@@ -73,7 +73,7 @@ type mastersBlock struct {
 	Flags        providers.Attr[map[string]string]  `cf:"flags" doc:"any other flag of mesos-master"`
 	Rebuild      providers.Attr[bool]               `cf:"rebuild_registry" doc:"allow rebuilding the registry when a single master becomes one of several; agents and tasks stay, and weights, quotas and the maintenance schedule are restored"`
 	masterParts
-	Environment providers.Attr[map[string]string] `cf:"environment" doc:"environment variables of mesos-master: LIBPROCESS_…, GLOG_v, and MESOS_… for flags that aren't set in flags"`
+	Environment providers.Attr[map[string]string] `cf:"env" was:"environment" doc:"environment variables of mesos-master: LIBPROCESS_…, GLOG_v, and MESOS_… for flags that aren't set in flags"`
 }
 
 type agentsBlock struct {
@@ -97,7 +97,7 @@ type agentsBlock struct {
 	Flags          providers.Attr[map[string]string]    `cf:"flags" doc:"any other flag of mesos-agent"`
 	agentParts
 	companions  []string                          // isolators that were added
-	Environment providers.Attr[map[string]string] `cf:"environment" doc:"environment variables of mesos-agent: LIBPROCESS_…, GLOG_v, and MESOS_… for flags that aren't set in flags"`
+	Environment providers.Attr[map[string]string] `cf:"env" was:"environment" doc:"environment variables of mesos-agent: LIBPROCESS_…, GLOG_v, and MESOS_… for flags that aren't set in flags"`
 }
 
 func (a *agentsBlock) isolation() isolators.Agents {

@@ -195,7 +195,7 @@ func (s *settling) executors() {
 	flag.Value = operator.Compact(env)
 	s.joined[executorVariables] = flag
 	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set {
-		s.note("executors use TLS as the user of their task, but only root can read the key: tasks of other users end at once unless key_group in the ssl block names one of their groups")
+		s.note("executors use TLS as the user of their task, but only root can read the key: tasks of other users end at once unless key_group in the tls block names one of their groups")
 	}
 }
 
@@ -230,7 +230,7 @@ func (c *Cluster) tlsFiles() []process.NamedFile {
 	return out
 }
 
-// Plain says that nothing declares TLS for the daemons; variables may, without an ssl block.
+// Plain says that nothing declares TLS for the daemons; variables may, without a tls block.
 func (c *Cluster) Plain(d *Daemons) bool {
 	return c.TLS.block == nil && !process.SpeaksTLS(slices.Collect(maps.Keys(d.environment)))
 }

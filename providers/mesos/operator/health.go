@@ -27,7 +27,7 @@ func HealthOf(f plan.Facts, q steps.HTTP) Health {
 	case !ok:
 		return Health{Last: "not asked"}
 	case a.Untrusted:
-		return Health{Hidden: true, Last: a.Error + "; while you replace a certificate, keep both the old and the new one in ca of the ssl block"}
+		return Health{Hidden: true, Last: a.Error + "; while you replace a certificate, keep both the old and the new one in ca of the tls block"}
 	case a.Error != "":
 		return Health{Last: a.Error, Hidden: a.Taken || a.Late}
 	case a.Status == 401 && q.Authorization.IsSet():

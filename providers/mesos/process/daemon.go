@@ -214,7 +214,7 @@ func (s Daemon) refusal(proc steps.ProcessFact) string {
 	if !s.Plain || !SpeaksTLS(proc.Env) {
 		return ""
 	}
-	return fmt.Sprintf("%s runs with TLS, but the ssl block was removed. TLS-only and plaintext daemons can't talk to each other, so switching TLS off takes a pass in which daemons accept both, and that pass needs the certificates. Keep the block with enabled = false, apply, then remove it.", s.Service.Name)
+	return fmt.Sprintf("%s runs with TLS, but the tls block was removed. TLS-only and plaintext daemons can't talk to each other, so switching TLS off takes a pass in which daemons accept both, and that pass needs the certificates. Keep the block with enabled = false, apply, then remove it.", s.Service.Name)
 }
 
 // SwitchesOn returns the first of some switches that is declared to be on and isn't yet, "" for

@@ -32,9 +32,9 @@ func (s *TrustStore) problem(f plan.Facts) string {
 			return ""
 		}
 		reason, _, _ = strings.Cut(reason, "\n")
-		why = fmt.Sprintf("This host's trust store doesn't verify the certificate of the ssl block (%s).", strings.TrimSpace(reason))
+		why = fmt.Sprintf("This host's trust store doesn't verify the certificate of the tls block (%s).", strings.TrimSpace(reason))
 	}
-	return why + " The daemons verify each other's certificate, so they couldn't connect. Set ca in the ssl block to the certificate of the authority that signed it, or to the certificate itself if it is self-signed."
+	return why + " The daemons verify each other's certificate, so they couldn't connect. Set ca in the tls block to the certificate of the authority that signed it, or to the certificate itself if it is self-signed."
 }
 
 // verifyText checks a certificate, with its chain, against the trust store of a host.
@@ -60,7 +60,7 @@ func (w *WithoutTLS) problem(in plan.Input) string {
 	if out, ok := w.Ask.In(in.Facts); !ok || strings.TrimSpace(string(out.Stdout)) != "plain" {
 		return ""
 	}
-	return "The Mesos on this host was built without TLS (--enable-ssl): its daemons ignore the ssl block and can't talk to TLS-only daemons. Install a build with TLS from another package_source, or remove the ssl block."
+	return "The Mesos on this host was built without TLS (--enable-ssl): its daemons ignore the tls block and can't talk to TLS-only daemons. Install a build with TLS from another package_source, or remove the tls block."
 }
 
 // plainText prints "plain" for programs that certainly have no TLS. From 1.3 on, agents have the

@@ -30,7 +30,7 @@ var libprocessVariables = map[string]string{"LIBPROCESS_IP": "addresses of the m
 
 // checkEnvironment checks the variables of a role. A flag may be given as MESOS_NAME, but the flag
 // itself overrides that, and Mesos ignores variables with unknown flag names (stout flags loader).
-// tls are the variables that the ssl block sets.
+// tls are the variables that the tls block sets.
 func checkEnvironment(d Daemon, given providers.Attr[map[string]string], tls []string, v *version.Version) diag.List {
 	var ds diag.List
 	for _, k := range slices.Sorted(maps.Keys(given.V)) {
@@ -62,7 +62,7 @@ func writtenAs(name string, tls []string) string {
 	}
 	for _, s := range tls {
 		if strings.TrimPrefix(s, "LIBPROCESS_") == strings.TrimPrefix(name, "LIBPROCESS_") {
-			return "the ssl block"
+			return "the tls block"
 		}
 	}
 	return ""

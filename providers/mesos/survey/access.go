@@ -193,7 +193,7 @@ func (c *running) authentication(b *providers.Body, known []credential) {
 	b.Block("authentication", a)
 }
 
-// ofBlock are the variables of TLS that become arguments of the ssl block. Others stay in environment.
+// ofBlock are the variables of TLS that become arguments of the tls block. Others stay in environment.
 var ofBlock = []string{"ENABLED", "SUPPORT_DOWNGRADE", "CERT_FILE", "KEY_FILE", "CA_FILE",
 	"VERIFY_CERT", "VERIFY_SERVER_CERT", "REQUIRE_CERT", "REQUIRE_CLIENT_CERT"}
 
@@ -239,7 +239,7 @@ func (c *running) tls(b *providers.Body) {
 	for _, d := range c.all() {
 		if d.file(d.env[prefix+"CERT_FILE"]) != certificate {
 			d.note("has another certificate than " + first.host + ", and gets that one at its next restart: " +
-				"an ssl block has one certificate for all hosts")
+				"a tls block has one certificate for all hosts")
 		}
 		tls, ours := map[string]string{}, ""
 		if text := content(d.facts, process.DefaultsPath); strings.HasPrefix(text, process.MadeHere) {
@@ -253,10 +253,10 @@ func (c *running) tls(b *providers.Body) {
 		}
 		d.executors(tls)
 	}
-	b.Block("ssl", s)
+	b.Block("tls", s)
 }
 
-// executors removes variables from those that agents give to executors, because the ssl block sets
+// executors removes variables from those that agents give to executors, because the tls block sets
 // them.
 func (d *liveDaemon) executors(given map[string]string) {
 	const flag = "executor_environment_variables"

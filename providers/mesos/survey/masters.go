@@ -47,7 +47,7 @@ func (d *liveDaemon) plainly(b *providers.Body) {
 	if d.foreign() {
 		b.SetText("service", d.service, "")
 	}
-	for name, values := range map[string]map[string]string{"flags": d.flags, "environment": d.env} {
+	for name, values := range map[string]map[string]string{"flags": d.flags, "env": d.env} {
 		b.SetMap(name, values, d.host+":the process of "+d.service)
 	}
 }

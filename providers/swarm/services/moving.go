@@ -98,7 +98,7 @@ const needsLabels = "Give the nodes this label, with labels in the swarm block."
 var takes = map[app.Feature]app.Equal{
 	app.NoImage: impossible("Swarm runs only containers. Name an image with the programs that it uses: in image, " +
 		"in base_image of the swarm's block, or with -base-image."),
-	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "directory"},
+	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "workdir"},
 	app.Containers: impossible("A task on Swarm is one container. Declare an app for each container, or put " +
 		"the programs into one image."),
 	app.CPUShare:    {},
@@ -125,7 +125,7 @@ var takes = map[app.Feature]app.Equal{
 		"reserve them with spec."),
 	app.Fetch:         {For: takeFiles},
 	app.RegistryLogin: {For: takeLogin},
-	app.Directory:     {Argument: "directory"},
+	app.Directory:     {Argument: "workdir"},
 	app.HostNetwork:   {For: takeHostNetwork},
 	app.OwnAddress: impossible("It uses HOST, which is the node on Swarm. The task can't listen on that address, and " +
 		"others don't reach it at $HOST:$PORT0. Listen on 0.0.0.0, or give its ports a fixed number with host."),

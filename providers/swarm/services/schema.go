@@ -45,7 +45,7 @@ type Block struct {
 
 	Entrypoint      words                     `cf:"entrypoint" api:"C.Command" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
 	User            word                      `cf:"user" api:"C.User" doc:"user, or user:group, of the tasks"`
-	Directory       word                      `cf:"directory" api:"C.Dir" doc:"working directory"`
+	Directory       word                      `cf:"workdir" was:"directory" api:"C.Dir" doc:"working directory"`
 	Fetch           providers.Attr[app.Files] `cf:"fetch" doc:"files that a task puts into $MESOS_SANDBOX before its command starts: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
 	Hostname        word                      `cf:"hostname" api:"C.Hostname" doc:"host name in the container; may be a template"`
 	Env             pairs                     `cf:"env" doc:"variables whose values are Swarm's templates, such as { SLOT = \"{{.Task.Slot}}\" }"`
