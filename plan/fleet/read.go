@@ -228,8 +228,8 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			if o.AllowUnreachable || r.Beside[n] {
 				sev = diag.Warning
 			}
-			detail := fmt.Sprintf("Host %s: %s What would change there is unknown, and the host counts as down. "+
-				"Plan without it with -allow-unreachable, or plan only other hosts with -limit.", n, reason)
+			detail := fmt.Sprintf("Host %s: %s\n\nWhat would change there is unknown, and the host counts as down.%s",
+				n, reason, waysAround(o))
 			summary := "Host could not be read"
 			switch {
 			case d.APIs[n] != nil:
@@ -280,6 +280,18 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 func timedOut(err error) bool {
 	_, unreachable := errors.AsType[*plan.UnreachableError](err)
 	return !unreachable && errors.Is(err, context.DeadlineExceeded)
+}
+
+// waysAround names the flags that plan without an unreachable host. drain and undrain have none: they are about
+// that host.
+func waysAround(o plan.Options) string {
+	switch {
+	case o.Drain != nil || o.AllowUnreachable:
+		return ""
+	case o.Partial():
+		return " Plan without it with -allow-unreachable."
+	}
+	return " Plan without it with -allow-unreachable, or plan only other hosts with -limit."
 }
 
 // ReasonOf says in a sentence why a lane is unreachable.

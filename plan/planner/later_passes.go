@@ -20,7 +20,8 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 	var ds diag.List
 	said := map[string]bool{}
 	for _, pass := range later {
-		rs, _ := depend.Select(p.Options, plan.AssignReachableLanes(pass.Resources, p.Read.Planned))
+		rs := plan.AssignReachableLanes(pass.Resources, p.Read.Planned)
+		rs = depend.SelectBeside(p.Options, p.Desired.Resources, rs)
 		ds = append(ds, p.Read.ReadMore(ctx, rs)...)
 		now := *p.Desired
 		now.Resources, now.Groups = pass.Resources, pass.Groups

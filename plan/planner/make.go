@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
@@ -88,10 +87,9 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	ds := append(diag.List(nil), d.Checks...)
 	kept, unknown := depend.Select(o, d.Resources)
 	if len(unknown) > 0 {
-		return p, append(ds, diag.Diagnostic{Summary: "Nothing matches a target or limit",
-			Detail: fmt.Sprintf("No resource has this address and no host has this name: %s. "+
-				"plan -expand lists all addresses.", strings.Join(unknown, ", "))})
+		return p, append(ds, depend.Unmatched(o, d.Resources, unknown))
 	}
+	ds = append(ds, depend.AlsoExcluded(o, d.Resources)...)
 	if c := depend.New(kept).Cycle(); c != nil {
 		return p, append(ds, c...)
 	}

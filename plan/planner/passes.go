@@ -71,7 +71,7 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 		}
 	}
 	p.Desired = &now
-	extra, _ = depend.Select(p.Options, extra)
+	extra = depend.SelectBeside(p.Options, d.Resources, extra)
 	kept = append(withOthers(replaced(kept, instead, held), others), extra...)
 	return kept, append(ds, p.Read.ReadMore(ctx, kept)...)
 }

@@ -85,9 +85,10 @@ of its creation, and clusterform's own files. What existed before clusterform
 stays. If something outside the configuration still uses what would be removed,
 destroy names it and needs -allow=in-use.
 
-With -target, it removes the target and everything that depends on it. destroy
-removes all members of a group at once; to remove them one by one, remove their
-hosts from the configuration and apply it.`,
+With -target, it removes the target and everything that depends on it. With
+-target='!ADDRESS', that block stays, and everything that it needs. destroy removes
+all members of a group at once; to remove them one by one, remove their hosts from
+the configuration and apply it.`,
 		Example: `  clusterform plan -destroy      look first
   clusterform destroy`}
 	f.planFlags.register(c.Flags())

@@ -20,10 +20,10 @@ import (
 
 func (a *app) appCommand() *cobra.Command {
 	return a.parentOf("app",
-		"Operations on apps: list, logs, exec, restart, scale, rollback, check-move, export, rewrite",
+		"Lists, restarts and scales apps, shows their logs, and prepares their move",
 		`Operations on the apps of the configuration of this directory (or of -chdir). NAME is
-the label of an app block, with the key of its instance if it has several, or the
-app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestart(), a.appScale(), a.appRollback(),
+the address of an app as plans show it, such as app.web or app.web["eu"]. You can leave
+out "app.", or give the app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestart(), a.appScale(), a.appRollback(),
 		a.appCheckMove(), a.appExport(), a.appRewrite())
 }
 
@@ -146,6 +146,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 	l.register(c.Flags())
 	registerForce(c.Flags(), &force)
 	consent.registerAllow(c.Flags())
+	registerUnreachable(c.Flags(), &consent.allowUnreachable)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.AppNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		act, ds := of(args)
@@ -153,7 +154,8 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 			return a.fail(ds)
 		}
 		return a.with(ctx, f, ".", "apply", func(s *session) int {
-			o := plan.Options{Parallelism: f.parallelism, Force: force, Allow: consent.allow}
+			o := plan.Options{Parallelism: f.parallelism, Force: force, Allow: consent.allow,
+				AllowUnreachable: consent.allowUnreachable}
 			return exitCode(s.Act(s.ctx, args[0], act, o, a.how(f, l)))
 		})
 	})

@@ -39,7 +39,7 @@ other configurations. An interrupted run continues.`,
 	f.register(c.Flags())
 	c.Flags().StringVar(&o.File, "out", "clusterform.bundle", "write or extend `FILE`")
 	c.Flags().StringArrayVar(&o.Systems, "os", nil, "what hosts run: `[HOSTS=]DISTRIBUTION:RELEASE[/ARCHITECTURE]`, for example debian:12; can be repeated, and the last one that names a host counts")
-	c.Flags().StringArrayVar(&o.Plan.Targets, "target", nil, "only the block, instance or resource with this `ADDRESS`, and what it needs; can be repeated")
+	registerTarget(c.Flags(), &o.Plan.Targets)
 	c.Flags().StringSliceVar(&o.Plan.Limit, "limit", nil, "only these `HOSTS`, names separated by commas; !NAME leaves one out")
 	c.Flags().StringSliceVar((*[]string)(&o.Near), "near", nil, "leave out what is on these `SERVERS`, names separated by commas: hosts reach them without internet access")
 	c.Flags().StringVar(&check, "check", "", "verify `FILE` and list what it contains, without making a bundle")

@@ -119,14 +119,17 @@ func (a *app) remark(text string) { a.err.Println(text) }
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "clusterform",
-		Short: "Turns HCL files into running Apache Mesos platforms",
-		Long: `clusterform turns a directory of HCL files into a running Apache Mesos platform
-over SSH. plan reads the hosts and shows what would change, in which order and
-at what risk; apply does exactly that.`,
+		Short: "Makes clusters, their apps and minimal images from HCL files",
+		Long: `clusterform makes clusters and minimal container images from a directory of HCL files.
+It installs, adopts, upgrades and backs up Apache Mesos, Docker Swarm and Kubernetes over
+SSH, runs apps and jobs on them, and moves those from Mesos to the other two. plan reads
+the hosts and shows what would change, and in which order; apply does exactly that.`,
 		Example: `  clusterform init -from=quickstart try             start from an example
   clusterform adopt -host='m[1-3]' -host=a1 prod    start from a running cluster
   clusterform plan prod                             show what would change
-  clusterform apply prod                            change it`,
+  clusterform apply prod                            change it
+  clusterform -chdir=prod image build               build and test its images`,
+		Annotations:       map[string]string{},
 		Args:              cobra.ArbitraryArgs,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
@@ -149,18 +152,22 @@ at what risk; apply does exactly that.`,
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Hosts", []*cobra.Command{a.planCommand(), a.applyCommand(), a.driftCommand(), a.destroyCommand(),
-			a.statusCommand(), a.doctorCommand(), a.historyCommand(), a.sshCommand(), a.execCommand(),
-			a.patchCommand(), a.rebootCommand(), a.drainCommand(), a.undrainCommand(),
-			a.outputCommand(), a.showCommand(), a.lockCommand(), a.verifyCommand(), a.mesosCommand(),
-			a.appCommand(), a.jobCommand(), a.imageCommand(), a.adoptCommand(),
-			a.backupCommand(), a.restoreCommand()}},
-		{"Configuration", []*cobra.Command{a.initCommand(), a.validateCommand(), a.fmtCommand(), a.testCommand(), a.bundleCommand(), a.consoleCommand(), a.graphCommand(), a.lspCommand()}},
-		{"Other", []*cobra.Command{a.labCommand(), a.schemaCommand(), a.versionCommand(), a.completionCommand()}},
+		{"Every day", []*cobra.Command{a.planCommand(), a.applyCommand(), a.statusCommand(), a.validateCommand(),
+			a.appCommand(), a.jobCommand(), a.imageCommand()}},
+		{"Getting started", []*cobra.Command{a.initCommand(), a.adoptCommand(), a.labCommand()}},
+		{"Inspecting", []*cobra.Command{a.doctorCommand(), a.driftCommand(), a.historyCommand(), a.outputCommand(),
+			a.showCommand(), a.verifyCommand(), a.sshCommand()}},
+		{"Maintenance", []*cobra.Command{a.patchCommand(), a.rebootCommand(), a.drainCommand(), a.undrainCommand(),
+			a.execCommand(), a.backupCommand(), a.restoreCommand(), a.lockCommand(), a.mesosCommand(),
+			a.destroyCommand()}},
+		{"Configuration", []*cobra.Command{a.fmtCommand(), a.testCommand(), a.consoleCommand(), a.graphCommand(),
+			a.bundleCommand()}},
+		{"Other", []*cobra.Command{a.schemaCommand(), a.lspCommand(), a.completionCommand(), a.versionCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {
 			c.GroupID = g.title
+			root.Annotations[g.title] += " " + c.Name() // cobra keeps only the order of the alphabet
 		}
 		root.AddCommand(g.commands...)
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -90,6 +92,31 @@ func listed(words func() []string) cobra.CompletionFunc {
 	}
 }
 
+// negatable completes one word, which may begin with an exclamation mark.
+func negatable(words func() []string) cobra.CompletionFunc {
+	return func(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+		list := words()
+		if strings.HasPrefix(begun, "!") {
+			list = prefixed("!", list)
+		}
+		return startingWith(list, begun), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// consents completes the last entry of -allow: a danger, or after its colon an address.
+func (a *app) consents(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	at := strings.LastIndexAny(begun, ",:") + 1
+	words := plan.Dangers()
+	if strings.HasSuffix(begun[:at], ":") {
+		words = a.words(addresses)
+	}
+	return startingWith(prefixed(begun[:at], words), begun), cobra.ShellCompDirectiveNoFileComp
+}
+
+func prefixed(prefix string, words []string) []string {
+	return providers.Map(words, func(w string) string { return prefix + w })
+}
+
 func startingWith(words []string, begun string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return !strings.HasPrefix(w, begun) })
 }
@@ -99,7 +126,8 @@ func (a *app) flagCompletions() map[string]cobra.CompletionFunc {
 	hosts := listed(func() []string { return a.words(hostNames) })
 	return map[string]cobra.CompletionFunc{
 		"limit":  hosts,
-		"target": completions(func() []string { return a.words(addresses) }),
+		"target": negatable(func() []string { return a.words(addresses) }),
+		"allow":  a.consents,
 		"from":   completions(examples.Names),
 		"os":     completions(collect.Systems),
 		"filter": completions(tests),

@@ -41,11 +41,13 @@ func helpText(c *cobra.Command) string {
 	return b.String()
 }
 
-// commands lists what is below a command, by group where there are groups.
+// commands lists what is below a command. Where there are groups, an annotation gives the order in each.
 func commands(b *strings.Builder, c *cobra.Command) {
 	list := func(title, group string) {
 		fmt.Fprintf(b, "\n%s:\n", title)
-		for _, s := range c.Commands() {
+		order := strings.Fields(c.Annotations[group])
+		inOrder := func(x, y *cobra.Command) int { return slices.Index(order, x.Name()) - slices.Index(order, y.Name()) }
+		for _, s := range slices.SortedStableFunc(slices.Values(c.Commands()), inOrder) {
 			if s.IsAvailableCommand() && s.GroupID == group {
 				fmt.Fprintf(b, "  %-12s %s\n", s.Name(), s.Short)
 			}

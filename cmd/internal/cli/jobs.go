@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) jobCommand() *cobra.Command {
-	return a.parentOf("job", "Operations on jobs: list, run, history, logs, stop", `Operations on the jobs of the configuration of this directory (or of -chdir). NAME is
+	return a.parentOf("job", "Lists, starts and stops jobs, and shows their runs and logs", `Operations on the jobs of the configuration of this directory (or of -chdir). NAME is
 the label of a job block, with the key of its instance if it has several, or the
 job's name on its platform.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs(), a.jobStop())
 }

@@ -70,11 +70,20 @@ type planFlags struct {
 
 func (p *planFlags) register(f *pflag.FlagSet) {
 	p.hostFlags.register(f)
-	f.StringArrayVar(&p.targets, "target", nil, "only the block, instance or resource with this `ADDRESS`, and what it needs; can be repeated")
+	registerTarget(f, &p.targets)
 	registerLimit(f, &p.limit)
 	f.BoolVar(&p.expand, "expand", false, "show every resource with its operations")
 	f.StringSliceVar(&p.forget, "forget", nil, "forget these `HOSTS`, which are no longer declared and gone permanently")
-	f.BoolVar(&p.allowUnreachable, "allow-unreachable", false, "continue without unreachable hosts; groups count them as down")
+	registerUnreachable(f, &p.allowUnreachable)
+}
+
+func registerTarget(f *pflag.FlagSet, targets *[]string) {
+	f.StringArrayVar(targets, "target", nil, "only the block, instance or resource with this `ADDRESS`, and what it "+
+		"needs; !ADDRESS leaves one out, and what needs it; can be repeated")
+}
+
+func registerUnreachable(f *pflag.FlagSet, allow *bool) {
+	f.BoolVar(allow, "allow-unreachable", false, "continue without unreachable hosts; groups count them as down")
 }
 
 func registerLimit(f *pflag.FlagSet, limit *[]string) {
@@ -83,6 +92,9 @@ func registerLimit(f *pflag.FlagSet, limit *[]string) {
 
 // accept adds dangers, as -allow names them.
 func (p *planFlags) accept(text string) error {
+	if slices.Contains(strings.Split(text, ","), "unreachable") {
+		return problem("Invalid flag value", "To continue without unreachable hosts, the flag is -allow-unreachable.")
+	}
 	words, err := plan.SplitConsents(text)
 	if err != nil {
 		return problem("Invalid flag value", "%s.", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -68,7 +69,7 @@ func flagProblem(c *cobra.Command, err error) diag.Diagnostic {
 			name = s
 		}
 		d := diag.Diagnostic{Summary: "Unknown flag", Detail: path + " has no flag -" + name + "."}
-		if near := diag.Suggest(name, flagNames(c)); near != "" {
+		if near := diag.Suggest(name, flagForms(c)); near != "" {
 			d.Detail += " Did you mean -" + near + "?"
 		}
 		d.Detail += hint
@@ -104,11 +105,15 @@ func (b bounded) Set(text string) error {
 	return b.Value.Set(text)
 }
 
-func flagNames(c *cobra.Command) []string {
+// flagForms returns the names of the flags of a command, and -allow with each of its values.
+func flagForms(c *cobra.Command) []string {
 	var names []string
 	add := func(f *pflag.Flag) { names = append(names, f.Name) }
 	c.Flags().VisitAll(add)
 	c.InheritedFlags().VisitAll(add)
+	if c.Flags().Lookup("allow") != nil {
+		names = append(names, prefixed("allow=", plan.Dangers())...)
+	}
 	return names
 }
 

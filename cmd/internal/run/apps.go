@@ -119,6 +119,11 @@ func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o
 	o.Targets, o.Events = []string{string(r.Addr)}, s.view.Event
 	p, ds := planner.Make(ctx, &desired, s.lanes, o)
 	defer p.Release()
+	if err := p.Read.Errs[r.Lane]; err != nil { // no flag can do without the platform
+		ds = Ended(ctx, diag.List{HostProblem(r.Lane, err)})
+		s.view.Diagnostics(ds)
+		return ds
+	}
 	ds = Ended(ctx, ds)
 	s.show(p, ds, view.PlanOptions{Expand: how.Expand})
 	if ds.HasErrors() || p.NothingToDo() {
