@@ -45,7 +45,7 @@ func UsualAttribute(s setting.Setting) (_ Attribute, ok bool) {
 	case s.Kind == setting.OfJava:
 		return Attribute{Name: "java_options " + s.Name}, true
 	case s.Kind == setting.OfEnv:
-		return Attribute{Name: "environment." + s.Name}, true
+		return Attribute{Name: "env." + s.Name}, true
 	case s.Kind == setting.OfProgram:
 		return Attribute{Name: "flags." + strings.TrimPrefix(s.Name, "--")}, true
 	}

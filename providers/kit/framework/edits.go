@@ -8,7 +8,7 @@ import (
 // attributes are those of the blocks, by the flags that they become.
 var attributes = map[string]string{"--mesos_role": "role", "--http_port": "http_port", "--https_port": "tls.port",
 	"--hostname": "hostnames", "LIBPROCESS_IP": "addresses", "--logging_level": "logging_level",
-	"--http_credentials": "basic_auth", "--mesos_authentication_principal": "principal",
+	"--http_credentials": "login", "--mesos_authentication_principal": "principal",
 	"--failover_timeout": "failover_timeout", "--master": "master", "--zk": "zookeeper", libraryVariable: "libmesos"}
 
 func attributeOf(s setting.Setting) (daemon.Attribute, bool) {

@@ -92,7 +92,7 @@ marathon "main" {
   heap       = "256MB"
   flags      = { enable_features = "task_killing" }
 
-  basic_auth {
+  login {
     user     = "ops"
     password = var.secrets.api
   }
@@ -109,7 +109,7 @@ proxy "edge" {
   on        = host.m["m1"]
   platforms = [marathon.main]
 
-  https {
+  tls {
     certificates = { site = sensitive(file("site.pem")) }
   }
 }
