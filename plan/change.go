@@ -99,12 +99,18 @@ type Delta struct {
 	Hidden bool `json:"-"`
 	// Effect: this isn't a difference but a consequence of the change, such as a restart.
 	Effect bool `json:"-"`
+	// Masked has the texts of a secret delta without their secrets, if these can be told from the rest. No digest
+	// covers them, and they are never stored.
+	Masked struct{ Before, After string } `json:"-"`
 }
 
 // Shown returns the delta as the person who makes the plan may see it.
 func (d Delta) Shown() Delta {
 	if d.Hidden {
 		return Delta{Field: d.Field, Secret: true}
+	}
+	if m := d.Masked; m.Before != m.After {
+		return Delta{Field: d.Field, Before: m.Before, After: m.After, Closed: true}
 	}
 	return d
 }
@@ -166,6 +172,8 @@ type Change struct {
 	// Notes are things worth knowing that are not part of the change: an
 	// unknown entry in an exclusive directory, an unhealthy service.
 	Notes []string
+	// NoteFinders add further notes once all changes are decided.
+	NoteFinders []NoteFinder
 	// Refusal rejects the plan; nil if nothing does.
 	Refusal *Refusal
 	// Wants are queries, by lane, that only follow from other facts. The planner reads them and repeats the diff.

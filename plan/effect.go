@@ -43,9 +43,10 @@ const (
 	Shares       EffectKind = "shares"        // data gets a second writer
 	Drops        EffectKind = "drops"         // a setting that the configuration lacks no longer applies
 	Keeps        EffectKind = "keeps"         // a setting still applies, although its declaration has changed
-	Opens        EffectKind = "opens"         // an address begins to answer
+	Opens        EffectKind = "opens"         // an address begins to answer, or admits further clients
 	Closes       EffectKind = "closes"        // an address no longer answers
 	Exposes      EffectKind = "exposes"       // an address loses the protection that Detail names
+	Protects     EffectKind = "protects"      // an address gets the protection that Detail names
 	Breaks       EffectKind = "breaks"        // an object refers to something that is no longer there
 	TakesOver    EffectKind = "takes over"    // an object of another tool or configuration becomes ours
 	Stops        EffectKind = "stops"         // an app or a job ends
@@ -76,6 +77,11 @@ type EffectFinder interface {
 	// read, its last result counts as Assumed, and the plan notes the hosts that didn't answer. If a loss is
 	// likely without them, it must return an effect that needs consent.
 	Effects(q *Inquiry, lane string) []Effect
+}
+
+// NoteFinder is like an EffectFinder, for notes that depend on other changes of the plan or on costly facts.
+type NoteFinder interface {
+	Notes(q *Inquiry, lane string) []string
 }
 
 // JointEffects is like an EffectFinder, for effects that no change has alone: what a proxy serves follows

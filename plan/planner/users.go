@@ -21,7 +21,7 @@ import (
 func (p *Plan) inquire(ctx context.Context) diag.List {
 	var ending []*Item
 	for _, it := range p.Items {
-		if it.Change.IsChange() && len(it.Change.Ends)+len(it.Change.Finders) > 0 {
+		if it.Change.IsChange() && len(it.Change.Ends)+len(it.Change.Finders)+len(it.Change.NoteFinders) > 0 {
 			ending = append(ending, it)
 		}
 	}
@@ -37,7 +37,7 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 	}
 	var ds diag.List
 	fates, tried := p.fates(), map[string]bool{}
-	users, unknown := map[*Item][]plan.User{}, map[*Item][]string{}
+	users, notes := map[*Item][]plan.User{}, map[*Item][]string{}
 	effects := map[*Item][]plan.Effect{}
 	var joint map[string][]plan.Effect
 	var jointMissed map[string]map[string]string
@@ -49,9 +49,12 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		joint, jointMissed = p.jointEffects(q)
 		for _, it := range ending {
 			it.silent, it.usersUnread = nil, false
-			users[it], unknown[it] = p.users(q, it)
+			users[it], notes[it] = p.users(q, it)
 			found, unread := p.watchEffects(q, it)
-			effects[it], unknown[it] = found, append(unknown[it], p.unchecked(unread)...)
+			effects[it], notes[it] = found, append(notes[it], p.unchecked(unread)...)
+			for _, finder := range it.Change.NoteFinders {
+				notes[it] = append(notes[it], finder.Notes(q, it.Lane)...)
+			}
 		}
 		if more := untried(q, tried, p.Read.Answered); len(more) > 0 {
 			ds = append(ds, p.Read.ReadAlso(ctx, more)...)
@@ -65,7 +68,7 @@ func (p *Plan) inquire(ctx context.Context) diag.List {
 		p.peekInto(ctx, peeked, more)
 	}
 	for _, it := range ending {
-		it.Change.Notes = slices.Concat(it.Change.Notes, unknown[it])
+		it.Change.Notes = slices.Concat(it.Change.Notes, notes[it])
 		it.Change.Effects = slices.Concat(it.Change.Effects, effects[it])
 		fates.name(it, users[it])
 	}
