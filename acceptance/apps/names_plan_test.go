@@ -133,7 +133,7 @@ func TestNameEffects(t *testing.T) {
 	for _, c := range [][3]string{
 		{proxyOf(both, "") + appWithPort("a", "", ""), one("", ""), "opens a.marathon.mesos, opens port 53"},
 		{edge, proxyOf(both, ""), "closes port 53!"},
-		{edge, strings.Replace(edge, "/24", "/8", 1), "exposes port 53!"},
+		{edge, strings.Replace(edge, "/24", "/8", 1), "opens port 53"},
 		{one("", ""), edge, "closes a.marathon.mesos"},
 		{one("", ""), one("", `name = "b"`), "closes a.marathon.mesos!, opens b.marathon.mesos"},
 		{one("", ""), one("", "name = \"b\"\ndns_name = \"a\""), ""},

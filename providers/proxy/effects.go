@@ -162,8 +162,8 @@ func rebound(port, before, after string) (out []plan.Effect) {
 
 var protectionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 	When: "An address of a proxy loses a login, allowed networks, a redirect to HTTPS, HSTS, TLS or its bind " +
-		"address, even if only until the routes change after all apps. Wider `networks` count, also those of the " +
-		"`dns` block.",
+		"address, even if only until the routes change after all apps. `networks` are lost if they admit every " +
+		"client, or further ones that the edit doesn't name.",
 	Unchecked: "your own lines for HAProxy"}
 
 func exposure(object string, lost []string) plan.Effect {
@@ -172,7 +172,7 @@ func exposure(object string, lost []string) plan.Effect {
 }
 
 var (
-	protectionGained = plan.Rule{Kind: plan.Closes,
+	protectionGained = plan.Rule{Kind: plan.Protects,
 		When: "An address gets a protection or another login, so that it refuses some requests."}
 	servicePortGetsLogin = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
 		When: "A service port that has ignored the login of its virtual hosts begins to ask for it."}
@@ -201,8 +201,16 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 		}
 		return out
 	}
+	if added := before.added(after); f.typed(added, address, before, after) {
+		out = append(out, admitting(object, added, before, after))
+		before.Allow = slices.Concat(before.Allow, added)
+	}
 	if lost := before.beyond(after); lost != nil {
-		out = append(out, exposure(object, lost))
+		e := exposure(object, lost)
+		if added := before.added(after); added != nil {
+			e.Detail += ", and admits " + strings.Join(added, ", ")
+		}
+		out = append(out, e)
 	} else if early := f.between.at(address); early.answers() && before.beyond(early) != nil {
 		e := exposure(object, before.beyond(early))
 		e.Detail += ", until the routes change after all apps"
@@ -212,15 +220,10 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 	if isPort(address) && after.TCP && !before.TCP {
 		out = append(out, f.withoutHTTP(object, before))
 	}
-	gained := after.beyond(before)
-	if len(before.logins) == len(after.logins) && !slices.Equal(before.logins, after.logins) {
-		gained = append(gained, "another login")
-	}
-	if gained != nil {
-		detail := "only to some requests: it gets " + strings.Join(gained, ", ")
+	if detail := gains(before, after); detail != "" {
 		e := protectionGained.On(object, detail, "")
 		if isPort(address) && before.Login != nil && before.logins == nil && after.logins != nil {
-			e = servicePortGetsLogin.On(object, detail,
+			e = servicePortGetsLogin.On(object, "to callers without a login; "+detail,
 				"To keep a service port open for its callers, set listen_without_login in the route block.")
 		}
 		out = append(append(out, e), f.protectedLate(address, after)...)

@@ -34,12 +34,14 @@ func (f *forecast) nameServer() []plan.Effect {
 		return []plan.Effect{e}
 	}
 	old, next := access{Route: table.Route{Allow: before.Networks}}, access{Route: table.Route{Allow: after.Networks}}
-	if lost := old.beyond(next); lost != nil {
+	if added := old.added(next); added != nil && !f.q.Rollback {
+		return []plan.Effect{admitting(object, added, old, next)}
+	} else if lost := old.beyond(next); lost != nil {
 		e := exposure(object, lost)
 		e.Remedy = "Check that all clients in the new networks are yours."
 		return []plan.Effect{e}
-	} else if gained := next.beyond(old); gained != nil {
-		return []plan.Effect{protectionGained.On(object, "only to some clients: it gets "+gained[0], "")}
+	} else if detail := gains(old, next); detail != "" {
+		return []plan.Effect{protectionGained.On(object, detail, "")}
 	}
 	return nil
 }

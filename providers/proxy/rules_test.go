@@ -122,10 +122,10 @@ func TestSituationsAndTheirConsent(t *testing.T) {
 		want          string
 	}{
 		"a new proxy": {after: edge(open), want: "opens port 80; opens http://shop/"},
-		"a new login": {before: edge(open), after: edge(guarded), want: "closes http://shop/"},
+		"a new login": {before: edge(open), after: edge(guarded), want: "protects http://shop/"},
 		"a new login and a new version": {edge(open), edge(guarded), func(f *forecast) {
 			f.change(plan.Update, func(c *appChange) { c.NewVersion = true })
-		}, "closes http://shop/; opens the new version of /shop at http://shop/"},
+		}, "protects http://shop/; opens the new version of /shop at http://shop/"},
 		"a login on a service port": {before: edge(port(table.Route{Hosts: shop, Login: shopLogin, OpenPort: true})),
 			after: edge(port(table.Route{Hosts: shop, Login: shopLogin})), want: "closes port 7000 access"},
 		"another balancer": {before: edge(limited), after: edge(limited).with(trusting),
@@ -159,7 +159,8 @@ func TestSituationsAndTheirConsent(t *testing.T) {
 		}, "opens a service port of /shop access"},
 		"a new name server": {before: edge(nil), after: named, want: "opens port 53"},
 		"no name server":    {before: named, after: edge(nil), want: "closes port 53 access"},
-		"more clients":      {before: named, after: named.with(answering("0.0.0.0/1")), want: "exposes port 53 access"},
+		"more clients":      {before: named, after: named.with(answering("0.0.0.0/1")), want: "opens port 53"},
+		"all clients":       {before: named, after: named.with(answering("0.0.0.0/0")), want: "exposes port 53 access"},
 		"a new name":        {named, named, func(f *forecast) { f.declareNames(db) }, "opens db.m.mesos"},
 		"a removed name": {named, named, func(f *forecast) {
 			f.haveNames(db)

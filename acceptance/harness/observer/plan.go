@@ -77,7 +77,7 @@ func (c change) namesAddress(d Difference) bool {
 	case Access(d.After) == Open:
 		return c.hasEffect(d.Name, "exposes")
 	}
-	return c.hasEffect(d.Name, "closes") || c.isAbout(d.Thing) && len(c.Deltas) > 0
+	return c.hasEffect(d.Name, "protects", "closes") || c.isAbout(d.Thing) && len(c.Deltas) > 0
 }
 
 // namesData accepts a change of exactly that path, or an effect on it or on a directory above it.
