@@ -115,26 +115,32 @@ func (a *Account) part(r *plan.Resource, path string, found func(plan.Facts) set
 	a.parts = append(a.parts, found)
 	other := r.Audit
 	r.Audit = func(in plan.Input, c plan.Change) plan.Audit {
+		var theirs plan.Audit
+		if other != nil {
+			theirs = other(in, c)
+		}
 		if !foreign(in) || len(found(in.Facts)) == 0 {
-			return plan.Audit{}
+			return theirs
 		}
 		audit := a.audit(a.resolved(found(in.Facts), in.Facts), path)
 		audit.Replaced = c.IsChange()
-		if other != nil {
-			audit.Settings = coveredByEither(audit.Settings, other(in, c).Settings)
-		}
+		audit.Secret = audit.Secret || theirs.Secret
+		audit.Settings = coveredByEither(audit.Settings, theirs.Settings)
 		return audit
 	}
 }
 
-// coveredByEither merges two audits of one file.
+// coveredByEither merges two audits of one file. Each daemon may read settings that the other ignores.
 func coveredByEither(mine, theirs []plan.FoundSetting) []plan.FoundSetting {
 	for i, s := range mine {
 		if at := slices.IndexFunc(theirs, func(o plan.FoundSetting) bool { return o.Name == s.Name }); at >= 0 {
 			mine[i].Coverage = max(s.Coverage, theirs[at].Coverage)
 		}
 	}
-	return mine
+	onlyTheirs := slices.DeleteFunc(theirs, func(o plan.FoundSetting) bool {
+		return slices.ContainsFunc(mine, func(s plan.FoundSetting) bool { return s.Name == o.Name })
+	})
+	return append(mine, onlyTheirs...)
 }
 
 // Process accounts for the settings of the running process that aren't in its files. The process

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -86,9 +87,32 @@ func itemsOf(name, value string) (out setting.List, isList bool) {
 	return out, true
 }
 
-// Canonical replaces the variables that set flags by these, and limits by the wrapper's variable.
+// onlyFor has the variables of which the start wrapper makes a flag for one daemon only.
+var onlyFor = map[string]release.Component{"ZK": release.Master, "PORT": release.Master, "CLUSTER": release.Master,
+	"MASTER": release.Agent, "ISOLATION": release.Agent}
+
+// Ignores reports whether a variable is meant for Mesos, and means nothing to a daemon or its start wrapper.
+func Ignores(of release.Component, variable string) bool {
+	switch {
+	case strings.HasPrefix(variable, "MESOS_"):
+		return release.Flags().Flag(of, FlagOf(variable), nil).Name == ""
+	case strings.HasPrefix(variable, "LIBPROCESS_"), strings.HasPrefix(variable, "SSL_"):
+		return release.Flags().Flag(release.Env, variable, nil).Name == ""
+	}
+	reader, isFlag := onlyFor[variable]
+	return isFlag && reader != of
+}
+
+// forOthers matches such variables that executors may inherit, or that OpenSSL reads.
+var forOthers = regexp.MustCompile(`^(MESOS_NATIVE|SSL_CERT)_`)
+
+// Canonical replaces the variables that set flags by these, and limits by the wrapper's variable. It leaves out the
+// variables that nothing reads.
 func Canonical(of release.Component, list setting.List) (out setting.List) {
 	for _, s := range list {
+		if s.Kind == setting.OfEnv && Ignores(of, s.Name) && !forOthers.MatchString(s.Name) {
+			continue
+		}
 		flag := wrapperFlags[s.Name]
 		if strings.HasPrefix(s.Name, "MESOS_") {
 			flag = FlagOf(s.Name)

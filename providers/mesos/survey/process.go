@@ -144,14 +144,13 @@ func (d *liveDaemon) read(p steps.ProcessFact) {
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		value, flag := variables[name], settings.FlagOf(name)
 		row, _ := release.Flags().Lookup(d.of, flag, nil)
-		known, _ := release.Flags().Lookup(release.Env, name, nil)
 		switch isFlag := strings.HasPrefix(name, "MESOS_"); {
 		case isFlag && row.Name != "":
 			if !slices.ContainsFunc(append([]string{row.Name, row.RenamedTo}, row.OldNames...), d.has) {
 				d.flags[row.Name] = value
 			}
 		case slices.Contains(wrapperOnly, name), setting.Inherited(name) && assigned[name] != value:
-		case isFlag, known.Name == "" && ofLibprocess.MatchString(name):
+		case settings.Ignores(d.of, name):
 			d.note("ignores the variable " + name + ", which isn't declared here")
 		case strings.Contains(value, "\n") || !variableName.MatchString(name):
 			d.note("has the variable " + name + ", which can't be declared: its name or value isn't plain")
@@ -173,10 +172,7 @@ func (d *liveDaemon) read(p steps.ProcessFact) {
 	}
 }
 
-var (
-	ofLibprocess = regexp.MustCompile(`^(LIBPROCESS|SSL)_`)
-	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
-)
+var variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 // endpoint asks the daemon itself, as a principal that it accepts.
 func (d *liveDaemon) endpoint(s *providers.Survey, path string) steps.HTTP {
