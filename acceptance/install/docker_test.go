@@ -118,7 +118,6 @@ func TestAcceptanceDocker(t *testing.T) {
 	bare := suite.Snapshot(t, s, "h", false)
 
 	r := suite.Must(t, d, 0, "apply", "-auto-approve")
-	suite.Want(t, r.Stdout, "executor_registration_timeout is raised from 1mins to 5mins")
 	if strings.Contains(r.Stdout+r.Stderr, secret) {
 		t.Error("apply shows the secret")
 	}

@@ -22,8 +22,7 @@ func (besideHAProxy) Queries() []plan.Query { return []plan.Query{statusFile} }
 
 func (besideHAProxy) Weigh(c *plan.Change, _ plan.Input) {
 	if c.Risk.Level == plan.Restart {
-		c.Risk.Level = plan.Reload
-		c.Notes = append(c.Notes, "HAProxy keeps serving while the follower restarts")
+		c.Risk.Level = plan.Reload // HAProxy keeps serving
 	}
 }
 

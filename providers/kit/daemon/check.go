@@ -152,9 +152,7 @@ func (s Service) await(c *plan.Change, in plan.Input) {
 		c.Notes = append(c.Notes, "it is unhealthy: "+why)
 		return
 	}
-	wait := s.Wait()
-	c.Ops = append(c.Ops, wait)
-	c.Notes = append(c.Notes, fmt.Sprintf("apply waits up to %s until %s", wait.Timeout, s.Check))
+	c.Ops = append(c.Ops, s.Wait())
 }
 
 func (s Service) StatusQueries() []plan.Query {

@@ -218,7 +218,7 @@ func TestInterruptedWait(t *testing.T) {
 	h.Services["web"] = conformance.Service{Active: "active", Enabled: "enabled"}
 	for interrupted, want := range map[bool]int{false: 0, true: 1} {
 		c := s.Diff(plan.Input{Facts: h.Answer(s.Queries()), Owned: &plan.Claim{}, Interrupted: interrupted})
-		if len(c.Ops) != want || len(c.Notes) != 1 {
+		if len(c.Ops) != want || len(c.Notes) != 1-want {
 			t.Errorf("interrupted: %t: %+v", interrupted, c)
 		}
 	}

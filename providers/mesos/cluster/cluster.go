@@ -82,6 +82,8 @@ type Group struct {
 	disks      []diskBlock
 	companions []string // isolators that were added
 	Policy     string   // by which an agent recovers with other resources
+	// pullTimeout: they get a longer executor_registration_timeout by default.
+	pullTimeout bool
 	// OnIncompatible is what happens to an agent that would not recover.
 	OnIncompatible string
 	Engine         *docker.Engine // nil where something else installs it

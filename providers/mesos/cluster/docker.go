@@ -31,7 +31,7 @@ func (s *settling) docker(in *providers.Instance, a *agentsBlock, g *Group) {
 	images := uses || slices.ContainsFunc(a.ImageProviders.V, func(s string) bool { return strings.EqualFold(s, "docker") })
 	if images && !s.byHand.Has(timeoutOfPull) {
 		s.usual(timeoutOfPull, pullTimeout)
-		s.note("%s is raised from 1mins to %s, because it includes the time to pull images; set it in flags to choose another value", timeoutOfPull, pullTimeout)
+		g.pullTimeout = true
 	}
 	d := a.Docker
 	if d == nil {

@@ -132,6 +132,7 @@ func (s Daemon) Weigh(c *plan.Change, in plan.Input) {
 			return
 		}
 		c.Notes = append(c.Notes, notes...)
+		s.Host.advise(c, now, in.Facts)
 	}
 	if s.Jump != nil {
 		problem, notes := s.Jump.Look(in.Facts)

@@ -14,9 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
-	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -41,6 +39,8 @@ type Preflight struct {
 	Trust     *TrustStore
 	// OwnDockerAPI says that the agent's environment or image decides on the version of Docker's API.
 	OwnDockerAPI bool `json:"-"`
+	// PullTimeout says that clusterform chose executor_registration_timeout, because tasks have images.
+	PullTimeout bool `json:"-"`
 }
 
 // hostState reads the addresses of the host, its listening sockets and its cgroup subsystems in one
@@ -56,9 +56,6 @@ func (p *Preflight) Queries() []plan.Query {
 	if p.docker() != "" {
 		qs = append(qs, steps.File{Path: p.docker()})
 	}
-	if p.Of == release.Agent {
-		qs = append(qs, curl)
-	}
 	if len(p.Ephemeral) > 0 {
 		qs = append(qs, portRange)
 	}
@@ -71,44 +68,7 @@ func (p *Preflight) Queries() []plan.Query {
 	if p.Trust != nil && !p.Trust.InImage {
 		qs = append(qs, p.Trust.Ask)
 	}
-	for _, r := range zooKeeperReaders {
-		qs = append(qs, r.query())
-	}
 	return qs
-}
-
-// zkReader is a program whose package reads /etc/mesos/zk as well (the start
-// scripts of Marathon and Chronos).
-type zkReader struct{ name, program string }
-
-var zooKeeperReaders = []zkReader{{"Marathon", "/usr/bin/marathon"}, {"Chronos", "/usr/bin/chronos"}}
-
-func (r zkReader) query() steps.File { return steps.File{Path: r.program} }
-
-// otherReaders names programs on the host that follow a change of /etc/mesos/zk
-// when they are started again.
-func (p *Preflight) otherReaders(f plan.Facts) []string {
-	var notes []string
-	for _, r := range zooKeeperReaders {
-		if have, ok := r.query().In(f); ok && have.Kind != steps.Absent && (p.Want["zk"] != "" || strings.HasPrefix(p.Want["master"], "zk://")) {
-			notes = append(notes, fmt.Sprintf("%s on this host also reads %s, and picks up a change when it restarts", r.name, ZooKeeperPath))
-		}
-	}
-	return notes
-}
-
-// pins suggests resources for an agent that would measure them.
-func (p *Preflight) pins(sys steps.SystemFact) []string {
-	named := message.ParseResources(p.Want["resources"])
-	if _, json := named["resources"]; json || sys.CPUs == 0 || sys.MemTotal == 0 {
-		return nil
-	}
-	for n := range named {
-		if bare := message.BareName(n); bare == "cpus" || bare == "mem" || bare == "disk" {
-			return nil
-		}
-	}
-	return []string{fmt.Sprintf("the agent measures cpus, mem and disk itself and fails to start again when they have changed; resources = { cpus = %d, mem = \"%dMB\", disk = … } pins them", sys.CPUs, MemoryOf(sys))}
 }
 
 // MemoryOf is how much of a host's memory an agent offers by default, in megabytes
@@ -120,10 +80,6 @@ func MemoryOf(sys steps.SystemFact) int64 {
 	}
 	return mem
 }
-
-// Executors run curl for HTTP health checks (src/checks/checker_process.cpp). Packages of Mesos
-// depend only on its library.
-var curl = steps.File{Path: "/usr/bin/curl"}
 
 var portRange = steps.Sysctl{Name: "net.ipv4.ip_local_port_range"}
 
@@ -181,22 +137,13 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 			notes = append(notes, fmt.Sprintf("%s refers to %s, which isn't on the host yet: the daemon doesn't start without it", flag, p.Files[flag]))
 		}
 	}
-	notes = append(notes, p.otherReaders(f)...)
 	if p.Of != release.Agent {
 		return "", notes
 	}
-	notes = append(notes, p.pins(sys)...)
 	if s := p.docker(); s != "" && !p.Engine {
 		if have, ok := (steps.File{Path: s}).In(f); ok && have.Kind == steps.Absent {
 			notes = append(notes, "Docker does not listen at "+s+" yet: the agent doesn't start until it does")
 		}
-	}
-	if have, ok := curl.In(f); ok && have.Kind == steps.Absent {
-		notes = append(notes, "HTTP health checks of tasks need curl, which isn't on this host yet. "+
-			"Add a package block for it, unless this plan installs it")
-	}
-	if sys.Enforcing && p.docker() != "" {
-		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled (the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")
 	}
 	if sys.Cgroup2 == unified {
 		notes = append(notes, p.onlyCgroups2()...)
@@ -204,11 +151,7 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	if n := p.ephemeralPorts(f); n != "" {
 		notes = append(notes, n)
 	}
-	notes = append(notes, p.notMounted(f)...)
-	for _, n := range p.Added {
-		notes = append(notes, fmt.Sprintf("added the isolator %s, which images need", n))
-	}
-	return "", append(notes, p.isolatorNotes()...)
+	return "", append(notes, p.notMounted(f)...)
 }
 
 // onlyCgroups2 names what fails in Apache's 1.12 and in ClusterD, which has merged it (src/docker/docker.cpp,
@@ -221,30 +164,6 @@ func (p *Preflight) onlyCgroups2() (notes []string) {
 	if p.linuxLauncher() && p.Want["agent_subsystems"] == "" {
 		notes = append(notes, "with cgroups v2 and the launcher linux, the agent crashes at its first task. "+
 			`Add agent_subsystems = "cpu,memory" to flags`)
-	}
-	return notes
-}
-
-func (p *Preflight) isolatorNotes() []string {
-	var notes []string
-	for _, i := range p.isolators() {
-		if i.Build != "" {
-			notes = append(notes, fmt.Sprintf("the isolator %s is unknown to agents that were built without %s", i.Name, i.Build))
-		}
-		if i.Program != "" {
-			notes = append(notes, fmt.Sprintf("the isolator %s needs the program %s on the host", i.Name, i.Program))
-		}
-		if i.Note != "" {
-			notes = append(notes, fmt.Sprintf("isolator %s: %s", i.Name, i.Note))
-		}
-		if f := i.QuotaFlag; f != "" && settings.Truth(cmp.Or(p.Want[f], "false")) == "false" && release.DiskQuotas.In(p.Version) {
-			notes = append(notes, fmt.Sprintf("the isolator %s only measures; %s = true makes it enforce disk quotas", i.Name, f))
-		}
-	}
-	if slices.Contains(strings.Split(p.Want["containerizers"], ","), "docker") {
-		if _, set := p.Want["executor_registration_timeout"]; !set {
-			notes = append(notes, "executor_registration_timeout is 1mins, which includes pulling images: 5mins is safer")
-		}
 	}
 	return notes
 }

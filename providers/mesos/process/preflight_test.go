@@ -30,37 +30,23 @@ const goodHost = `/proc/net/fib_trie-           |-- 10.0.0.21
 /proc/cgroups:freezer	6	1	1
 `
 
-// A plan names other programs that read /etc/mesos/zk, and suggests resources that aren't declared.
+// A plan suggests resources that aren't declared.
 func TestPreflightNotes(t *testing.T) {
 	host := steps.SystemFact{CPUs: 4, MemTotal: 16 << 30}
 	for _, c := range []struct {
 		name string
-		of   release.Component
 		want map[string]string
 		sys  steps.SystemFact
-		has  string
 		note string
 	}{
-		{"Marathon reads the file", release.Master, map[string]string{"zk": "zk://a:2181/mesos"}, host, "/usr/bin/marathon", "Marathon on this host also reads /etc/mesos/zk"},
-		{"a standalone master writes none", release.Master, nil, host, "/usr/bin/marathon", ""},
-		{"an agent of masters in ZooKeeper", release.Agent, map[string]string{"master": "zk://a:2181/mesos", "resources": "cpus:1"}, host, "/usr/bin/chronos", "Chronos on this host"},
-		{"nothing is named", release.Agent, map[string]string{"resources": "ports:[31000-32000]"}, host, "", `resources = { cpus = 4, mem = "15360MB", disk = … } pins them`},
-		{"a small host", release.Agent, nil, steps.SystemFact{CPUs: 1, MemTotal: 1 << 30}, "", `mem = "512MB"`},
-		{"one is named", release.Agent, map[string]string{"resources": "cpus(prod):2"}, host, "", ""},
-		{"the host could not be read", release.Agent, nil, steps.SystemFact{}, "", ""},
+		{"nothing is named", map[string]string{"resources": "ports:[31000-32000]"}, host, `resources = { cpus = 4, mem = "15360MB", disk = … } pins them`},
+		{"a small host", nil, steps.SystemFact{CPUs: 1, MemTotal: 1 << 30}, `mem = "512MB"`},
+		{"one is named", map[string]string{"resources": "cpus(prod):2"}, host, ""},
+		{"the host could not be read", nil, steps.SystemFact{}, ""},
 	} {
-		p := Preflight{Version: version.Must(version.NewVersion("1.11.0")), Of: c.of, IP: "10.0.0.21", Port: 5051, Want: c.want}
-		f := plan.Facts{steps.System{}.Key(): c.sys, hostState.Key(): steps.OutputFact{Stdout: []byte(goodHost)}}
-		for _, r := range zooKeeperReaders {
-			f[r.query().Key()] = steps.FileFact{}
-		}
-		if c.has != "" {
-			f[steps.File{Path: c.has}.Key()] = steps.FileFact{Kind: steps.Regular}
-		}
-		problem, notes := p.Look(f, false, false)
-		text := strings.Join(notes, "\n")
-		if problem != "" || !strings.Contains(text, c.note) || c.note == "" && (strings.Contains(text, "pins") || strings.Contains(text, "reads /etc")) {
-			t.Errorf("%s: %q %q, want %q", c.name, problem, text, c.note)
+		p := Preflight{Version: version.Must(version.NewVersion("1.11.0")), Of: release.Agent, IP: "10.0.0.21", Port: 5051, Want: c.want}
+		if text := strings.Join(p.advice(c.sys), "\n"); !strings.Contains(text, c.note) || c.note == "" && text != "" {
+			t.Errorf("%s: %q, want %q", c.name, text, c.note)
 		}
 	}
 }
@@ -77,7 +63,6 @@ func TestPreflight(t *testing.T) {
 		system        steps.SystemFact
 		files         map[string]string // by flag
 		there         []string          // those of them that exist
-		bare          bool              // the host has no programs but its own
 		state         string
 		ephemeral     [][2]uint64
 		local         string   // ports of the kernel
@@ -130,7 +115,6 @@ func TestPreflight(t *testing.T) {
 		{name: "overlay on an old kernel", system: steps.SystemFact{Kernel: "3.16.0-4-amd64"}, want: map[string]string{"image_provisioner_backend": "overlay"}, problem: "needs Linux 4.0"},
 		{name: "no Docker", want: map[string]string{"containerizers": "docker,mesos", "executor_registration_timeout": "5mins"}, notes: []string{"Docker does not listen at /var/run/docker.sock"}},
 		{name: "pulls within a minute", want: map[string]string{"containerizers": "docker,mesos"}, there: []string{"/var/run/docker.sock"}, notes: []string{"5mins is safer"}},
-		{name: "no curl", bare: true, notes: []string{"HTTP health checks of tasks need curl"}},
 		{name: "modules file missing", files: map[string]string{"modules": "/nonexistent.json"}, notes: []string{"modules refers to /nonexistent.json"}},
 		{name: "modules file there", files: map[string]string{"modules": "/m.json"}, there: []string{"/m.json"}},
 		{name: "notes are for starts", files: map[string]string{"modules": "/nonexistent.json"}, settled: true, up: true},
@@ -158,7 +142,7 @@ func TestPreflight(t *testing.T) {
 				switch q := q.(type) {
 				case steps.File:
 					fact := steps.FileFact{}
-					if slices.Contains(c.there, q.Path) || q.Path == "/usr/bin/curl" && !c.bare {
+					if slices.Contains(c.there, q.Path) {
 						fact.Kind = steps.Regular
 					}
 					facts[q.Key()] = fact
@@ -168,6 +152,9 @@ func TestPreflight(t *testing.T) {
 			}
 			facts[mountPoints.Key()] = steps.OutputFact{Stdout: []byte("/\n/data/1\n")}
 			problem, notes := p.Look(facts, c.up, c.settled)
+			if problem == "" {
+				notes = append(notes, p.advice(c.system)...)
+			}
 			if (problem == "") != (c.problem == "") || !strings.Contains(problem, c.problem) {
 				t.Errorf("the problem is %q, want %q in it", problem, c.problem)
 			}
