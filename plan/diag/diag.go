@@ -8,6 +8,7 @@ package diag
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -89,6 +90,8 @@ type Diagnostic struct {
 	Within string
 	// Host names the host concerned, empty when there is none.
 	Host string
+	// Standing marks a warning about a configuration that works as it is. Only commands that check files show it.
+	Standing bool
 }
 
 func (d Diagnostic) Error() string {
@@ -115,6 +118,18 @@ func Errorf(at Range, summary, format string, args ...any) List {
 // Warnf makes a one-element list: a warning at a place.
 func Warnf(at Range, summary, format string, args ...any) List {
 	return List{{Severity: Warning, Summary: summary, Detail: fmt.Sprintf(format, args...), Subject: at.Ptr()}}
+}
+
+// Advisef is Warnf for a standing warning.
+func Advisef(at Range, summary, format string, args ...any) List {
+	l := Warnf(at, summary, format, args...)
+	l[0].Standing = true
+	return l
+}
+
+// WithoutStanding returns a copy without the standing warnings.
+func (l List) WithoutStanding() List {
+	return slices.DeleteFunc(slices.Clone(l), func(d Diagnostic) bool { return d.Standing })
 }
 
 // HasErrors reports whether any diagnostic is an error.

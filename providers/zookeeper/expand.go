@@ -273,7 +273,7 @@ func (e *ensemble) check(b *Block) diag.List {
 		ds = append(ds, diag.Errorf(b.PurgeRetain.At, "Too few snapshots", "ZooKeeper keeps at least 3 snapshots; autopurge_retain is %d.", e.purgeRetain)...)
 	}
 	if b.PurgeInterval.Set && e.purgeInterval == 0 {
-		ds = append(ds, diag.Warnf(b.PurgeInterval.At, "Snapshots are never removed", "With autopurge_interval = 0, snapshots and logs are never removed and fill the disk.")...)
+		ds = append(ds, diag.Advisef(b.PurgeInterval.At, "Snapshots are never removed", "With autopurge_interval = 0, snapshots and logs are never removed and fill the disk.")...)
 	}
 	seen := map[int]string{}
 	for _, p := range []struct {

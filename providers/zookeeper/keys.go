@@ -58,7 +58,7 @@ func checkExtra(config providers.Attr[providers.StringMap]) diag.List {
 			ds = append(ds, diag.Errorf(at, "Key has its own attribute",
 				"%s is set by the attribute %s. Use that.", k, attr)...)
 		case ineffective:
-			ds = append(ds, diag.Warnf(at, "Key without effect", "ZooKeeper doesn't read %s from zoo.cfg. %s", k, why)...)
+			ds = append(ds, diag.Advisef(at, "Key without effect", "ZooKeeper doesn't read %s from zoo.cfg. %s", k, why)...)
 		case !table.has(k):
 			ds = append(ds, diag.Errorf(at, "Unknown key of zoo.cfg",
 				"ZooKeeper has no setting %q and would silently ignore it.%s", k, nearestKey(k))...)

@@ -33,7 +33,7 @@ or the address of a platform's block. It contacts no host.`,
 			return a.fail(problem("Missing flag", "Name the platform to move to, such as -to=swarm."))
 		}
 		res, ds := a.load(ctx, f, ".", true)
-		if a.err.PrintDiagnostics(ds, sourcesOf(res)); ds.HasErrors() {
+		if a.err.PrintDiagnostics(ds.WithoutStanding(), sourcesOf(res)); ds.HasErrors() {
 			return exitCode(ds)
 		}
 		judged, err := report.CheckMove(res.Desired.Resources, apps.Target{To: to, BaseImage: base})

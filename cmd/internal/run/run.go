@@ -93,7 +93,7 @@ func (s *Session) open(ctx context.Context) diag.List {
 	values := s.o.images(ctx, true)
 	res, ds := values.load()
 	v := s.o.View(res)
-	v.Diagnostics(ds)
+	v.Diagnostics(ds.WithoutStanding())
 	var hosts Hosts
 	broken := ds
 	if broken.HasErrors() {

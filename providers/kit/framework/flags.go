@@ -67,7 +67,7 @@ func (s *Software) read(given providers.Attr[providers.StringMap], v *version.Ve
 			ds = append(ds, diag.Errorf(at, "Unknown flag", "%s", found.Text(s.unstarted()))...)
 			continue
 		case found.Status != release.Known:
-			ds = append(ds, diag.Warnf(at, "Flag is deprecated", "%s", found.Text(""))...)
+			ds = append(ds, diag.Advisef(at, "Flag is deprecated", "%s", found.Text(""))...)
 		}
 		more := s.check(row, &value, at)
 		if ds = append(ds, more...); more.HasErrors() {

@@ -66,22 +66,22 @@ func Check(a Agents, set settings.Flags, resources map[string]string, v *version
 			ds = append(ds, diag.Errorf(at, "Isolator of a later version", "The isolator %q was added in Mesos %s; these agents run %s.%s", name, row.Since, v, oldName(name, v))...)
 			continue
 		case row.DeprecatedSince.Gone(v):
-			ds = append(ds, diag.Warnf(at, "Isolator was renamed", "%q is the old name of %q.", name, row.Instead)...)
+			ds = append(ds, diag.Advisef(at, "Isolator was renamed", "%q is the old name of %q.", name, row.Instead)...)
 		}
 		ds = append(ds, checkNeeds(row, a, has, set, resources, v)...)
 	}
 	ds = append(ds, exclusive(at, a.Isolators.V, "filesystem/", "", v)...)
 	ds = append(ds, exclusive(at, a.Isolators.V, "network/", "network/ports", v)...)
 	if has["disk/du"] && has["disk/xfs"] {
-		ds = append(ds, diag.Warnf(at, "Isolators overlap", "disk/du and disk/xfs both measure sandboxes, and disk/xfs is faster. Remove disk/du.")...)
+		ds = append(ds, diag.Advisef(at, "Isolators overlap", "disk/du and disk/xfs both measure sandboxes, and disk/xfs is faster. Remove disk/du.")...)
 	}
 	for _, what := range []string{"cpu", "mem"} {
 		if has["posix/"+what] && (has["cgroups/"+what] || has["cgroups/all"]) {
-			ds = append(ds, diag.Warnf(at, "Isolators overlap", "posix/%s only measures what the cgroups isolator already limits and measures. Remove posix/%s.", what, what)...)
+			ds = append(ds, diag.Advisef(at, "Isolators overlap", "posix/%s only measures what the cgroups isolator already limits and measures. Remove posix/%s.", what, what)...)
 		}
 	}
 	if a.Isolators.Set && !anyOf(a.Isolators.V, "cpu") && !anyOf(a.Isolators.V, "mem") && !has["cgroups/all"] && !has["process"] && !has["cgroups"] {
-		ds = append(ds, diag.Warnf(at, "Neither CPU nor memory is isolated",
+		ds = append(ds, diag.Advisef(at, "Neither CPU nor memory is isolated",
 			"isolators replaces the default posix/cpu,posix/mem, so CPU and memory are neither limited nor reported: add cgroups/cpu and cgroups/mem, or posix/cpu and posix/mem.")...)
 	}
 	ds = append(ds, checkTuning(a, has, set)...)
@@ -103,10 +103,10 @@ func checkTuning(a Agents, has map[string]bool, set settings.Flags) diag.List {
 			t.Containerizer != "" && slices.Contains(a.Containerizers.V, t.Containerizer) {
 			continue
 		}
-		ds = append(ds, diag.Warnf(a.Flags.Item(t.Flag), "Flag has no effect", "The flag %s is only used by %s, which isn't among this group's isolators. Add it to isolators, or remove the flag.", t.Flag, strings.Join(t.Isolators, " or "))...)
+		ds = append(ds, diag.Advisef(a.Flags.Item(t.Flag), "Flag has no effect", "The flag %s is only used by %s, which isn't among this group's isolators. Add it to isolators, or remove the flag.", t.Flag, strings.Join(t.Isolators, " or "))...)
 	}
 	if a.Isolators.Set && a.Containerizers.Set && !slices.Contains(a.Containerizers.V, "mesos") {
-		ds = append(ds, diag.Warnf(a.Isolators.At, "Isolators of another containerizer", "Only the Mesos containerizer uses isolators, but containerizers = [\"%s\"] doesn't include it. Docker limits its containers itself.", strings.Join(a.Containerizers.V, "\", \""))...)
+		ds = append(ds, diag.Advisef(a.Isolators.At, "Isolators of another containerizer", "Only the Mesos containerizer uses isolators, but containerizers = [\"%s\"] doesn't include it. Docker limits its containers itself.", strings.Join(a.Containerizers.V, "\", \""))...)
 	}
 	return ds
 }
@@ -148,7 +148,7 @@ func checkNeeds(row release.Isolator, a Agents, has map[string]bool, set setting
 		}
 	}
 	if p := row.ImageProvider; p != "" && !slices.ContainsFunc(a.ImageProviders.V, func(s string) bool { return strings.EqualFold(s, p) }) {
-		ds = append(ds, diag.Warnf(at, "Isolator without images", "The isolator %q only affects images, which need image_providers = [%q].", row.Name, p)...)
+		ds = append(ds, diag.Advisef(at, "Isolator without images", "The isolator %q only affects images, which need image_providers = [%q].", row.Name, p)...)
 	}
 	if r := row.Resource; r != "" {
 		if _, ok := resources[r]; !ok {

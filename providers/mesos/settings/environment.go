@@ -107,7 +107,7 @@ func checkLibprocessVariable(name, value string, at diag.Range, v *version.Versi
 		return diag.Errorf(at, "Invalid variable value", "%s The daemon would fail to start.", err)
 	}
 	if found.Status != release.Known {
-		return diag.Warnf(at, "Variable was renamed", "%s", found.Text(""))
+		return diag.Advisef(at, "Variable was renamed", "%s", found.Text(""))
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func Read(c release.Component, given providers.Attr[map[string]string], v *versi
 			continue
 		}
 		if found.Status != release.Known {
-			ds = append(ds, diag.Warnf(at, flagSummary[found.Status], "%s", found.Text(""))...)
+			ds = append(ds, diag.Advisef(at, flagSummary[found.Status], "%s", found.Text(""))...)
 		}
 		name := row.Name
 		if found.UseInstead != "" {
