@@ -27,6 +27,8 @@ type Value struct {
 	Name  diag.Range
 	// Items are the places of the entries of an object written out, by key.
 	Items map[string]diag.Range
+	// Secrets are as in Text.
+	Secrets []Span
 }
 
 // NestedBlock is a block within a block.

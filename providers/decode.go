@@ -262,6 +262,9 @@ func decodeInto(body Body, s *Schema, dst reflect.Value) diag.List {
 			ds = append(ds, diag.Errorf(at, "Invalid value", "Invalid value for %q: %s.", name, strings.TrimSuffix(err.Error(), "."))...)
 			continue
 		}
+		if text, is := f.Field(attrV).Addr().Interface().(*Text); is {
+			text.Secrets = val.Secrets
+		}
 		*f.Field(attrAt).Addr().Interface().(*diag.Range) = val.At
 		*f.Field(attrItems).Addr().Interface().(*map[string]diag.Range) = val.Items
 		f.Field(attrSet).SetBool(true)

@@ -51,7 +51,12 @@ func (l *TextList) SetSensitive(b bool) { l.Sensitive = b }
 type Text struct {
 	secret.Text
 	Sensitive bool
+	// Secrets are the sensitive parts of a template, in order. Without any, all of a sensitive text is secret.
+	Secrets []Span `json:"-"`
 }
+
+// Span is the part text[From:To] of a text.
+type Span struct{ From, To int }
 
 // PlainText makes a Text that is no secret.
 func PlainText(s string) Text { return Text{Text: secret.New(s)} }

@@ -406,7 +406,8 @@ func (s *scope) fill(dst *providers.Body, b *body, ctx *hcl.EvalContext, inst bo
 			continue
 		}
 		s.run.noteLogins(v)
-		dst.Attrs[a.Name] = providers.Value{Value: v, At: a.ExprRange, Name: a.NameRange, Items: a.Items}
+		dst.Attrs[a.Name] = providers.Value{Value: v, At: a.ExprRange, Name: a.NameRange, Items: a.Items,
+			Secrets: a.secretParts(v, ctx)}
 	}
 	// Nested blocks keep their order, so they are evaluated together: once, or
 	// for every instance when one of them differs.

@@ -2,12 +2,17 @@ package linux
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -28,6 +33,49 @@ func (s File) certificates() (q steps.Output, ok bool) {
 	}
 	return q, ok
 }
+
+// renewal is the note on a file whose first certificate changes. It has only what every client of TLS sees.
+type renewal struct {
+	present  steps.Output
+	declared *x509.Certificate
+}
+
+// certificateNotes returns the finders for a change of the content. The first certificate of a bundle of
+// authorities says nothing about the rest.
+func (s File) certificateNotes() []plan.NoteFinder {
+	chain := Certificates(slices.Concat(s.Content, s.Shown, []byte(s.Secret.Reveal())))
+	if len(chain) == 0 || len(chain) > 1 && chain[0].IsCA {
+		return nil
+	}
+	present, _ := s.certificates()
+	return []plan.NoteFinder{renewal{present, chain[0]}}
+}
+
+func (r renewal) Notes(q *plan.Inquiry, lane string) []string {
+	facts, _ := q.Facts(lane, r.present)
+	have, _ := r.present.In(facts)
+	old := Certificates(have.Stdout)
+	note := fmt.Sprintf("the new certificate is for %s, from %s until %s", namesOf(r.declared),
+		dateOf(r.declared.NotBefore), dateOf(r.declared.NotAfter))
+	switch {
+	case len(old) == 0:
+	case old[0].Equal(r.declared):
+		return nil
+	case namesOf(old[0]) == namesOf(r.declared):
+		note += "; the old one is valid until " + dateOf(old[0].NotAfter)
+	default:
+		note += fmt.Sprintf("; the old one is for %s, until %s", namesOf(old[0]), dateOf(old[0].NotAfter))
+	}
+	return []string{note}
+}
+
+// namesOf lists the names and addresses of a certificate, or else its subject.
+func namesOf(c *x509.Certificate) string {
+	names := providers.SortedSet(slices.Concat(c.DNSNames, providers.Map(c.IPAddresses, net.IP.String)))
+	return cmp.Or(strings.Join(names, ", "), c.Subject.String())
+}
+
+func dateOf(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
 // StatusQueries implements plan.StatusReporter: certificates have an end.
 func (s File) StatusQueries() []plan.Query {
@@ -66,7 +114,7 @@ func CertificateStatus(name string, chain []*x509.Certificate, f plan.Facts, ear
 		return nil
 	}
 	report := func(name string, end time.Time) plan.Report {
-		left, date := end.Sub(now.Now), end.UTC().Format(time.DateOnly)
+		left, date := end.Sub(now.Now), dateOf(end)
 		days := int(left / (24 * time.Hour))
 		r := plan.Report{Kind: "certificate", Name: name, Facts: []plan.ReportField{
 			{Name: "days_left", Value: days, Text: fmt.Sprintf("%d days left", days)},

@@ -32,6 +32,10 @@ type File struct {
 	Source  *steps.Upload // a file on the workstation
 	// Shown is the text of a small Source, for plans alone.
 	Shown []byte `json:"-"`
+	// Masked has each line of Secret without its secrets, for plans alone; nil if all of it is secret.
+	Masked []string `json:"-"`
+	// Heading begins a first line whose rest only names the block. A file with another name there stays.
+	Heading string `json:"-"`
 	// Mode 0 means 0644, or 0600 for a secret. Owner and Group "" mean root
 	// in a session of root, and are left alone otherwise.
 	Mode         fs.FileMode
@@ -122,7 +126,7 @@ func isText(b []byte) bool { return !slices.Contains(b, 0) && utf8.Valid(b) }
 
 func (s File) query() steps.File {
 	q := steps.File{Path: s.Path, Digest: true}
-	if _, ok := s.text(); ok {
+	if _, ok := s.text(); ok || s.Masked != nil || s.Heading != "" {
 		q.Content, q.Unless = shownContent, s.digest()
 	}
 	return q
@@ -207,9 +211,10 @@ func (s File) Diff(in plan.Input) plan.Change {
 		if s.staysPrivate(have) {
 			s.Mode, owner, group = fs.FileMode(have.Mode), have.Owner, have.Group
 		}
-		if have.Digest != s.digest() && !in.Ignores("content") && !in.Ignores("source") {
+		if s.WithHeading(have).Digest != s.digest() && !in.Ignores("content") && !in.Ignores("source") {
 			c.Deltas = append(c.Deltas, s.contentDelta(have, in.Owned))
 			c.Why = append(c.Why, s.whyContent(have, in.Owned))
+			c.NoteFinders = s.certificateNotes()
 		}
 		meta := metaDeltas(s.mode(), owner, group, have)
 		if len(c.Deltas) == 0 {
@@ -230,6 +235,18 @@ func (s File) Diff(in plan.Input) plan.Change {
 	c.Notes = slices.Concat(c.Notes, s.windowsLines(have), s.readableSecret())
 	c.Risk = s.Risk
 	return c
+}
+
+// WithHeading returns a file of the host as it would be with the declared first line; see Heading.
+func (s File) WithHeading(have steps.FileFact) steps.FileFact {
+	if s.Heading == "" || have.Truncated || !bytes.HasPrefix(have.Content, []byte(s.Heading)) {
+		return have
+	}
+	first, _, _ := strings.Cut(string(s.Content)+s.Secret.Reveal(), "\n")
+	_, rest, _ := bytes.Cut(have.Content, []byte("\n"))
+	have.Content = append([]byte(first+"\n"), rest...)
+	have.Digest = plan.Hash(have.Content)
+	return have
 }
 
 func (s File) original() string { return cmp.Or(s.Original, s.Keep) }
@@ -266,7 +283,7 @@ func (s File) whyContent(have steps.FileFact, owned *plan.Claim) string {
 	switch {
 	case last == "":
 		return "its content differs from the configuration"
-	case last == have.Digest:
+	case last == have.Digest, last == s.WithHeading(have).Digest:
 		return "the declared content changed"
 	case last == s.digest():
 		return "somebody changed it since the last apply"
@@ -287,6 +304,7 @@ func (s File) contentDelta(have steps.FileFact, owned *plan.Claim) plan.Delta {
 	switch {
 	case s.Secret.IsSet():
 		d.Secret = true
+		d.Masked.Before, d.Masked.After = s.maskedTexts(have)
 	case shown && (have.Kind == steps.Absent || !have.Truncated && isText(have.Content)):
 		d.Text, d.Before, d.After = true, string(have.Content), string(text)
 		closed := have.Kind != steps.Absent && private(have.Mode)
@@ -412,6 +430,7 @@ func (b *fileBlock) decode() diag.List {
 	}
 	content, err := base64.StdEncoding.DecodeString(b.Base64.V.Reveal())
 	b.Content = b.Base64
+	b.Content.V.Secrets = nil // these are parts of the encoded text
 	b.Content.V.Text = secret.New(string(content))
 	if err != nil {
 		return diag.Errorf(b.Base64.At, "Invalid value", "The value isn't valid base64. For text, use content.")
@@ -443,7 +462,13 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 		ds = append(ds, diag.Errorf(in.Range, "Missing required argument", "A file needs content, or source for a file on this workstation. For an empty file, set content = \"\".")...)
 	case b.Content.V.Sensitive || b.Sensitive.V:
 		s.Secret = b.Content.V.Text
-		in.World.Secrets.Add(s.Secret)
+		secrets := []secret.Text{s.Secret}
+		if masked, parts := mask(b.Content.V); masked != nil && !b.Sensitive.V {
+			s.Masked, secrets = masked, parts
+		}
+		for _, text := range secrets {
+			in.World.Secrets.Add(text)
+		}
 	default:
 		s.Content = []byte(b.Content.V.Reveal())
 	}

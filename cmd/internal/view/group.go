@@ -91,6 +91,9 @@ func groupKey(it *planfile.OutlineItem, pattern string) string {
 
 // isLong says that a delta needs more than one line.
 func isLong(d plan.Delta) bool {
+	if d.Before == d.After+"\n" || d.After == d.Before+"\n" { // only a diff shows a final line end
+		return true
+	}
 	return strings.Contains(strings.TrimSuffix(d.Before, "\n"), "\n") || strings.Contains(strings.TrimSuffix(d.After, "\n"), "\n")
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan"
 )
 
 // TestHunkHeaders: each hunk begins at the lines that its header says.
@@ -49,5 +51,14 @@ func TestInvisibleChanges(t *testing.T) {
 		if got := strings.ReplaceAll(strings.TrimSpace(b.String()), "\n", "|"); got != c.want {
 			t.Errorf("%q -> %q\ngot  %s\nwant %s", c.before, c.after, got, c.want)
 		}
+	}
+}
+
+func TestFinalLineEndOfOneLine(t *testing.T) {
+	var b strings.Builder
+	d := plan.Delta{Field: "content", Before: "token\n", After: "token"}
+	(&Stream{}).delta(&b, plan.Update, d, d.Field, PlanOptions{})
+	if !strings.Contains(b.String(), "No newline at end of file") {
+		t.Errorf("the plan shows\n%s", &b)
 	}
 }
