@@ -115,9 +115,9 @@ func (e *ensemble) zooCfg(me member) linux.File {
 	text := e.zooCfgOf(me)
 	if e.secret {
 		return linux.File{Path: e.file, Secret: secret.New(string(text)), Mode: 0o600,
-			Owner: e.user, Group: e.ownerGroup()}
+			Owner: e.user, Group: e.ownerGroup(), Heading: cfgHeading}
 	}
-	return linux.File{Path: e.file, Content: text}
+	return linux.File{Path: e.file, Content: text, Heading: cfgHeading}
 }
 
 // running asks for the zoo.cfg on a host. The answer has the text unless it is the one that servers
@@ -129,7 +129,9 @@ func (e *ensemble) running() steps.File {
 
 // declares reports whether an answer to running is the declared file of a server.
 func (e *ensemble) declares(cfg steps.FileFact) bool {
-	return slices.ContainsFunc(e.servers, func(s member) bool { return cfg.Digest == plan.Hash(e.zooCfgOf(s)) })
+	return slices.ContainsFunc(e.servers, func(s member) bool {
+		return e.zooCfg(s).WithHeading(cfg).Digest == plan.Hash(e.zooCfgOf(s))
+	})
 }
 
 func (e *ensemble) member(host string) (member, bool) {

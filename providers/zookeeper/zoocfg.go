@@ -25,11 +25,14 @@ type settings struct {
 	secret                     bool // extra or lines have values that nobody else may read
 }
 
+// cfgHeading begins zoo.cfg, and is followed by the label of its block. Baselines cover that text, so it stays.
+const cfgHeading = "# Made by clusterform from zookeeper "
+
 // render writes zoo.cfg. The AdminServer is off: its port is that of Marathon, and nothing asks it.
 func (s settings) render(name string, servers []member) []byte {
 	var b strings.Builder
 	line := func(k string, v any) { fmt.Fprintf(&b, "%s=%v\n", k, v) }
-	fmt.Fprintf(&b, "# Made by clusterform from zookeeper %q.\n", name)
+	fmt.Fprintf(&b, "%s%q.\n", cfgHeading, name)
 	line("tickTime", s.tickTime)
 	line("initLimit", s.initLimit)
 	line("syncLimit", s.syncLimit)
