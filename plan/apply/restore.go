@@ -310,5 +310,8 @@ func (w *walker) tellWhatStays() {
 // account adds to the diagnostic of a failure what became of its member.
 func (w *walker) account(diag int, text string) {
 	d := &w.ds[diag]
-	d.Detail = strings.Replace(d.Detail, "\n\n"+advice, "\n"+text+"\n\n"+advice, 1)
+	if strings.HasSuffix(d.Detail, advice) {
+		d.Detail += "\n"
+	}
+	d.Detail += "\n" + text
 }

@@ -196,38 +196,40 @@ func (w *walker) refused() bool {
 	return len(list) > 0
 }
 
-// advice ends the diagnostic of every failure.
+// advice follows the cause in the diagnostic of every failure.
 const advice = "Fix the cause, then run the same command again: it continues from here."
 
+// failure says the cause and the remedy, and then what became of the run.
 func failure(it *planner.Item, out plan.Outcome, skipped int, more []string) diag.Diagnostic {
-	var b strings.Builder
-	fmt.Fprintf(&b, "On %s, %s: ", it.Where(), it.Addr)
+	var account []string
 	why := strings.TrimRight(out.Err.Error(), ". \n")
 	if out.Failed >= 0 && out.Failed < len(it.Change.Ops) {
 		does := it.Change.Ops[out.Failed].Describe()
-		fmt.Fprintf(&b, "step %d of %d (%s) failed: ", out.Failed+1, len(it.Change.Ops), does)
 		why = strings.TrimPrefix(why, does+": ")
+		step := fmt.Sprintf("Step %d of %d (%s) failed.", out.Failed+1, len(it.Change.Ops), does)
+		if out.Failed > 0 {
+			step += " The steps before it are in place."
+		}
+		account = append(account, step)
 	}
-	b.WriteString(why + ".")
+	switch skipped {
+	case 0:
+	case 1:
+		account = append(account, "1 change that depends on this one was not started.")
+	default:
+		account = append(account, fmt.Sprintf("%d changes that depend on this one were not started.", skipped))
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "On %s, %s: %s.", it.Where(), it.Addr, why)
 	// The output often ends with the reason.
 	said := strings.TrimSuffix(strings.TrimRight(out.Output, ". \n"), why)
 	for line := range strings.Lines(strings.TrimRight(said, "\n")) {
 		b.WriteString("\n    " + strings.TrimRight(line, "\n"))
 	}
-	if out.Failed > 0 {
-		fmt.Fprintf(&b, "\nThe steps before it are in place.")
+	b.WriteString("\n" + advice)
+	if account = append(account, more...); len(account) > 0 {
+		b.WriteString("\n\n" + strings.Join(account, "\n"))
 	}
-	switch skipped {
-	case 0:
-	case 1:
-		b.WriteString("\n1 change that depends on this one was not started.")
-	default:
-		fmt.Fprintf(&b, "\n%d changes that depend on this one were not started.", skipped)
-	}
-	for _, text := range more {
-		b.WriteString("\n" + text)
-	}
-	b.WriteString("\n\n" + advice)
 	d := diag.Diagnostic{Summary: "Change failed", Detail: b.String(), Subject: it.Source.Ptr(), Within: it.Within,
 		Host: it.HostName()}
 	diag.Refine(&d, out.Err)

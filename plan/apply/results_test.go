@@ -2,7 +2,6 @@ package apply
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -13,19 +12,19 @@ type described string
 
 func (d described) Describe() string { return string(d) }
 
-// The account of a failure says everything once.
+// The account of a failure begins with the cause and the remedy, and says everything once.
 func TestFailureText(t *testing.T) {
 	it := &planner.Item{Resource: &plan.Resource{Addr: "thing.x", Lane: "a"},
 		Change: plan.Change{Ops: []plan.Operation{described("set x"), described("set y")}}}
 	for _, tt := range []struct{ err, output, want string }{
-		{"set y: the disk is full", "the disk is full\n", "step 2 of 2 (set y) failed: the disk is full.\n" +
-			"The steps before"},
-		{"set y: it ended", "I cannot live\nit ended.", "step 2 of 2 (set y) failed: it ended.\n    I cannot live\n" +
-			"The steps before"},
-		{"its end was not seen", "", "step 2 of 2 (set y) failed: its end was not seen.\nThe steps before"},
+		{"set y: the disk is full", "the disk is full\n", "the disk is full."},
+		{"set y: it ended", "I cannot live\nit ended.", "it ended.\n    I cannot live"},
+		{"its end was not seen", "", "its end was not seen."},
 	} {
-		d := failure(it, plan.Outcome{Failed: 1, Err: errors.New(tt.err), Output: tt.output}, 0, nil)
-		if !strings.HasPrefix(d.Detail, "On host a, thing.x: "+tt.want) {
+		d := failure(it, plan.Outcome{Failed: 1, Err: errors.New(tt.err), Output: tt.output}, 42, nil)
+		const account = "Step 2 of 2 (set y) failed. The steps before it are in place.\n" +
+			"42 changes that depend on this one were not started."
+		if d.Detail != "On host a, thing.x: "+tt.want+"\n"+advice+"\n\n"+account {
 			t.Errorf("got %q, want %q", d.Detail, tt.want)
 		}
 	}

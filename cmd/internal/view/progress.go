@@ -148,8 +148,6 @@ func (p *progress) event(e plan.Event) string {
 	case plan.ApplyError:
 		p.ended(e.Lane)
 		return p.line(red, "!", fmt.Sprintf("%s on %s failed%s%s", e.Addr, e.Lane, took(e.Elapsed), reason(e.Line)))
-	case plan.Skipped:
-		return p.line(dim, "·", fmt.Sprintf("%s on %s not started, because of %s", e.Addr, e.Lane, e.Because))
 	case plan.PuttingBack:
 		return p.line(yellow, "<", oneLine(e.Line))
 	case plan.PauseStart:
