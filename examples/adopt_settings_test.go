@@ -152,6 +152,18 @@ func TestHandWrittenConfigurationNamesWhatItDrops(t *testing.T) {
 	c.drops("m1")
 }
 
+// The file is shared by the master and the agent of a host.
+func TestVariablesThatNoDaemonReadsAreNoLoss(t *testing.T) {
+	const shared = "/etc/default/mesos"
+	c := newTuned(t, map[string]string{shared: "export MESOS_OPTION_PREFIX=MESOS_\nISOLATION=posix/cpu"})
+	c.drops("m1")
+
+	c = newTuned(t, map[string]string{shared: "export MESOS_OPTION_PREFIX=MESOS_\nCLUSTER=legacy"})
+	c.drops("m2", "CLUSTER")
+	c.edit("main.cf.hcl", `masters \{.*`, "$0\nallow_colocated = true\nagents \"default\" { hosts = host.m }")
+	c.drops("m2", "CLUSTER")
+}
+
 func TestAdoptCarriesSettingsAlong(t *testing.T) {
 	c := newTuned(t, tuning)
 	c.adopt()
