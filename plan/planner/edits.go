@@ -385,10 +385,14 @@ const listedHosts = 4
 
 // finish completes a block. The new parts of a new block become facts of its line.
 func (e *editor) finish(b *block) planfile.Block {
+	edited := slices.ContainsFunc(b.lines, func(l *line) bool { return l.Field != "" })
 	for _, l := range b.lines {
 		done := planfile.Line{Action: l.action, Delta: l.Delta, Hosts: l.hosts.list, Remark: l.remark, Items: l.items}
 		if !l.members {
 			done.Hosts = e.unlessAll(l.hosts)
+		}
+		if edited && !b.whole && l.members && l.Field == "" && done.Hosts != nil { // one heading is enough
+			done.Delta = plan.Delta{Field: "on"}
 		}
 		first := slices.IndexFunc(b.Lines, func(x planfile.Line) bool { return x.Field == "" })
 		if b.whole && l.members && l.action == plan.Create && l.Field != "" && first >= 0 {

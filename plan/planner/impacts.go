@@ -38,6 +38,9 @@ func (v *overview) impacts() (all []planfile.Impact) {
 		all[n].Hosts = hosts[n].list
 	}
 	all = slices.Concat(all, v.appImpacts(), v.outages())
+	for _, group := range slices.Compact(slices.Sorted(slices.Values(v.laterRestarts))) {
+		all = append(all, impact(plan.Restarts, group, "in a later pass"))
+	}
 	planfile.SortImpacts(all)
 	return all
 }
@@ -47,7 +50,8 @@ func impact(kind plan.EffectKind, object, detail string) planfile.Impact {
 }
 
 // isAddress has the kinds of effects whose objects are the same on every host.
-var isAddress = map[plan.EffectKind]bool{plan.Opens: true, plan.Closes: true, plan.Exposes: true}
+var isAddress = map[plan.EffectKind]bool{plan.Opens: true, plan.Closes: true, plan.Exposes: true,
+	plan.Protects: true}
 
 func (v *overview) impactsOf(x *shownItem) (out []planfile.Impact) {
 	if !x.Change.IsChange() {

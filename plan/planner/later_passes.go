@@ -31,6 +31,9 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 			ds = append(ds, sds...)
 			trial.planApply(rs, nil)
 		}
+		for _, g := range trial.disturbed() {
+			p.laterRestarts = append(p.laterRestarts, g.Name)
+		}
 		found := slices.Concat(trial.consents(), trial.harmsApps())
 		for _, it := range trial.Items {
 			if !it.reacts {

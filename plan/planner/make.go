@@ -75,6 +75,7 @@ type Plan struct {
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
+	laterRestarts []string       // the groups that later passes disturb
 	former        []*formerEntry // see inherited
 }
 
