@@ -36,8 +36,11 @@ func (h *Human) Diagnostics(list diag.List) {
 // Plan shows a plan.
 func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	h.progress.rest()
-	if o.Resources = h.Resources; !o.Repeated {
+	if o.Resources = o.Resources || h.Resources; !o.Repeated {
 		h.Out.show(h.Out.plan(p, o), (*secret.Set).RedactPlan)
+	}
+	if h.Out.TTY && o.overview(p) {
+		h.progress.follow(p)
 	}
 }
 
@@ -49,6 +52,9 @@ func (h *Human) Close() { h.progress.close() }
 
 // Applied prints the last line of an apply.
 func (h *Human) Applied(a Applied) {
+	if a.Failed || a.Stopped {
+		h.progress.abandon()
+	}
 	c, took := h.progress.rest()
 	head, st := upperFirst(a.operation())+" complete: ", green
 	switch {

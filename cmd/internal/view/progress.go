@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 
 // progress follows the events of a run. It prints a line for each thing that ends, and on a
 // terminal shows what is going on in a live region. Without a live region, it reports long
-// operations every 10 seconds.
+// operations every 10 seconds. If a terminal has shown the order of a plan, its rows stand for the lines.
 type progress struct {
 	out, err *Stream
 	now      func() time.Time
@@ -32,6 +33,7 @@ type progress struct {
 	mu       sync.Mutex
 	start    time.Time
 	lanes    map[string]*laneProgress
+	order    *liveOrder // may be nil
 	reading  bool
 	read     int
 	total    int
@@ -71,7 +73,25 @@ func (p *progress) rest() (counts, time.Duration) {
 	p.reading = false
 	p.out.Live(nil)
 	p.err.Live(nil)
+	p.order = nil
 	return p.counts, p.now().Sub(p.start)
+}
+
+// follow shows the next apply along the order of its plan.
+func (p *progress) follow(outline *planfile.Outline) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.order = newLiveOrder(p.out, outline)
+}
+
+// abandon leaves the unfinished rows of an apply that ended early on the screen.
+func (p *progress) abandon() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.order.running() {
+		p.out.PrintLive(p.order.leftOver(), nil)
+	}
+	p.order = nil
 }
 
 // Event shows one event.
@@ -80,11 +100,14 @@ func (h *Human) Event(e plan.Event) { h.progress.show(e) }
 // show processes an event, and writes its line and the updated live region in one piece.
 func (p *progress) show(e plan.Event) {
 	line := p.event(e)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.order != nil {
+		line = p.order.event(e, line, p.now())
+	}
 	if line == "" {
 		return
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.out.PrintLive(line+"\n", p.region(p.slowest(), p.now()))
 }
 
@@ -250,6 +273,9 @@ func (p *progress) slowest() []*laneProgress {
 }
 
 func (p *progress) region(ls []*laneProgress, now time.Time) []string {
+	if p.order.running() && !p.reading {
+		return p.order.region(ls, now)
+	}
 	var rows []string
 	if p.reading {
 		rows = append(rows, fmt.Sprintf("Reading hosts: %d of %d done (%s)", p.read, p.total, seconds(now.Sub(p.start))))
