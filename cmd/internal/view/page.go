@@ -1,10 +1,12 @@
 package view
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -16,13 +18,14 @@ import (
 // Page renders a plan as one HTML file for the reviewers of a change: it shows the same as the
 // human view, loads nothing, and can be printed. p must come from plan.Kept.
 func Page(p *planfile.Outline, secrets *secret.Set) ([]byte, error) {
-	g := &pager{p: p, s: NewStream(nil), ids: map[*entry]string{}}
+	g := &pager{p: p, s: NewStream(nil), ids: map[*entry]string{}, links: map[string]string{}}
 	g.s.Secrets = secrets
 	changed, noted := changedAndNoted(p, false)
 	g.sections = sectionsOf(changed)
-	for _, sec := range g.sections {
+	for i, sec := range g.sections {
 		for _, e := range sec.es {
 			g.ids[e] = "c" + itoa(len(g.ids)+1)
+			g.links[e.Addr.Block()] = cmp.Or(g.links[e.Addr.Block()], "b"+itoa(i+1))
 		}
 	}
 	var notes []shown
@@ -40,10 +43,10 @@ func Page(p *planfile.Outline, secrets *secret.Set) ([]byte, error) {
 	const footer = "This page contains no secrets and no content of files that only some users of their host may " +
 		"read. It loads nothing."
 	return document(title, pageFile("page.css"), pageFile("dagre.js")+pageFile("page.js"),
-		el("a", class("skip"), attr{"href", "#changes"}, shown("Skip to the changes")), nl,
+		el("a", class("skip"), attr{"href", "#changes"}, shown("Skip to the resources")), nl,
 		el("header", nl, el("p", class("kind"), shown("clusterform plan")), nl, el("h1", title), nl,
 			g.summary(), nl, g.made()), nl,
-		el("main", g.risks(), when(len(changed) > 0, g.hosts(), g.rollout(), g.blocks(), g.changes()),
+		el("main", g.overview(), g.risks(), when(len(changed) > 0, g.hosts(), g.rollout(), g.changes(), g.blocks()),
 			when(len(notes) > 0, chapter("notes", "Notes", el("ul", items(notes))))), nl,
 		el("footer", el("p", shown(footer))), nl)
 }
@@ -70,6 +73,7 @@ type pager struct {
 	s        *Stream
 	sections []*section
 	ids      map[*entry]string
+	links    map[string]string // the id of the first section of each block
 }
 
 func digestOf(text string) string {
@@ -112,9 +116,6 @@ func (g *pager) summary() part {
 	if !sum.Changes() {
 		return el("p", g.text(g.s.summaryLine(g.p, sum, PlanOptions{})))
 	}
-	figure := func(value, what shown, name string) part {
-		return el("div", class(name), el("dt", what), el("dd", value))
-	}
 	count := func(n int, what shown, name string) part { return when(n > 0, figure(number(n), what, name)) }
 	hosts := shown("hosts")
 	if sum.Hosts == 1 {
@@ -122,8 +123,44 @@ func (g *pager) summary() part {
 	}
 	return el("dl", class("figures"), count(sum.Add, "to add", "create"), count(sum.Change, "to change", "update"),
 		count(sum.Remove, "to destroy", "delete"), count(sum.Forget, "to forget", ""), count(sum.Hosts, hosts, ""),
-		when(len(g.p.Timeline) > 1, count(len(g.p.Timeline), "steps", "")),
-		figure(g.text(riskText(sum.Risk)), "highest risk", riskClass(sum.Risk)))
+		count(len(g.p.Unreachable), "unreachable", "high"), g.headline())
+}
+
+func figure(value, what shown, name string) part {
+	return el("div", class(name), el("dt", what), el("dd", value))
+}
+
+// headline is the worst that users notice. Plans of earlier releases have only risks and rollouts to tell it.
+func (g *pager) headline() part {
+	if g.p.Overview != nil {
+		return g.outcomes(g.p.Overview)
+	}
+	var down []string
+	for _, a := range g.appsDown() {
+		down = append(down, a.Name)
+	}
+	var worst plan.Risk
+	for _, it := range g.p.Items {
+		if r := felt(&it); it.Action.IsChange() && r.Level > worst.Level {
+			worst = r
+		}
+	}
+	return parts{when(down != nil, figure("downtime", g.text(someOf(down, namedWorst)), "high")),
+		when(worst.Level > plan.Safe, figure(stateTexts[worst.Level], "highest risk", riskClass(worst)))}
+}
+
+// inAPI reports whether a platform has the object of a change. Its host only passes the requests on.
+func inAPI(it *planfile.OutlineItem) bool {
+	names := plan.Addr(it.Addr.Block()).Parts()
+	return len(names) > 1 && slices.Contains([]string{"app", "job", "manifest"}, names[len(names)-2])
+}
+
+// felt returns the risk of a change as users notice it: an app keeps serving while its tasks are replaced.
+func felt(it *planfile.OutlineItem) plan.Risk {
+	if it.Risk.Level == plan.Drains && inAPI(it) {
+		return plan.Risk{}
+	}
+	return it.Risk
 }
 
 // riskText words the risk of several changes. The number of drained tasks is a minimum: a task may

@@ -169,9 +169,28 @@ func TestPageInBrowser(t *testing.T) {
 	}
 }
 
+func TestPageShowsTheEditFirstInBrowser(t *testing.T) {
+	b, url := newBrowser(t)
+	p := summarized()
+	// An arrow that passes other blocks runs along the edge of the graph.
+	p.Blocks = []plan.BlockNeeds{{Block: "package.java"}, {Block: "zookeeper.main", Needs: []string{"package.java"}},
+		{Block: "mesos.prod", Needs: []string{"zookeeper.main", "package.java"}},
+		{Block: "file.app", Needs: []string{"mesos.prod", "zookeeper.main", "package.java"}}}
+	b.page = pageOf(t, p)
+	b.do(chromedp.Navigate(url + "/plan"))
+	b.is(`document.querySelector(".edit ins").getBoundingClientRect().bottom < 400`, "true")
+	b.is(`[...document.querySelectorAll("#graph rect, #graph svg > path")].every(e => {
+		const part = e.getBoundingClientRect(), all = e.ownerSVGElement.getBoundingClientRect();
+		return part.top > all.top && part.bottom < all.bottom && part.left > all.left && part.right < all.right;
+	})`, "true")
+	b.do(chromedp.Click(chromedp.CSS(".edit a")))
+	b.is(`document.querySelector(".block:target h3").firstChild.textContent.trim()`, `mesos "prod"`)
+	b.quiet("/plan")
+}
+
 func TestHostilePageInBrowser(t *testing.T) {
 	b, url := newBrowser(t)
-	p := reviewed()
+	p := summarized()
 	everywhere(reflect.ValueOf(p), hostile)
 	at := slices.IndexFunc(p.Items, func(it planfile.OutlineItem) bool {
 		return strings.Contains(it.Addr.Block(), "</script>")

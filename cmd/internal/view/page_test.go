@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,6 +64,34 @@ func reviewed() *planfile.Outline {
 	return p
 }
 
+// summarized is reviewed with an overview that has one of everything.
+func summarized() *planfile.Outline {
+	p := reviewed()
+	line := func(a plan.Action, field, before, after string, hosts ...string) planfile.Line {
+		return planfile.Line{Action: a, Delta: plan.Delta{Field: field, Before: before, After: after}, Hosts: hosts}
+	}
+	mesos := planfile.Block{Addr: "mesos.prod", Source: src(31), Notes: []planfile.Note{{Text: "12 tasks run there"}},
+		Lines: []planfile.Line{line(plan.Update, "masters.quorum", "1", "2"), line(plan.Delete, "agents", "", "", "a2"),
+			{Action: plan.Update, Delta: plan.Delta{Field: "secret", Secret: true}, Remark: "rotates"}}}
+	for i := range 5 {
+		mesos.Lines = append(mesos.Lines, line(plan.Create, "rack", "", itoa(i), "a"+itoa(i)))
+	}
+	p.Overview = &planfile.Overview{
+		Blocks: []planfile.Block{mesos,
+			{Addr: "file.motd", Source: src(80),
+				Lines: []planfile.Line{line(plan.Create, "", "", "path /etc/motd", "m1")}},
+			{Addr: "file.app", Lines: []planfile.Line{{Action: plan.Update, Delta: p.Items[9].Deltas[0]}}}},
+		Impacts: []planfile.Impact{
+			{Kind: plan.Exposes, Object: "port 8080", Needs: "access", Harm: planfile.OpensAccess},
+			{Kind: planfile.Downtime, Object: "app.db", Detail: "it has one instance", Harm: planfile.Unavailable},
+			{Kind: plan.Restarts, Object: "service.cron", Hosts: []string{"a1"}, Harm: planfile.Restarting}},
+		Order: []planfile.Turn{
+			{N: 1, Names: []string{"mesos.prod.masters"}, Hosts: []string{"m2", "m3", "m1"}, AtOnce: 1, Seconds: 90,
+				Verbs: []string{"restart"}, Remarks: []string{"the leader last"}},
+			{N: 2, Names: []string{"mesos.prod.agents.ssd"}, Hosts: []string{"a2"}, Verbs: []string{"move 12 tasks"}}}}
+	return p
+}
+
 func pageOf(t testing.TB, p *planfile.Outline) string {
 	t.Helper()
 	b, err := Page(p, secrets())
@@ -78,6 +107,62 @@ func TestPage(t *testing.T) {
 	none := pageOf(t, &planfile.Outline{Name: "prod", Lanes: []string{"m1"}})
 	if !strings.Contains(none, "prod is as declared on 1 host.") || strings.Contains(none, "<h2") {
 		t.Errorf("a plan without changes:\n%s", none[strings.Index(none, "<header>"):strings.Index(none, "<script>")])
+	}
+}
+
+func TestPageBeginsWithTheOverview(t *testing.T) {
+	text := pageOf(t, summarized())
+	golden(t, "page-overview.html", text[strings.Index(text, "<header>"):strings.Index(text, `<h2 id="hosts">`)])
+	if strings.Contains(text, "drains") {
+		t.Error("tasks drain, and don't move")
+	}
+}
+
+func TestPageColoursFollowTheOutcome(t *testing.T) {
+	app := func(a plan.Action, level plan.Level, effects ...plan.Effect) []planfile.OutlineItem {
+		return []planfile.OutlineItem{{Addr: `module.shop.app.web["a"]`, Lane: "m1", Action: a, Effects: effects,
+			Risk: plan.Risk{Level: level, Tasks: 2}}}
+	}
+	overview := func(kind plan.EffectKind, object string) *planfile.Overview {
+		x := planfile.Impact{Kind: kind, Object: object, Harm: planfile.HarmOf(kind, "")}
+		return &planfile.Overview{Impacts: []planfile.Impact{x}}
+	}
+	removal := app(plan.Delete, plan.Kills, plan.Effect{Kind: plan.Closes, Object: "port 80"})
+	restart := []planfile.OutlineItem{{Addr: "service.db", Lane: "m1", Group: "service.db", Action: plan.Update,
+		Risk: plan.Risk{Level: plan.Drains, Tasks: 6}}}
+	alone := []rollout.Step{{N: 1, Groups: []rollout.GroupStep{{Group: "service.db", Down: []string{"m1"}, Size: 1}}}}
+	group := []rollout.Start{{Group: "service.db", Members: []string{"m1"},
+		Apps: []rollout.AppCost{{App: rollout.App{Name: "/db"}}}}}
+	for _, c := range []struct {
+		name       string
+		plan       planfile.Outline
+		has, lacks []string
+	}{
+		{"rolling update", planfile.Outline{Items: app(plan.Update, plan.Drains), Overview: &planfile.Overview{}},
+			[]string{"Nothing stands out", `"badge low">replaces 2 tasks`}, []string{`medium"`, `high"`}},
+		{"rolling update, saved earlier", planfile.Outline{Items: app(plan.Update, plan.Drains)},
+			[]string{"Nothing stands out"}, []string{`medium"`, `high"`}},
+		{"removed app", planfile.Outline{Items: removal, Overview: overview(plan.Closes, "port 80")},
+			[]string{`"high"><strong>Closes: port 80</strong>`, `href="#c1"`, "Unchanged: 1 host"},
+			[]string{"Tasks end"}},
+		{"removed app, saved earlier", planfile.Outline{Items: removal},
+			[]string{"Affects data, access", "Unchanged: 1 host"}, nil},
+		{"downtime", planfile.Outline{Items: restart, Timeline: alone, Groups: group,
+			Overview: overview(planfile.Downtime, "service.db")},
+			[]string{`"high"><dt>service.db</dt><dd>downtime`, `"count high"`, "Tasks move: 1 host"}, nil},
+		{"downtime, saved earlier", planfile.Outline{Items: restart, Timeline: alone, Groups: group},
+			[]string{`"high"><dt>/db</dt><dd>downtime`, `"count high"`}, nil},
+		{"unnoticed outage", planfile.Outline{Items: restart, Timeline: alone, Overview: &planfile.Overview{}},
+			[]string{"serve for a while", `"count medium"`}, []string{`high"`, "downtime"}},
+	} {
+		c.plan.Lanes = []string{"m1"}
+		text := pageOf(t, &c.plan)
+		text = text[strings.Index(text, "<header>"):strings.Index(text, "<script>")]
+		for _, part := range slices.Concat(c.has, c.lacks) {
+			if want := slices.Contains(c.has, part); strings.Contains(text, part) != want {
+				t.Errorf("%s: has %s: %v\n%s", c.name, part, !want, text)
+			}
+		}
 	}
 }
 
@@ -140,7 +225,11 @@ func everywhere(v reflect.Value, text string) {
 }
 
 func TestPageKeepsTextOfUsersText(t *testing.T) {
-	p := reviewed()
+	t.Run("without an overview", func(t *testing.T) { keepsText(t, reviewed()) })
+	t.Run("with an overview", func(t *testing.T) { keepsText(t, summarized()) })
+}
+
+func keepsText(t *testing.T, p *planfile.Outline) {
 	everywhere(reflect.ValueOf(p), hostile)
 	text := pageOf(t, p)
 	for _, bad := range []string{"hunter22", "\u202e", "\u2066", "\x00", "\x1b"} {
@@ -188,6 +277,18 @@ func TestLongRolloutIsFolded(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page doesn't contain %s", want)
 		}
+	}
+}
+
+func TestStepsOfOneMemberAreOneRow(t *testing.T) {
+	p, host := fleetPlan(2), []string{"a1"}
+	step := rollout.GroupStep{Group: p.Groups[0].Group, Working: host, Serving: 1, Need: 1, Size: 2}
+	first, second := step, step
+	first.Down, second.Up, second.Drains = host, host, 5
+	p.Timeline = []rollout.Step{{N: 1, Groups: []rollout.GroupStep{first}}, {N: 2, Groups: []rollout.GroupStep{second}}}
+	const want = `<span class="n">1 to 2</span> <span class="who"><b>a1</b> down; moves 5 tasks`
+	if text := pageOf(t, p); !strings.Contains(text, want) {
+		t.Errorf("the page doesn't contain %s", want)
 	}
 }
 

@@ -7,16 +7,14 @@ const drawnBlocks = 60
 
 // blocks lists the blocks with what each of them needs, and has them drawn where that is useful.
 func (g *pager) blocks() part {
-	link, worst := map[string]string{}, map[string]plan.Risk{}
-	for i, sec := range g.sections {
+	link, worst, harms := g.links, map[string]plan.Risk{}, map[string]bool{}
+	for _, sec := range g.sections {
 		for _, e := range sec.es {
 			b := e.Addr.Block()
-			if link[b] == "" {
-				link[b] = "b" + itoa(i+1)
+			if r := felt(&e.OutlineItem); r.Level > worst[b].Level {
+				worst[b] = r
 			}
-			if e.Risk.Level > worst[b].Level {
-				worst[b] = e.Risk
-			}
+			harms[b] = harms[b] || e.harms()
 		}
 	}
 	near := g.related(link, len(g.p.Blocks))
@@ -32,6 +30,9 @@ func (g *pager) blocks() part {
 		name, risk := el("span", g.text(b.Block)), "none"
 		if to := link[b.Block]; to != "" {
 			name, risk = el("a", attr{"href", "#" + to}, g.text(b.Block)), riskClass(worst[b.Block])
+		}
+		if harms[b.Block] {
+			risk = "high"
 		}
 		var needs parts
 		for _, n := range b.Needs {

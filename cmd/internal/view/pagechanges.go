@@ -26,7 +26,7 @@ func (g *pager) changes() part {
 			el("h3", g.text(sec.head), sp, el("small", g.text(sec.place))), g.section(sec.es), nl))
 	}
 	return parts{nl, el("section", attr{"aria-labelledby", "changes"}, nl,
-		el("h2", id("changes"), attr{"tabindex", "-1"}, shown("Changes")), nl,
+		el("h2", id("changes"), attr{"tabindex", "-1"}, shown("Resources")), nl,
 		el("form", id("tools"), attr{"role", "search"}, attr{"hidden", ""}, nl,
 			el("label", attr{"for", "search"}, shown("Search")), nl,
 			el("input", id("search"), attr{"type", "search"}, attr{"autocomplete", "off"}, attr{"spellcheck", "false"},
@@ -84,12 +84,12 @@ func (g *pager) change(e *entry) part {
 	gist := g.gist(gists)
 	return parts{nl, el("details", class("change"), id(g.ids[e]), nl,
 		el("summary",
-			span("sign "+string(e.Action), attr{"title", string(e.Action)}, shown(e.Action.Symbol())), sp,
+			actionSign(e.Action), sp,
 			el("code", g.text(string(e.Addr))),
 			when(!strings.Contains(string(e.Addr), e.Path), sp, el("code", class("path"), g.text(e.Path))), sp,
 			span("on", shown("on "), span("names", g.text(hostRanges(e.lanes))),
 				when(len(e.lanes) > 1, shown(" ("), number(len(e.lanes)), shown(" hosts)"))),
-			when(e.Risk.Level > plan.Safe, sp, span("badge "+riskClass(e.Risk), g.text(e.risk()))),
+			when(e.Risk.Level > plan.Safe, sp, span("badge "+riskClass(felt(&e.OutlineItem)), g.text(badgeText(e)))),
 			when(len(e.UsedBy) > 0, sp, span("badge high", shown("in use"))),
 			when(e.Drift, sp, span("badge medium", shown("changed on the host"))),
 			when(gist != "", span("gist", gist))), nl,
@@ -103,6 +103,20 @@ func (g *pager) change(e *entry) part {
 			when(len(e.Ops) > 0, el("h4", shown("What runs on each host")), el("ol", ops), nl),
 			when(len(e.lanes) > listedHosts,
 				el("p", class("hosts"), shown("On "), span("names", g.text(strings.Join(e.lanes, ", ")))), nl)), nl)}
+}
+
+func actionSign(a plan.Action) part {
+	return span("sign "+string(a), attr{"title", string(a)}, shown(a.Symbol()))
+}
+
+func badgeText(e *entry) string {
+	switch {
+	case e.Risk.Level != plan.Drains:
+		return e.risk()
+	case inAPI(&e.OutlineItem):
+		return "replaces " + plural(e.Risk.Tasks, "task")
+	}
+	return "moves " + plural(e.Risk.Tasks, "task")
 }
 
 // gist says in a line which fields change, as far as they fit in.
@@ -136,18 +150,28 @@ func (g *pager) field(e *entry, i int) (value part, gist string) {
 	}
 	d := e.Deltas[i].Redacted()
 	if d.Secret || !isLong(d) {
-		before, after := g.s.pair(e.Action, d)
-		arrow := ""
-		if before != "" && after != "" {
-			arrow = " → "
-		}
-		return parts{when(before != "", el("del", g.text(before))), shown(arrow),
-			when(after != "", el("ins", g.text(after)))}, before + arrow + after
+		return g.values(e.Action, d)
 	}
 	before, after := g.s.Secrets.RedactPlan(d.Before), g.s.Secrets.RedactPlan(d.After)
 	if e.ownName {
 		before, after = ownName(before, e.Lane), ownName(after, e.Lane)
 	}
+	return g.diff(before, after)
+}
+
+// values shows a short value before and after.
+func (g *pager) values(a plan.Action, d plan.Delta) (value part, gist string) {
+	before, after := g.s.pair(a, d)
+	arrow := ""
+	if before != "" && after != "" {
+		arrow = " → "
+	}
+	return parts{when(before != "", el("del", g.text(before))), shown(arrow),
+		when(after != "", el("ins", g.text(after)))}, before + arrow + after
+}
+
+// diff shows the lines that differ between two texts.
+func (g *pager) diff(before, after string) (value part, gist string) {
 	lines, diff := changedLines(before, after)
 	count := map[byte]int{}
 	for _, l := range lines {

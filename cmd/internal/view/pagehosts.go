@@ -20,7 +20,7 @@ func (g *pager) hosts() part {
 	worst := map[[2]string]plan.Risk{} // by group and host
 	changes := map[[2]string]bool{}
 	for _, it := range g.p.Items {
-		if !it.Action.IsChange() {
+		if !it.Action.IsChange() || inAPI(&it) {
 			continue
 		}
 		k := [2]string{it.Group, it.Lane}
@@ -94,7 +94,7 @@ var stateTexts = map[plan.Level]shown{
 func (g *pager) state(level plan.Level, lanes []string) part {
 	name := cmp.Or(map[plan.Level]string{unchanged: "none", unreached: "lost"}[level],
 		riskClass(plan.Risk{Level: level}))
-	text, names := parts{stateTexts[level], shown(": "), number(len(lanes))}, el("ul", items(g.texts(lanes)))
+	text, names := parts{stateTexts[level], shown(": " + plural(len(lanes), "host"))}, el("ul", items(g.texts(lanes)))
 	if len(lanes) > tiles {
 		text = append(text, sp, el("small", g.text(hostRanges(lanes))))
 		names = el("details", el("summary", shown("Each host")), names)

@@ -1,12 +1,15 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // linkedChanges is how many changes a risk names.
@@ -22,6 +25,11 @@ func (g *pager) risks() part {
 		by[level] = append(by[level], nl, el("li", class(level), el("strong", g.text(head)), sp, g.text(text),
 			when(len(es) > 0, span("links", links)),
 			when(len(es) > linkedChanges, shown(" and "), number(len(es)-linkedChanges), shown(" more"))))
+	}
+	if g.p.Overview != nil {
+		g.riskyImpacts(add)
+	} else {
+		g.riskyResources(add)
 	}
 	g.riskyChanges(add)
 	g.riskySteps(add)
@@ -47,72 +55,118 @@ func (g *pager) risks() part {
 	if len(by) > 0 {
 		return chapter("risks", "Ask about", el("ul", class("risks"), by["high"], by["medium"], nl))
 	}
-	const calm = "Nothing stands out: nothing is removed, no task moves, and every group tolerates a failure " +
-		"during the rollout."
+	const calm = "Nothing stands out: no data is lost, no access opens, and nothing stops serving."
 	return when(len(g.ids) > 0, chapter("risks", "Ask about", el("p", shown(calm))))
 }
 
-// riskyChanges finds changes that take something away.
-func (g *pager) riskyChanges(add func(class, head, text string, es []*entry)) {
-	var kills, final, drains, removed, replaced, drifted, used, losing []*entry
-	var users []string
-	lost, moved := 0, 0
+// addRisk lists a risk with its colour, and links to the changes that it stems from.
+type addRisk func(class, head, text string, es []*entry)
+
+// changesWith returns the changes that have a property.
+func (g *pager) changesWith(has func(*entry) bool) (out []*entry) {
 	for _, sec := range g.sections {
 		for _, e := range sec.es {
-			switch e.Risk.Level {
-			case plan.Kills:
-				kills, lost = append(kills, e), lost+e.Risk.Tasks*len(e.lanes)
-			case plan.Drains:
-				drains, moved = append(drains, e), moved+e.Risk.Tasks*len(e.lanes)
-			case plan.Irreversible:
-				final = append(final, e)
-			}
-			switch {
-			case e.Action == plan.Delete && !g.p.Destroy:
-				removed = append(removed, e)
-			case e.Action == plan.Replace:
-				replaced = append(replaced, e)
-			}
-			if len(e.UsedBy) > 0 {
-				used, users = append(used, e), append(users, e.UsedBy...)
-			}
-			if slices.ContainsFunc(e.Effects, needsConsent) {
-				losing = append(losing, e)
-			}
-			if e.Drift && e.Action != plan.Create {
-				drifted = append(drifted, e)
+			if has(e) {
+				out = append(out, e)
 			}
 		}
 	}
-	if sum := g.p.Summary(); g.p.Destroy && sum.Changes() {
-		add("high", "Removes everything that "+g.p.Name+" owns on "+plural(sum.Hosts, "host"), "This can't be undone. Is there a backup of the data?", nil)
+	return out
+}
+
+var questions = map[planfile.Harm]string{
+	planfile.LosesData:   "Is there a backup, and has a restore been tried?",
+	planfile.OpensAccess: "Should everybody who can reach this have access?",
+	planfile.Unavailable: "Do its users know?",
+	planfile.Restarting:  "Is this a good time?",
+}
+
+// riskyImpacts asks about each kind of thing that users notice.
+func (g *pager) riskyImpacts(add addRisk) {
+	alike := func(x, y planfile.Impact) bool { return x.Kind == y.Kind && impactClass(x) == impactClass(y) }
+	for run := range RunsOf(g.p.Overview.Impacts, alike) {
+		first := run[0]
+		if first.Harm == planfile.Harmless && first.Needs == "" {
+			continue
+		}
+		var objects []string
+		for _, x := range run {
+			objects = append(objects, x.Object)
+		}
+		causes := g.changesWith(func(e *entry) bool {
+			return slices.Contains(objects, string(e.Addr)) || slices.ContainsFunc(e.Effects, func(x plan.Effect) bool {
+				return x.Kind == first.Kind && slices.Contains(objects, x.Object)
+			})
+		})
+		head := upperFirst(string(first.Kind)) + ": " + someOf(slices.Compact(objects), linkedChanges)
+		add(impactClass(first), head, cmp.Or(questions[first.Harm], "Do the owners know?"), causes)
 	}
-	if slices.Sort(users); len(used) > 0 {
+}
+
+// riskyResources finds what users may notice in a plan without an overview.
+func (g *pager) riskyResources(add addRisk) {
+	for _, a := range g.appsDown() {
+		add("high", a.Name+" has downtime", "None of its tasks serves for a while, because "+a.Why+".", nil)
+	}
+	if used := g.changesWith(func(e *entry) bool { return len(e.UsedBy) > 0 }); used != nil {
+		var users []string
+		for _, e := range used {
+			users = append(users, e.UsedBy...)
+		}
+		slices.Sort(users)
 		add("high", "Stops or removes "+plural(count(used), "resource")+" in use",
 			"In use by "+userList(slices.Compact(users), false)+". Do the owners know?", used)
 	}
-	if len(losing) > 0 {
+	if losing := g.changesWith((*entry).harms); losing != nil {
 		add("high", "Affects data, access or other people's things",
 			"Each change lists its effects. Do the owners know?", losing)
 	}
-	if len(final) > 0 {
-		add("high", "Changes that can't be undone", "Is there a backup, and has a restore been tried?", final)
+	if final := g.changesAt(plan.Irreversible); final != nil {
+		add("high", "Changes that can't be undone", questions[planfile.LosesData], final)
 	}
-	if len(kills) > 0 {
-		add("high", "Kills "+plural(lost, "task"), "No other agent takes over. Do the owners know?", kills)
+	if kills := g.changesAt(plan.Kills); kills != nil {
+		add("high", "Kills "+tasksOf(kills), "No other agent takes over. Do the owners know?", kills)
 	}
-	if len(drains) > 0 {
-		add("medium", "Moves at least "+plural(moved, "task"), "Each starts again on another agent. Is there room?", drains)
-	}
-	if len(removed) > 0 {
+	if removed := g.changesWith(func(e *entry) bool { return e.Action == plan.Delete && !g.p.Destroy }); removed != nil {
 		add("medium", "Removes "+plural(count(removed), "resource"), "Is anything still using this?", removed)
 	}
-	if len(replaced) > 0 {
+	if replaced := g.changesWith(func(e *entry) bool { return e.Action == plan.Replace }); replaced != nil {
 		add("medium", "Replaces "+plural(count(replaced), "resource"), "Each is removed and made again.", replaced)
 	}
-	if len(drifted) > 0 {
-		add("medium", "Overwrites manual changes on the hosts", "Somebody changed this since the last apply. Is it still needed?", drifted)
+}
+
+// harms reports whether a change has an effect that needs consent, loses data or stops something.
+func (e *entry) harms() bool {
+	return slices.ContainsFunc(e.Effects, func(x plan.Effect) bool {
+		return needsConsent(x) || !x.OnlyTransient && harmClasses[planfile.HarmOf(x.Kind, "")] == "high"
+	})
+}
+
+// riskyChanges finds what is worth a question although users may not notice it.
+func (g *pager) riskyChanges(add addRisk) {
+	if sum := g.p.Summary(); g.p.Destroy && sum.Changes() {
+		add("high", "Removes everything that "+g.p.Name+" owns on "+plural(sum.Hosts, "host"),
+			"This can't be undone. Is there a backup of the data?", nil)
 	}
+	if drains := g.changesAt(plan.Drains); drains != nil {
+		add("medium", "Moves at least "+tasksOf(drains), "Each starts again on another agent. Is there room?", drains)
+	}
+	if drifted := g.changesWith(func(e *entry) bool { return e.Drift && e.Action != plan.Create }); drifted != nil {
+		add("medium", "Overwrites manual changes on the hosts",
+			"Somebody changed this since the last apply. Is it still needed?", drifted)
+	}
+}
+
+func (g *pager) changesAt(level plan.Level) []*entry {
+	return g.changesWith(func(e *entry) bool { return felt(&e.OutlineItem).Level == level })
+}
+
+func tasksOf(es []*entry) string {
+	n := 0
+	for _, e := range es {
+		n += e.Risk.Tasks * len(e.lanes)
+	}
+	return plural(n, "task")
 }
 
 // count is the number of resources in entries.
@@ -124,16 +178,29 @@ func count(es []*entry) int {
 	return n
 }
 
-// riskySteps finds the apps with downtime, and the groups that tolerate no further failure, during
-// the rollout.
-func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
+// appsDown returns the apps of which no task serves at some moment of the rollout.
+func (g *pager) appsDown() (down []rollout.AppCost) {
 	for _, group := range g.p.Groups {
 		for _, a := range group.Apps {
 			if a.Least == 0 {
-				add("high", a.Name+" has downtime", "None of its tasks serves for a while, because "+a.Why+".", nil)
+				down = append(down, a)
 			}
 		}
 	}
+	return down
+}
+
+// outageClass is the colour of a group that doesn't serve. Users don't always notice: tasks run without a master.
+func (g *pager) outageClass(group string) string {
+	noticed := func(x planfile.Impact) bool { return x.Kind == planfile.Downtime && x.Object == group }
+	if v := g.p.Overview; v != nil && !slices.ContainsFunc(v.Impacts, noticed) {
+		return "medium"
+	}
+	return "high"
+}
+
+// riskySteps finds the groups that stop serving during the rollout, or that tolerate no further failure.
+func (g *pager) riskySteps(add addRisk) {
 	type tight struct {
 		steps, margin, at int
 		what              string
@@ -144,8 +211,7 @@ func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
 			// Groups that can't spare a member have no Need.
 			if s.Need == 0 && len(s.Down) > 0 && (s.Serving == 0 || s.What == "quorum") && !down[s.Group] {
 				down[s.Group] = true
-				add("high", s.Group+" has downtime", fmt.Sprintf(
-					"In step %d, %d of %d members serve. Has this downtime been agreed?", t.N, s.Serving, s.Size), nil)
+				g.riskyOutage(add, t.N, s)
 			}
 			if s.Need == 0 || len(s.Down) == 0 || s.Margin() > 0 {
 				continue
@@ -168,5 +234,15 @@ func (g *pager) riskySteps(add func(class, head, text string, es []*entry)) {
 			continue
 		}
 		add("medium", name+" tolerates no further failure", fmt.Sprintf("During %s, the loss of one more member would break its bound (%s). Are all members healthy now?", plural(x.steps, "step"), x.what), nil)
+	}
+}
+
+// riskyOutage asks about a step in which a group doesn't serve, unless the overview has done so.
+func (g *pager) riskyOutage(add addRisk, step int, s rollout.GroupStep) {
+	state := fmt.Sprintf("In step %d, %d of %d members serve. ", step, s.Serving, s.Size)
+	if g.p.Overview == nil {
+		add("high", s.Group+" has downtime", state+"Has this downtime been agreed?", nil)
+	} else if g.outageClass(s.Group) != "high" {
+		add("medium", s.Group+" doesn't serve for a while", state+questions[planfile.Restarting], nil)
 	}
 }

@@ -20,6 +20,7 @@ type pageStep struct {
 	same     string     // what a run has in common
 	from, to int
 	lanes    []string
+	of       rollout.GroupStep
 }
 
 const (
@@ -44,6 +45,8 @@ func (g *pager) rollout() part {
 			}
 			if last := len(steps) - 1; last >= 0 && steps[last].goesOn(step) {
 				steps[last].to, steps[last].N = step.to, stepNumbers(steps[last].from, step.to)
+			} else if last >= 0 && len(t.Groups) == 1 && steps[last].staysDown(s) {
+				steps[last] = g.joined(steps[last], t)
 			} else {
 				steps = append(steps, step)
 			}
@@ -75,6 +78,24 @@ func (s *pageStep) goesOn(next pageStep) bool {
 	return next.N != "" && s.same != "" && s.same == next.same && s.to+1 == next.from && slices.Equal(s.lanes, next.lanes)
 }
 
+// staysDown reports whether the next step only works on members that this one has left down.
+func (s *pageStep) staysDown(next rollout.GroupStep) bool {
+	return s.N != "" && s.of.Group == next.Group && slices.Equal(s.of.Down, next.Working) && len(s.of.Up) == 0 &&
+		len(next.Down) == 0
+}
+
+// joined adds the costs of such a step to the earlier one. In a row of their own, tasks would seem to move from a host
+// that is already down.
+func (g *pager) joined(s pageStep, t rollout.Step) pageStep {
+	both, next := s.of, t.Groups[0]
+	both.Up, both.Seconds = next.Up, both.Seconds+next.Seconds
+	both.Drains, both.Kills = both.Drains+next.Drains, both.Kills+next.Kills
+	both.Restarts = slices.Compact(slices.Sorted(slices.Values(slices.Concat(both.Restarts, next.Restarts))))
+	out := g.step(t, both)
+	out.from, out.N = s.from, stepNumbers(s.from, t.N)
+	return out
+}
+
 func stepNumbers(from, to int) shown {
 	if from == to {
 		return shown(itoa(from))
@@ -86,13 +107,13 @@ func (g *pager) step(t rollout.Step, s rollout.GroupStep) pageStep {
 	out := pageStep{N: shown(itoa(t.N)), from: t.N, to: t.N, lanes: s.Working, Group: g.text(s.Group), Hosts: g.text(hostRanges(s.Working)),
 		same: fmt.Sprint(s.Group, len(s.Working), len(s.Down), s.Serving, s.Need, s.Size, s.Drains, s.Kills, s.Pause,
 			s.Seconds, s.Restarts, len(t.Groups) == 1)}
-	if len(s.Working) > listedHosts {
+	if out.of = s; len(s.Working) > listedHosts {
 		out.Hosts += shown(fmt.Sprintf(" (%d hosts)", len(s.Working)))
 	}
 	var text []string
 	switch {
 	case s.Serving == 0 && len(s.Down) == 0:
-		text = append(text, "not serving yet")
+		text = append(text, g.idleText(s.Group))
 	case len(s.Down) == 0:
 		text = append(text, "none goes down")
 	case len(s.Down) == len(s.Working):
@@ -100,6 +121,10 @@ func (g *pager) step(t rollout.Step, s rollout.GroupStep) pageStep {
 	default:
 		text = append(text, hostRanges(s.Down)+" down")
 	}
+	if s.Drains > 0 {
+		text = append(text, "moves "+plural(s.Drains, "task"))
+	}
+	s.Drains = 0 // which stepCosts would repeat
 	text = append(text, stepCosts(s)...)
 	if s.Pause > 0 {
 		text = append(text, "begins after a pause of "+seconds(ofSeconds(s.Pause)))
@@ -111,12 +136,22 @@ func (g *pager) step(t rollout.Step, s rollout.GroupStep) pageStep {
 	return out
 }
 
+// idleText describes a step in which no member of a group serves, and none goes down.
+func (g *pager) idleText(group string) string {
+	if slices.ContainsFunc(g.p.Groups, func(s rollout.Start) bool { return s.Group == group && len(s.Serving) > 0 }) {
+		return "still down"
+	}
+	return "not serving yet"
+}
+
 // serving draws how many members serve, and where the bound is.
 func (g *pager) serving(s rollout.GroupStep) part {
 	level := "low"
 	switch {
-	case s.Need == 0 || len(s.Down) == 0:
-	case s.Margin() < 0:
+	case s.Serving == 0:
+		level = g.outageClass(s.Group)
+	case s.Need == 0 || s.Serving == s.Size:
+	case s.Margin() < 0 && len(s.Down) > 0:
 		level = "high"
 	case s.Margin() == 0:
 		level = "medium"

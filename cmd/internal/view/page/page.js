@@ -12,7 +12,7 @@
       return e;
     };
     drawn.hidden = byId("legend").hidden = false;
-    const graph = new dagre.graphlib.Graph().setGraph({rankdir: "LR", nodesep: 10, ranksep: 40, marginx: 4, marginy: 4});
+    const graph = new dagre.graphlib.Graph().setGraph({rankdir: "LR", nodesep: 10, ranksep: 40});
     graph.setDefaultEdgeLabel(() => ({}));
     const svg = svgOf("svg", {"aria-hidden": "true"},
       svgOf("marker", {id: "arrow", viewBox: "0 0 8 8", refX: 8, refY: 4, markerWidth: 7, markerHeight: 7, orient: "auto"}, svgOf("path", {d: "M0 0L8 4L0 8z"})));
@@ -42,9 +42,12 @@
     }
     for (const e of graph.edges())
       svg.append(svgOf("path", {d: "M" + graph.edge(e).points.map(p => p.x + " " + p.y).join("L"), "marker-end": "url(#arrow)"}));
-    const size = graph.graph();
-    svg.setAttribute("width", size.width);
-    svg.setAttribute("height", size.height);
+    // Arrows may run outside the size that the layout reports.
+    const drawing = svg.getBBox(), margin = 4;
+    const width = drawing.width + 2 * margin, height = drawing.height + 2 * margin;
+    svg.setAttribute("viewBox", `${drawing.x - margin} ${drawing.y - margin} ${width} ${height}`);
+    svg.setAttribute("width", width);
+    svg.setAttribute("height", height);
     byId("blocks").open = false;
   }
 
