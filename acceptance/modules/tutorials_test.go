@@ -19,7 +19,7 @@ func TestAcceptanceTutorials(t *testing.T) {
 	pages := []string{"first-cluster.md", "adopting.md"}
 	suite.FollowTutorials(t, "tutorial", pages, func(command string, shell suite.Shell) string {
 		out := shell(command)
-		if *draw && command == "clusterform plan" && strings.Contains(out, "Rollout") {
+		if *draw && command == "clusterform plan" && strings.Contains(out, "5mins -> 10mins") {
 			screen := shell("NO_COLOR= TERM=xterm script -qec 'clusterform plan' /dev/null")
 			svg := picture.Terminal("$ clusterform plan\n", screen)
 			if err := os.WriteFile(suite.InProject("docs/plan.svg"), svg, 0o644); err != nil {
