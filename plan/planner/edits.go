@@ -143,8 +143,9 @@ func (e *editor) place(x *shownItem) bool {
 	case cause != nil && cause.block == b:
 		e.join(cause, x)
 		return !cause.pending
-	case cause != nil, x.Removal, action == plan.Create && !e.Options.Rollback,
-		!slices.ContainsFunc(x.deltas, isDifference):
+	case cause != nil, x.Removal, !slices.ContainsFunc(x.deltas, isDifference):
+		e.add(b, x, x.whole())
+	case action == plan.Create && !e.Options.Rollback && (x.Words.Explain == nil || x.share.object != ""):
 		e.add(b, x, x.whole())
 	default:
 		return e.explain(b, x)

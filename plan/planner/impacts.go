@@ -39,7 +39,11 @@ func (v *overview) impacts() (all []planfile.Impact) {
 	}
 	all = slices.Concat(all, v.appImpacts(), v.outages())
 	for _, group := range slices.Compact(slices.Sorted(slices.Values(v.laterRestarts))) {
-		all = append(all, impact(plan.Restarts, group, "in a later pass"))
+		when := inLaterPass
+		if slices.Contains(v.disturbed(), v.Rules(group)) {
+			when = "now, and again " + inLaterPass
+		}
+		all = append(all, impact(plan.Restarts, group, when))
 	}
 	planfile.SortImpacts(all)
 	return all

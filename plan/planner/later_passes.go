@@ -34,6 +34,9 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 		for _, g := range trial.disturbed() {
 			p.laterRestarts = append(p.laterRestarts, g.Name)
 		}
+		if pass.Title == asDeclared {
+			p.lastPasses = append(p.lastPasses, trial)
+		}
 		found := slices.Concat(trial.consents(), trial.harmsApps())
 		for _, it := range trial.Items {
 			if !it.reacts {

@@ -76,6 +76,7 @@ type Plan struct {
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
 	laterRestarts []string       // the groups that later passes disturb
+	lastPasses    []*Plan        // of each block with passes, from the present facts
 	former        []*formerEntry // see inherited
 }
 
@@ -285,7 +286,9 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 		})) {
 			// It follows an intended change; did it drift by itself, too?
 			in.Changed, in.Late = nil, nil
-			it.Drift = it.Compare(in).IsChange()
+			alone := it.Compare(in)
+			onlyRestarts := len(alone.Deltas) > 0 && !slices.ContainsFunc(alone.Deltas, isDifference)
+			it.Drift = alone.IsChange() && !onlyRestarts
 		}
 	}
 }

@@ -67,6 +67,16 @@ func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview
 	if p.Empty() {
 		return nil
 	}
+	v := p.newOverview(items, out)
+	blocks := v.edits()
+	for _, last := range p.lastPasses {
+		later, items := last.outline()
+		blocks = withLater(blocks, last.newOverview(items, later).edits())
+	}
+	return &planfile.Overview{Blocks: blocks, Impacts: v.impacts(), Order: v.turns()}
+}
+
+func (p *Plan) newOverview(items []*Item, out *planfile.Outline) *overview {
 	v := &overview{Plan: p, instances: map[plan.Addr]plan.Instance{}, shares: map[shareKey]*share{},
 		lanes: map[partKey]map[string]bool{}}
 	for _, x := range p.declared.Instances {
@@ -87,8 +97,28 @@ func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview
 			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.claim())})
 		}
 	}
-	return &planfile.Overview{Blocks: v.edits(), Impacts: v.impacts(), Order: v.turns()}
+	return v
 }
+
+// withLater adds the edits that only a later pass makes.
+func withLater(blocks, later []planfile.Block) []planfile.Block {
+	for _, b := range later {
+		at := slices.IndexFunc(blocks, func(now planfile.Block) bool { return now.Addr == b.Addr })
+		if at < 0 {
+			at, blocks = len(blocks), append(blocks, planfile.Block{Addr: b.Addr, Source: b.Source})
+		}
+		for _, l := range b.Lines {
+			same := func(now planfile.Line) bool { return now.Action == l.Action && now.Delta == l.Delta }
+			if !slices.ContainsFunc(blocks[at].Lines, same) {
+				l.Items, l.Remark = nil, inLaterPass
+				blocks[at].Lines = append(blocks[at].Lines, l)
+			}
+		}
+	}
+	return blocks
+}
+
+const inLaterPass = "in a later pass"
 
 func (v *overview) declare(r *plan.Resource) {
 	s := v.shareOf(r, r.Spec.Claim())

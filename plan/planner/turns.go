@@ -142,14 +142,14 @@ func (v *overview) turn(run []*actor) (t planfile.Turn) {
 	}
 	t.Verbs = verbs(run)
 	if run[0].lane != "" {
-		t.Restarts = slices.Contains(t.Verbs, restart)
+		t.Restarts = slices.Contains(t.Verbs, restart) || slices.Contains(t.Verbs, recreate)
 		v.remark(&t)
 	}
 	return t
 }
 
 const (
-	restart = "restart"
+	restart, recreate = "restart", "re-create"
 	// The numbers of tasks are filled in for the whole run.
 	moveTasks, killTasks = "move %s", "kill %s"
 )
@@ -169,6 +169,9 @@ func verbs(run []*actor) (all []string) {
 			tasks[verb] += counts[verb]
 			at++
 		}
+	}
+	if all == nil {
+		return []string{"update"}
 	}
 	for i, verb := range all {
 		if tasks[verb] > 0 {
@@ -225,6 +228,8 @@ func (x *shownItem) verb() string {
 		return "reload"
 	case x.IsProcess() && level >= plan.Restart && x.stops():
 		return "stop"
+	case x.IsProcess() && level >= plan.Restart && x.Change.Action == plan.Replace:
+		return recreate
 	case x.IsProcess() && level >= plan.Restart:
 		return restart
 	case level >= plan.Restart:

@@ -24,7 +24,7 @@ var (
 	partAttributes = map[string]string{"isolation": "isolators", "containerizers": "containerizers",
 		"launcher": "launcher", "image_providers": "image_providers", "attributes": "attributes",
 		"resources": "resources", "work_dir": "work_dir", "port": "port", "logging_level": "logging_level",
-		"quorum": "quorum", "default_role": "default_role"}
+		"quorum": "quorum", "credential": "credential", "credentials": "credentials", "default_role": "default_role"}
 )
 
 // flagAttribute returns the attribute behind a flag, or behind a file of a flag directory such as resources/mem. A flag

@@ -171,7 +171,7 @@ type jsonEdit struct {
 	Block plan.Addr   `json:"block"`
 	Range *diag.Range `json:"range,omitempty"`
 	planfile.Line
-	Resources []jsonResource `json:"resources"`
+	Resources []jsonResource `json:"resources,omitempty"`
 }
 
 // overview writes a line for each edit, effect and row of the order.

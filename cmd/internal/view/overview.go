@@ -21,8 +21,10 @@ const (
 
 // planOverview writes what changes, what users notice, and the order.
 func (s *Stream) planOverview(b *strings.Builder, v *planfile.Overview) {
-	b.WriteString("\n")
-	for _, block := range v.Blocks {
+	for i, block := range v.Blocks {
+		if i == 0 || isParagraph(block) || isParagraph(v.Blocks[i-1]) {
+			b.WriteString("\n")
+		}
 		s.block(b, block)
 	}
 	s.impacts(b, v.Impacts)
@@ -35,10 +37,7 @@ func (s *Stream) planOverview(b *strings.Builder, v *planfile.Overview) {
 }
 
 func (s *Stream) block(b *strings.Builder, block planfile.Block) {
-	heading, lines := s.paint(bold, string(block.Addr)), block.Lines
-	if n := len(block.Instances); n > 0 {
-		heading += fmt.Sprintf(" (%d instances)", n)
-	}
+	heading, lines := s.paint(bold, blockName(block)), block.Lines
 	if !block.Source.IsZero() {
 		heading += s.paint(dim, fmt.Sprintf("  %s:%d", block.Source.File, block.Source.Start.Line))
 	}
@@ -72,6 +71,18 @@ func (s *Stream) block(b *strings.Builder, block planfile.Block) {
 	for _, note := range foldedNotes(block.Notes) {
 		b.WriteString(s.paint(yellow, wrap("note: "+note, s.width(), "    ")))
 	}
+}
+
+// isParagraph reports whether a block has lines below its heading.
+func isParagraph(b planfile.Block) bool {
+	return len(b.Notes) > 0 || slices.ContainsFunc(b.Lines, func(l planfile.Line) bool { return l.Field != "" })
+}
+
+func blockName(b planfile.Block) string {
+	if n := len(b.Instances); n > 0 {
+		return fmt.Sprintf("%s (%d instances)", b.Addr, n)
+	}
+	return string(b.Addr)
 }
 
 func (s *Stream) sign(l planfile.Line) string {
@@ -208,9 +219,6 @@ func turnHeadings(order []planfile.Turn) []string {
 	rows := make([][3]string, len(order))
 	for i, t := range order {
 		rows[i] = [3]string{itoa(t.N), someOf(t.Names, namedVariants), someOf(t.Hosts, namedHosts)}
-		if i > 0 && order[i-1].N == t.N {
-			rows[i][0] = ""
-		}
 		if len(t.Hosts) == 0 { // its names may reach into that column
 			continue
 		}

@@ -20,7 +20,7 @@ func (g *pager) overview() part {
 }
 
 func (g *pager) block(b planfile.Block) part {
-	var name part = g.text(string(b.Addr))
+	var name part = g.text(blockName(b))
 	if to := g.links[b.Addr.Block()]; to != "" {
 		name = el("a", attr{"href", "#" + to}, name)
 	}

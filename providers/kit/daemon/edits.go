@@ -43,7 +43,7 @@ func UsualAttribute(s setting.Setting) (_ Attribute, ok bool) {
 	case s.Name == setting.Heap:
 		return Attribute{"heap", providers.InMegabytes}, true
 	case s.Kind == setting.OfJava:
-		return Attribute{Name: "java_options " + s.Name}, true
+		return Attribute{Name: "java_options"}, true
 	case s.Kind == setting.OfEnv:
 		return Attribute{Name: "env." + s.Name}, true
 	case s.Kind == setting.OfProgram:
@@ -102,6 +102,9 @@ func (a *Account) readText(x accountedFile, text string) setting.List {
 func valueOf(s setting.Setting, set bool) string {
 	if !set {
 		return ""
+	}
+	if s.Kind == setting.OfJava && s.Name != setting.Heap {
+		return s.Raw
 	}
 	return cmp.Or(s.Value, "(set)")
 }
