@@ -15,7 +15,7 @@ type Snapshot struct {
 	// Noted is what else its spec must know; see Reverter.
 	Noted map[string]string `json:"noted,omitempty"`
 	Order int               `json:"order"`
-	// Sensitive names the fields that had a secret. It is set only if Entry is nil because the block was renamed.
+	// Sensitive names the fields that had a secret, if Entry is nil because another object has taken its address.
 	Sensitive []string `json:"sensitive,omitempty"`
 	// Again: an earlier run of the rollout had changed it already. Final: a change has begun that
 	// rules out this state; see Change.Final. Both are set in Rollout.Working only.

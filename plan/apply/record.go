@@ -86,7 +86,11 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 	past := plan.Snapshot{Group: it.Group, Served: it.Served, Order: len(pasts)}
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Predecessors: it.Predecessors, Ignored: it.IgnoreChanges,
 		Successor: it.Replacement}
-	if e, ok := b.old[string(it.Addr)]; ok {
+	e, owned := b.old[string(it.Addr)]
+	if renamed := !owned && !it.New && !it.Removal; renamed {
+		e, owned = it.Entry, true
+	}
+	if owned {
 		past.Entry, in.Owned, in.Interrupted = &e, &e.Claim, e.Applying
 	} else {
 		past.Sensitive = ledger.Sensitive(&it.Entry)

@@ -60,6 +60,10 @@ type Plan struct {
 	neighbours map[claimKey]string
 	// foreignParts has what their ledgers list as parts of members, by host.
 	foreignParts map[string][]memberPart
+	// foreignSecrets has the fields that their ledgers list as sensitive; see secretKey.
+	foreignSecrets map[claimKey]ledger.Fields
+	// disturbances are the changes of members that their own groups don't order.
+	disturbances []disturbance
 	// damaged has the hosts on which the ledger of another configuration can't be read.
 	damaged map[string]bool
 
@@ -169,6 +173,7 @@ func (p *Plan) prove(ds diag.List) diag.List {
 	p.departuresFirst()
 	p.repairsFirst()
 	ds = append(ds, p.rollouts()...)
+	ds = append(ds, p.guardMajorities()...)
 	ds = append(ds, p.unmatchedConsents()...)
 	ds = append(ds, p.consents()...)
 	ds = p.withoutRepeats(ds)

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
 )
 
 // Only the block that declares a group rolls it. Any other block, of this configuration or of another one, can
@@ -15,14 +17,17 @@ import (
 
 var disturbsMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 	When: "A change restarts or stops a daemon that another block or configuration rolls as a member of a group, " +
-		"or replaces its package or one of its files.",
-	Unchecked: "units that depend on a restarted one, the scripts of other packages, " +
-		"commands that don't name the service literally, and what `patch` and `reboot` take down"}
+		"removes its user, or replaces its package or one of its files.",
+	Unchecked: "whether the other members serve; units that depend on a restarted one; the scripts of other packages; " +
+		"commands other than `systemctl`, `service` and init scripts with a literal name or pattern; " +
+		"files that no ledger lists, and links to a file that have another name; what `patch` and `reboot` take down"}
 
 // memberPart is an object on a host that belongs to the member of a group.
 type memberPart struct {
 	plan.Claim
 	group string
+	// listed are the hosts that the configuration or its ledger knows, with their groups.
+	listed map[string]plan.MemberRef
 	// owner is the configuration whose ledger lists it, "" for this one.
 	owner string
 	// block declares it, if this configuration does.
@@ -37,6 +42,16 @@ func (m memberPart) groupName() string {
 	return fmt.Sprintf("%s of the configuration %q", m.group, m.owner)
 }
 
+// groupSize counts the known members of the group. Most ledgers list only some of a large one.
+func (m memberPart) groupSize() (n int) {
+	for _, ref := range m.listed {
+		if slices.Contains(ref.GroupNames(), m.group) {
+			n++
+		}
+	}
+	return n
+}
+
 // disturbance is a change of a member that the rules of its group don't bound.
 type disturbance struct {
 	item *Item
@@ -49,10 +64,9 @@ type disturbance struct {
 // take down several members at once. Finding out what a name stands for may cost a round trip.
 func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
 	parts, tried := p.memberParts(), map[string]bool{}
-	var found []disturbance
 	for {
 		q := &plan.Inquiry{Name: p.Name, Known: p.Read.Facts, Missing: map[string][]plan.Query{}}
-		found = p.disturbances(q, parts)
+		p.disturbances = p.findDisturbances(q, parts)
 		more := untried(q, tried, p.Read.Answered)
 		if len(more) == 0 {
 			break
@@ -60,13 +74,13 @@ func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
 		ds = append(ds, p.Read.ReadAlso(ctx, more)...)
 	}
 	atOnce := map[string][]string{} // hosts, by the name of the group
-	for _, d := range found {
+	for _, d := range p.disturbances {
 		d.announce()
 		if name := d.part.groupName(); d.unordered() && !slices.Contains(atOnce[name], d.item.Lane) {
 			atOnce[name] = append(atOnce[name], d.item.Lane)
 		}
 	}
-	for _, d := range found {
+	for _, d := range p.disturbances {
 		if hosts := atOnce[d.part.groupName()]; d.unordered() && len(hosts) > 1 && d.item.Change.Refusal == nil {
 			d.item.Change.Refusal = plan.Unsafef("The %s %s belongs to %s, whose members on %s would go down "+
 				"at the same time. %s Or change one host at a time, with -limit=HOST and -allow=takeover.",
@@ -75,6 +89,44 @@ func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
 		}
 	}
 	return ds
+}
+
+// guardMajorities refuses the batches of a block's own rollout that would take down half of another group, or more.
+// Ledgers don't say which groups are quorums. No order helps a group that can't spare one member.
+func (p *Plan) guardMajorities() (ds diag.List) {
+	for _, g := range p.groups {
+		for _, batch := range g.Batches {
+			down := map[string][]disturbance{} // one for each host, by the name of the other group
+			for _, d := range p.disturbances {
+				name := d.part.groupName()
+				onHost := func(other disturbance) bool { return other.item.Lane == d.item.Lane }
+				if d.orderedBy(g.Name) && slices.Contains(batch, d.item.Lane) && !slices.ContainsFunc(down[name], onHost) {
+					down[name] = append(down[name], d)
+				}
+			}
+			for _, name := range slices.Sorted(maps.Keys(down)) {
+				ds = append(ds, refuseLostMajority(down[name])...)
+			}
+		}
+	}
+	return ds
+}
+
+// refuseLostMajority judges the disturbances of one group that happen at the same time.
+func refuseLostMajority(down []disturbance) diag.List {
+	first := down[0]
+	if len(down) == 1 || 2*len(down) < first.part.groupSize() {
+		return nil
+	}
+	var hosts []string
+	for _, d := range down {
+		hosts = append(hosts, d.item.Lane)
+	}
+	return diag.List{{Kind: diag.Refused, Summary: "Rollout would break a group", Within: first.item.Within,
+		Subject: first.item.Source.Ptr(),
+		Detail: fmt.Sprintf("The rollout of %s takes down %s at the same time, which leaves %s without a majority. "+
+			"%s Or lower max_unavailable.", first.item.Group, diag.Listed(hosts, 5), first.part.groupName(),
+			first.remedy())}}
 }
 
 // memberParts returns the parts of all members on the hosts that the plan changes, by host.
@@ -90,22 +142,24 @@ func (p *Plan) memberParts() map[string][]memberPart {
 			continue
 		}
 		if c := r.Spec.Claim(); !c.IsZero() && !c.Shared {
-			parts[r.Lane] = append(parts[r.Lane], memberPart{Claim: c, group: r.Group, block: r.Addr.Block()})
+			part := memberPart{Claim: c, group: r.Group, listed: p.declared.Members, block: r.Addr.Block()}
+			parts[r.Lane] = append(parts[r.Lane], part)
 		}
 	}
 	return parts
 }
 
 // noteMembers records the parts of members that another configuration's ledger lists.
-func (p *Plan) noteMembers(lane, owner string, owned map[string]plan.Entry) {
-	for _, addr := range slices.Sorted(maps.Keys(owned)) {
-		if e := owned[addr]; e.Group != "" && !e.Shared {
-			p.foreignParts[lane] = append(p.foreignParts[lane], memberPart{Claim: e.Claim, group: e.Group, owner: owner})
+func (p *Plan) noteMembers(lane string, l ledger.Ledger) {
+	for _, addr := range slices.Sorted(maps.Keys(l.Owned)) {
+		if e := l.Owned[addr]; e.Group != "" && !e.Shared {
+			part := memberPart{Claim: e.Claim, group: e.Group, listed: l.Members, owner: l.Name}
+			p.foreignParts[lane] = append(p.foreignParts[lane], part)
 		}
 	}
 }
 
-func (p *Plan) disturbances(q *plan.Inquiry, parts map[string][]memberPart) (found []disturbance) {
+func (p *Plan) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) (found []disturbance) {
 	for _, it := range p.Items {
 		if !it.Change.IsChange() || len(it.Change.Ops) == 0 || len(parts[it.Lane]) == 0 {
 			continue
@@ -113,13 +167,13 @@ func (p *Plan) disturbances(q *plan.Inquiry, parts map[string][]memberPart) (fou
 		claim, change := it.claim(), plan.Planned{Resource: it.Resource, Change: it.Change}
 		for _, part := range parts[it.Lane] {
 			same := claim.Kind == part.Kind && claim.ID == part.ID
-			if p.rolls(it, part, same) {
+			isPath, restarts := strings.HasPrefix(part.ID, "/"), it.Change.Risk.Level >= plan.Restart
+			// A link that the configuration has made is its own, wherever it leads.
+			if p.rolls(it, part, same) || isPath && !same && it.made() {
 				continue
 			}
-			down := same && it.Change.Risk.Level >= plan.Restart ||
-				p.declared.Disturbs != nil && p.declared.Disturbs(q, change, part.Claim)
-			if down || same && it.Path() != "" {
-				found = append(found, disturbance{it, part, down})
+			if same && (isPath || restarts) || p.declared.Disturbs != nil && p.declared.Disturbs(q, change, part.Claim) {
+				found = append(found, disturbance{item: it, part: part, down: restarts || !isPath})
 			}
 		}
 	}
@@ -135,12 +189,20 @@ func (p *Plan) rolls(it *Item, part memberPart, same bool) bool {
 			slices.Contains(it.Groups(), part.group) || it.Addr.Block() == part.block
 	}
 	// Both ledgers may list a member. A later one doesn't lock out the configuration that made the object.
-	if own := it.Entry; it.Group != "" && !it.New && own.Kind == part.Kind && !own.Adopted && !own.Existed {
+	if it.Group != "" && it.made() && it.Entry.Kind == part.Kind {
 		return true
 	}
 	// A renamed configuration has the same rules as before, once it has taken the member over.
 	own, listed := p.Read.Ledgers[it.Lane].EntryOf(it.Resource, part.Claim)
 	return listed && own.Group == part.group && slices.Contains(it.Groups(), part.group)
+}
+
+// made reports whether this configuration has created the object of an item.
+func (it *Item) made() bool { return !it.New && !it.Entry.Adopted && !it.Entry.Existed }
+
+// orderedBy reports whether the member goes down in the batches of a group that has other rules than its own.
+func (d disturbance) orderedBy(group string) bool {
+	return d.down && !d.item.Removal && d.item.Group == group && group != d.part.group
 }
 
 // unordered reports whether the member goes down outside any rollout. A destroy of its own group has no order to keep.
@@ -152,6 +214,9 @@ func (d disturbance) unordered() bool {
 // announce adds the effect to the change, unless that already takes the object over.
 func (d disturbance) announce() {
 	detail := "it belongs to a member of " + d.part.groupName() + ", whose rollout doesn't order this change"
+	if d.down {
+		detail += ". It goes down even if other members are down, which can cost a quorum"
+	}
 	effect := disturbsMember.On(fmt.Sprintf("the %s %s", d.part.Kind, d.part.ID), detail, d.remedy())
 	c := &d.item.Change
 	if !slices.ContainsFunc(c.Effects, func(e plan.Effect) bool { return e.Name() == effect.Name() }) {

@@ -86,3 +86,59 @@ func TestDestroyOfSharedMembersOnlyNeedsConsent(t *testing.T) {
 		t.Errorf("got the effects %v, want one", effects)
 	}
 }
+
+func TestOwnRolloutKeepsTheMajorityOfAnotherGroup(t *testing.T) {
+	for _, c := range []struct {
+		members int
+		batches [][]string
+		refused bool
+	}{
+		{3, [][]string{{"a"}, {"b"}, {"c"}}, false},
+		{3, [][]string{{"a"}, {"b", "c"}}, true},
+		{3, [][]string{{"a", "b", "c"}}, true},
+		{5, [][]string{{"a"}, {"b", "c"}}, false},
+	} {
+		lanes := []string{"a", "b", "c", "d", "e"}[:c.members]
+		w, first := NewWorld(lanes...), daemons("prod", "zk", "1")
+		for _, lane := range lanes {
+			first.Members[lane] = MemberRef{Address: lane}.In("zk")
+		}
+		MustWalk(t, MustMake(t, first, w, Options{}), w)
+		switchConfiguration(w)
+		second := daemons("second", "tuning", "2")
+		second.Groups[0].Decide = FixedRule(0, func([]Member) [][]string { return c.batches })
+		p, ds := planner.Make(t.Context(), second, w, Options{Allow: []string{AllowTakeover}})
+		if ds.HasErrors() != c.refused || strings.Contains(ds.Error(), "without a majority") != c.refused {
+			t.Errorf("%+v: %v", c, ds)
+		}
+		if effect := p.Items[0].Change.Effects[0]; !strings.Contains(effect.Detail, "even if other members are down") {
+			t.Errorf("the consent is for %q", effect)
+		}
+	}
+}
+
+func TestAnotherPathOfAMembersFile(t *testing.T) {
+	w := NewWorld("a", "b", "c")
+	first := daemons("prod", "zk", "1")
+	for _, r := range first.Resources {
+		r.Spec = Thing{Name: "/conf/zoo.cfg", Value: "1"}
+	}
+	MustWalk(t, MustMake(t, first, w, Options{}), w)
+	switchConfiguration(w)
+	second := func(value string) *Desired {
+		d := Declare(NewThing("a", "/real/zoo.cfg", value), NewThing("b", "/real/zoo.cfg", value))
+		d.Disturbs = func(_ *Inquiry, p Planned, _ Claim) bool { return p.Change.Action != Create }
+		return d
+	}
+	w.Lanes["a"].Values["/real/zoo.cfg"], w.Lanes["b"].Values["/real/zoo.cfg"] = "1", "1"
+	if _, ds := planner.Make(t.Context(), second("2"), w, Options{}); !strings.Contains(ds.Error(), "-allow=takeover:") {
+		t.Errorf("without consent: %v", ds)
+	}
+	MustMake(t, second("2"), w, Options{Allow: []string{AllowTakeover}})
+
+	// What a configuration has made stays its own, such as a link to the member's file.
+	delete(w.Lanes["a"].Values, "/real/zoo.cfg")
+	delete(w.Lanes["b"].Values, "/real/zoo.cfg")
+	MustWalk(t, MustMake(t, second("2"), w, Options{}), w)
+	MustMake(t, second("3"), w, Options{})
+}

@@ -13,14 +13,19 @@ import (
 // claimed reports declared objects that another configuration owns. Often that is the same
 // configuration under another name: a second checkout, named after its directory, has its own
 // ledgers and locks, and would make everything again. It also fills p.OtherOwners, p.neighbours,
-// p.foreignParts and p.damaged.
+// p.foreignParts, p.foreignSecrets and p.damaged.
 func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	if len(p.Read.Others) == 0 {
 		return nil
 	}
-	owner := map[claimKey]string{}
+	type owned struct {
+		plan.Entry
+		by string
+	}
+	owners := map[claimKey][]owned{}
 	p.neighbours = map[claimKey]string{}
 	p.foreignParts = map[string][]memberPart{}
+	p.foreignSecrets = map[claimKey]ledger.Fields{}
 	p.damaged = map[string]bool{}
 	var ds diag.List
 	for _, lane := range slices.Sorted(maps.Keys(p.Read.Others)) {
@@ -35,15 +40,14 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 			if l.Name == p.Name {
 				continue
 			}
-			p.noteMembers(lane, l.Name, l.Owned)
+			p.noteMembers(lane, l)
+			p.noteSecrets(lane, l)
 			for _, e := range l.Owned {
 				key := claimKey{lane, e.Kind, e.ID}
 				if !e.Shared && e.Data["absent"] != "true" {
 					p.neighbours[key] = l.Name
 				}
-				if !e.Adopted || e.Group != "" { // both may have found a package, but not a daemon
-					owner[key] = l.Name
-				}
+				owners[key] = append(owners[key], owned{e, l.Name})
 			}
 		}
 	}
@@ -51,8 +55,13 @@ func (p *Plan) claimed(kept []*plan.Resource) diag.List {
 	var names []string
 	arrives := map[string]bool{} // by owner: this configuration owns nothing yet on one of its hosts
 	for _, r := range kept {
-		c := r.Spec.Claim()
-		name := owner[claimKey{r.Lane, c.Kind, c.ID}]
+		c, name := r.Spec.Claim(), ""
+		for _, e := range owners[claimKey{r.Lane, c.Kind, c.ID}] {
+			// Both may have found a package or a file, but not a daemon, and not different contents.
+			if !e.Adopted || e.Group != "" || e.Data["sha256"] != c.Data["sha256"] {
+				name = e.by
+			}
+		}
 		if name == "" || c.IsZero() {
 			continue
 		}

@@ -12,17 +12,46 @@ import (
 )
 
 // A spec hides the secrets that it declares. This file hides the others, for all kinds of resources: those that the
-// ledger remembers, and those that a guess finds. It leaves the changes alone, so that no digest depends on it.
+// ledgers remember, and those that a guess finds. It leaves the changes alone, so that no digest depends on it.
 
 // sensitiveFields returns the fields of an item in which its lane may have an earlier secret.
 func (p *Plan) sensitiveFields(it *Item) ledger.Fields {
 	fields := slices.Concat(ledger.Sensitive(&it.Entry), ledger.Sensitive(it.Inherited))
+	if len(p.foreignSecrets) > 0 {
+		fields = slices.Concat(fields, p.foreignSecrets[secretKey(it.Lane, it.claim())])
+	}
 	// After an unfinished run, the object may be in its state from before the last rollout.
 	if l := p.Read.Ledgers[it.Lane]; l != nil && (p.Options.Rollback || l.Unsettled) {
 		present := l.Owned[string(it.Addr)]
 		fields = slices.Concat(fields, ledger.Sensitive(&present), l.Last.SensitiveBefore(string(it.Addr)))
 	}
 	return fields
+}
+
+// noteSecrets records the sensitive fields of another configuration's objects.
+func (p *Plan) noteSecrets(lane string, l ledger.Ledger) {
+	note := func(e *plan.Entry) {
+		if fields := ledger.Sensitive(e); len(fields) > 0 {
+			key := secretKey(lane, e.Claim)
+			p.foreignSecrets[key] = append(p.foreignSecrets[key], fields...)
+		}
+	}
+	for _, e := range l.Owned {
+		note(&e)
+	}
+	if l.Unsettled && l.Last != nil {
+		for _, past := range l.Last.Changed {
+			note(past.Entry)
+		}
+	}
+}
+
+// secretKey identifies the object that has a secret. A path is the same under all kinds of claims.
+func secretKey(lane string, c plan.Claim) claimKey {
+	if !c.Shared && strings.HasPrefix(c.ID, "/") {
+		c.Kind = ""
+	}
+	return keyOf(lane, c)
 }
 
 // guesses has the verdicts on deltas. Most of a plan's texts are the same on many hosts.
@@ -101,15 +130,36 @@ func (p *Plan) UndeclaredSecrets() *secret.Set {
 // lineValue captures the value in a line: what follows = or :, its only word, or the second of two in a file.
 var lineValue = regexp.MustCompile(`^\s*(?:[^=:]*[=:]\s*["']?(.*?)["',;]*|(\S+)|\S+[ \t]+(\S+)\n)\s*$`)
 
-// valuesOnlyIn returns the values in those lines of a text that another text lacks.
+// lineShape is what a line keeps when a value in it changes.
+type lineShape struct {
+	first string
+	words int
+}
+
+// valuesOnlyIn returns the values in those lines of a text that another text lacks. In a line of any syntax, these
+// are also the words that differ from the other text's lines of that shape.
 func valuesOnlyIn(text, other string) (values []string) {
-	shared := map[string]bool{}
+	shared, similar := map[string]bool{}, map[lineShape][]string{}
 	for line := range strings.Lines(other) {
 		shared[line] = true
+		if words := strings.Fields(line); len(words) > 0 {
+			shape := lineShape{words[0], len(words)}
+			similar[shape] = append(similar[shape], words...)
+		}
 	}
 	for line := range strings.Lines(text) {
-		if match := lineValue.FindStringSubmatch(line); match != nil && !shared[line] {
+		words := strings.Fields(line)
+		if shared[line] || len(words) == 0 {
+			continue
+		}
+		if match := lineValue.FindStringSubmatch(line); match != nil {
 			values = append(values, match[1]+match[2]+match[3])
+		}
+		known := similar[lineShape{words[0], len(words)}]
+		for _, word := range words {
+			if known != nil && !slices.Contains(known, word) {
+				values = append(values, strings.Trim(word, `"',;`))
+			}
 		}
 	}
 	return values

@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/plantest"
 )
 
@@ -114,5 +115,67 @@ func TestErrorsDoNotQuoteHiddenValues(t *testing.T) {
 		if strings.Contains(it.Ops[0], "Rye") {
 			t.Errorf("the plan has the operation %q", it.Ops[0])
 		}
+	}
+}
+
+// word declares the value of the thing "word" at an address.
+func word(addr plan.Addr, value string) *plan.Desired {
+	spec := forgetful{plantest.Thing{Name: "word", Value: value}}
+	return plantest.Declare(&plan.Resource{Addr: addr, Lane: "a", Spec: spec})
+}
+
+func TestRollbackOfARenamedBlockKeepsItsEntry(t *testing.T) {
+	w := plantest.NewWorld("a")
+	plantest.MustWalk(t, plantest.MustMake(t, word("thing.old", "Rye-1"), w, plan.Options{}), w)
+	for _, o := range []plan.Options{{}, {Rollback: true}} {
+		plantest.MustWalk(t, plantest.MustMake(t, word("thing.new", "plain"), w, o), w)
+	}
+	for _, addr := range []plan.Addr{"thing.new", "thing.old"} {
+		p := plantest.MustMake(t, word(addr, "plain"), w, plan.Options{})
+		if shown := p.Outline().Items[0].Deltas[0]; !shown.Secret || p.Items[0].New {
+			t.Errorf("%s is new: %v, and shows %+v", addr, p.Items[0].New, shown)
+		}
+	}
+}
+
+func TestSecretsOfAnotherConfigurationStayHidden(t *testing.T) {
+	const entry = `{"kind": "thing", "id": "word", "sensitive": ["value"]}`
+	for other, hidden := range map[string]bool{
+		`"owned": {"a.b": ` + entry + `}`:                                            true,
+		`"owned": {"a.b": {"kind": "thing", "id": "word"}}`:                          false,
+		`"owned": {"a.b": {"kind": "thing", "id": "other", "sensitive": ["value"]}}`: false,
+		`"unsettled": true, "last": {"changed": {"a.b": {"entry": ` + entry + `}}}`:  true,
+		`"last": {"changed": {"a.b": {"entry": ` + entry + `}}}`:                     false,
+	} {
+		w := plantest.NewWorld("a")
+		w.Lanes["a"].Values["word"], w.Lanes["a"].Others = "Rye-1", []byte(`{"name": "other", `+other+`}`)
+		p := plantest.MustMake(t, word("thing.word", "plain"), w, plan.Options{})
+		if shown := p.Outline().Items[0].Deltas[0]; shown.Secret != hidden {
+			t.Errorf("beside %s, the plan shows %+v", other, shown)
+		}
+	}
+}
+
+// A configuration that has adopted a file has no digest of it if its content is a secret.
+func TestAdoptedWithAnotherContent(t *testing.T) {
+	for digest, warns := range map[string]bool{"": false, "12ab": true} {
+		w := plantest.NewWorld("a")
+		w.Lanes["a"].Others = fmt.Appendf(nil, `{"name": "other", "owned": {"a.b": `+
+			`{"kind": "thing", "id": "word", "adopted": true, "data": {"sha256": %q}}}}`, digest)
+		_, ds := planner.Make(t.Context(), word("thing.word", "plain"), w, plan.Options{})
+		if strings.Contains(ds.Error(), `"other" owns`) != warns {
+			t.Errorf("with the digest %q: %v", digest, ds)
+		}
+	}
+}
+
+func TestErrorsOfARollbackDoNotQuoteTheRestoredSecret(t *testing.T) {
+	w := plantest.NewWorld("a")
+	for _, value := range []string{"Rye login ann Oat-1", "Rye login ann Oat-2"} {
+		plantest.MustWalk(t, plantest.MustMake(t, word("thing.word", value), w, plan.Options{}), w)
+	}
+	p := plantest.MustMake(t, word("thing.word", "Rye login ann Oat-2"), w, plan.Options{Rollback: true})
+	if got := p.UndeclaredSecrets().Redact("login failed with Oat-1"); got != "login failed with (sensitive)" {
+		t.Errorf("an error says %q", got)
 	}
 }

@@ -2,27 +2,84 @@ package linux
 
 import (
 	"cmp"
-	"regexp"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// disturbs implements plan.Desired.Disturbs for services and packages.
+// disturbs implements plan.Desired.Disturbs for services, packages and paths.
 func disturbs(q *plan.Inquiry, p plan.Planned, part plan.Claim) bool {
-	if part.Kind == "package" {
+	switch {
+	case part.Kind == "package":
 		return p.Change.Risk.Level >= plan.Restart && slices.Contains(packagesOf(p.Change.Ops), packageOf(part))
+	case path.IsAbs(part.ID):
+		return replacesPath(q, p, part.ID)
+	case part.Data["running"] == "true": // daemons claim their services under several kinds
+		service := cmp.Or(part.Data[ServiceName], part.ID)
+		return stopsService(q, p, service) || removesUserOf(q, p, service)
 	}
-	if part.Data["running"] != "true" { // daemons claim their services under several kinds
+	return false
+}
+
+// replacesPath reports whether a change replaces what is at a path: under another name, or by changing a link to one
+// of its directories.
+func replacesPath(q *plan.Inquiry, p plan.Planned, part string) bool {
+	changed := placeOf(p.Spec)
+	link := changed.Kind == "symlink"
+	// Following links costs a round trip, so a file must at least have the same name.
+	candidate := link || path.IsAbs(changed.ID) && path.Base(changed.ID) == path.Base(part)
+	if !candidate || p.Change.Action == plan.Create {
 		return false
 	}
+	replaced, used := resolvePath(q, p.Lane, changed.ID), resolvePath(q, p.Lane, part)
+	return replaced == used || link && inside(used, replaced)
+}
+
+// resolvePath follows all links in a path. It returns the path itself if the host can't.
+func resolvePath(q *plan.Inquiry, lane, name string) string {
+	ask := steps.Output{Script: "readlink -f " + steps.Quote(name)}
+	f, _ := q.Facts(lane, ask)
+	resolved, _ := ask.In(f)
+	return cmp.Or(resolved.String(), name)
+}
+
+// stopsService reports whether a change stops or restarts a running service.
+func stopsService(q *plan.Inquiry, p plan.Planned, service string) bool {
 	return slices.ContainsFunc(stoppedBy(p), func(name string) bool {
-		member, runs := resolveUnit(q, p.Lane, cmp.Or(part.Data[ServiceName], part.ID))
+		member, runs := resolveUnit(q, p.Lane, service)
+		if isPattern(name) {
+			return runs && matchesUnit(name, member)
+		}
 		stopped, _ := resolveUnit(q, p.Lane, name)
 		return runs && stopped == member
 	})
+}
+
+// removesUserOf reports whether a change removes the user as whom a service runs.
+func removesUserOf(q *plan.Inquiry, p plan.Planned, service string) bool {
+	return slices.ContainsFunc(p.Change.Ops, func(op plan.Operation) bool {
+		do, is := op.(steps.UserDo)
+		return is && do.Absent && runsAs(q, p.Lane, service, do.Name)
+	})
+}
+
+func runsAs(q *plan.Inquiry, lane, service, user string) bool {
+	askService, askUser := steps.Service{Name: service}, steps.User{Name: user}
+	f, _ := q.Facts(lane, askService, askUser)
+	running, _ := askService.In(f)
+	account, _ := askUser.In(f)
+	if running.MainPID == 0 || !account.Exists {
+		return false
+	}
+	// The line has the real, effective, saved and file system's ids: proc_pid_status(5).
+	askIDs := steps.Output{Script: "grep ^Uid: /proc/" + strconv.Itoa(running.MainPID) + "/status"}
+	f, _ = q.Facts(lane, askIDs)
+	ids, _ := askIDs.In(f)
+	return slices.Contains(strings.Fields(ids.String()), strconv.Itoa(account.UID))
 }
 
 // resolveUnit returns the service manager's own name for a service, and whether it may be running.
@@ -59,36 +116,6 @@ func stoppedBy(p plan.Planned) (names []string) {
 	for _, op := range p.Change.Ops {
 		if do, ok := op.(steps.ServiceDo); ok && (do.Verb == steps.Stop || do.Verb == steps.RestartIt) {
 			names = append(names, do.Name)
-		}
-	}
-	return names
-}
-
-// stopCommands match the usual commands that stop or restart services. The group has the names.
-var stopCommands = []*regexp.Regexp{
-	// systemctl(1)
-	regexp.MustCompile(`\bsystemctl(?: +-\S+)* +(?:stop|restart|try-restart|condrestart) ([^;&|<>)\n]+)`),
-	regexp.MustCompile(`\bsystemctl(?: +-\S+)* +(?:disable|mask) +--now ([^;&|<>)\n]+)`),
-	// service(8), invoke-rc.d(8)
-	regexp.MustCompile(`(?:\bservice +|\binvoke-rc\.d +|/etc/init\.d/)(\S+) +(?:stop|restart|try-restart)\b`),
-}
-
-var (
-	shellComment = regexp.MustCompile(`(?m)(^|\s)#.*`)
-	// literalUnit leaves out options, variables, patterns and templates.
-	literalUnit = regexp.MustCompile(`^\w[\w.:-]*(@\w[\w.:-]*)?$`)
-)
-
-// stoppedByScript returns the services that a script stops or restarts by their literal names.
-func stoppedByScript(script string) (names []string) {
-	script = shellComment.ReplaceAllString(script, "")
-	for _, command := range stopCommands {
-		for _, match := range command.FindAllStringSubmatch(script, -1) {
-			for word := range strings.FieldsSeq(match[1]) {
-				if name := strings.Trim(word, `"'`); literalUnit.MatchString(name) {
-					names = append(names, name)
-				}
-			}
 		}
 	}
 	return names

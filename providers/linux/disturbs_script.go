@@ -1,0 +1,75 @@
+package linux
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// harmlessVerbs leave the process of a service running. Every other verb counts as one that doesn't. They are from
+// systemctl(1), service(8) and invoke-rc.d(8).
+var harmlessVerbs = strings.Fields(`start reload status show cat help is-active is-enabled is-failed
+	list-units list-unit-files list-dependencies list-jobs list-sockets list-timers
+	enable disable reenable preset mask unmask link revert edit add-wants add-requires
+	daemon-reload reset-failed set-property thaw configtest`)
+
+// harmfulNow are the harmless verbs that may end a process with --now.
+var harmfulNow = []string{"disable", "reenable", "preset", "mask"}
+
+// valuedOptions are the options of systemctl whose value may be the next word.
+var valuedOptions = strings.Fields(`-s --signal --kill-whom --kill-who -p -P --property -t --type --state
+	-n --lines -o --output --job-mode -H --host -M --machine`)
+
+var (
+	shellComment = regexp.MustCompile(`(?m)(^|\s)#.*`)
+	// unquote also joins continued lines.
+	unquote = strings.NewReplacer("\\\n", " ", `\`, "", `"`, "", "'", "")
+
+	// systemctlCall captures the arguments.
+	systemctlCall = regexp.MustCompile("\\bsystemctl[ \t]+([^;&|<>)`\n]+)")
+	// initCall captures the service, the verb, and the start of a further word, which only a sentence would have.
+	initCall = regexp.MustCompile(`(?:(?:^|[^\w.-])service +|\binvoke-rc\.d +|/etc/init\.d/)` +
+		`(\S+) +([a-z][a-z-]*)( +[a-z])?`)
+	// literalUnit matches names and patterns. It leaves out variables and templates.
+	literalUnit = regexp.MustCompile(`^[\w*?[][\w.:*?[\]-]*(@[\w*?[][\w.:*?[\]-]*)?$`)
+)
+
+// stoppedByScript returns the literal names and patterns of the services that a script may stop or restart.
+func stoppedByScript(script string) (names []string) {
+	script = unquote.Replace(shellComment.ReplaceAllString(script, ""))
+	for _, call := range systemctlCall.FindAllStringSubmatch(script, -1) {
+		names = append(names, stoppedBySystemctl(strings.Fields(call[1]))...)
+	}
+	for _, call := range initCall.FindAllStringSubmatch(script, -1) {
+		if name, verb, further := call[1], call[2], call[3]; further == "" && !slices.Contains(harmlessVerbs, verb) {
+			names = append(names, name)
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !literalUnit.MatchString(name) })
+}
+
+func stoppedBySystemctl(args []string) []string {
+	var words []string // the verb and the units
+	for i, arg := range args {
+		if isValue := i > 0 && slices.Contains(valuedOptions, args[i-1]); !isValue && !strings.HasPrefix(arg, "-") {
+			words = append(words, arg)
+		}
+	}
+	if len(words) == 0 {
+		return nil
+	}
+	verb, now := words[0], slices.Contains(args, "--now")
+	if !slices.Contains(harmlessVerbs, verb) || now && slices.Contains(harmfulNow, verb) {
+		return words[1:]
+	}
+	return nil
+}
+
+func isPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
+
+// matchesUnit reports whether a pattern of systemctl covers a service.
+func matchesUnit(pattern, service string) bool {
+	matches, _ := path.Match(pattern, service+".service")
+	return matches
+}
