@@ -22,10 +22,14 @@ func (f savedFile) contradiction() string {
 	if f.Destroy && f.Rollback {
 		return "it is both a destroy and a rollback"
 	}
-	return cmp.Or(f.itemContradiction(), f.rolloutContradiction())
+	return cmp.Or(f.itemContradiction(), f.rolloutContradiction(), f.memberContradiction())
 }
 
 func (s *Outline) itemContradiction() string {
+	hosts := map[string]bool{}
+	for _, lane := range s.Lanes {
+		hosts[lane] = true
+	}
 	for _, it := range s.Items {
 		key := plan.Key(it.Addr, it.Lane)
 		compared := slices.Contains(comparedActions, it.Action)
@@ -36,6 +40,8 @@ func (s *Outline) itemContradiction() string {
 			return key + " changes, but has no digest"
 		case !compared && it.Digest != "":
 			return key + " has the digest of a change, but shows none"
+		case it.Action.IsChange() && !hosts[it.Lane]:
+			return key + " changes, but its host isn't among those of the plan"
 		}
 	}
 	return ""
@@ -76,6 +82,49 @@ func (s *Outline) rolloutContradiction() string {
 	for _, it := range s.Items {
 		if it.Action.IsChange() && it.Group != "" && !work[it.Lane].inTimeline {
 			return plan.Key(it.Addr, it.Lane) + " changes, but its rollout has no step on that host"
+		}
+	}
+	return ""
+}
+
+// memberFate is what a rollout says of one member.
+type memberFate struct{ served, worked, down bool }
+
+// memberFates returns the members of the rollout's groups, by plan.MemberKey.
+func (s *Outline) memberFates() map[string]*memberFate {
+	fates := map[string]*memberFate{}
+	mark := func(group string, lanes []string, set func(*memberFate)) {
+		for _, lane := range lanes {
+			key := plan.MemberKey(group, lane)
+			fates[key] = cmp.Or(fates[key], &memberFate{})
+			set(fates[key])
+		}
+	}
+	for _, g := range s.Groups {
+		mark(g.Group, g.Members, func(*memberFate) {})
+		mark(g.Group, g.Serving, func(m *memberFate) { m.served = true })
+	}
+	for _, step := range s.Timeline {
+		for _, g := range step.Groups {
+			mark(g.Group, g.Working, func(m *memberFate) { m.worked = true })
+			mark(g.Group, g.Down, func(m *memberFate) { m.down = true })
+		}
+	}
+	return fates
+}
+
+// memberContradiction finds a change of a member that the timeline leaves out. A group whose block is gone has no
+// rollout.
+func (s *Outline) memberContradiction() string {
+	fates := s.memberFates()
+	for _, it := range s.Items {
+		key, member := plan.Key(it.Addr, it.Lane), fates[plan.MemberKey(it.Group, it.Lane)]
+		switch {
+		case member == nil || !it.Action.IsChange():
+		case !member.worked:
+			return fmt.Sprintf("%s changes, but no step of %s works on that host", key, it.Group)
+		case member.served && !member.down && it.Action == plan.Update && it.Risk.Level >= plan.Restart:
+			return fmt.Sprintf("%s restarts, but no step takes %s down", key, it.Lane)
 		}
 	}
 	return ""

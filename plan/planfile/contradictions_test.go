@@ -14,6 +14,7 @@ func drainsAgent() *Outline {
 	return &Outline{Format: Format, Name: "prod", ConfigDigest: "d", Lanes: []string{"a1", "a2"},
 		Items: []OutlineItem{{Addr: "agent", Lane: "a1", Group: "agents", Action: plan.Update, Digest: "d",
 			Risk: plan.Risk{Level: plan.Drains, Tasks: 2}}},
+		Groups: []rollout.Start{{Group: "agents", Members: []string{"a1", "a2"}, Serving: []string{"a1", "a2"}}},
 		Timeline: []rollout.Step{{N: 1, Lanes: a1,
 			Groups: []rollout.GroupStep{{Group: "agents", Working: a1, Down: a1, Drains: 2}}}}}
 }
@@ -28,6 +29,9 @@ func TestContradictoryPlansAreRefused(t *testing.T) {
 		"has a2 in agents, but not":       func(o *Outline) { o.Timeline[0].Groups[0].Working = []string{"a2"} },
 		"moves or kills more tasks":       func(o *Outline) { o.Items[0].Risk.Tasks = 1 },
 		"kills more tasks":                func(o *Outline) { o.Timeline[0].Groups[0].Kills = 3 },
+		"its host isn't among":            func(o *Outline) { o.Lanes = []string{"a2"} },
+		"no step of agents works on":      func(o *Outline) { o.Timeline[0].Groups = nil },
+		"no step takes a1 down":           func(o *Outline) { o.Timeline[0].Groups[0].Down = nil },
 	} {
 		o := drainsAgent()
 		edit(o)

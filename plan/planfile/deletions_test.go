@@ -34,6 +34,7 @@ func TestPlanIsStaleIfAnObjectHoldsMore(t *testing.T) {
 		deleting := func(contents []string) *Outline {
 			e := plan.Effect{Kind: plan.Deletes, Object: "/srv", Contents: contents, Needs: needs}
 			return &Outline{Format: Format, Program: "1", Name: "shop", ConfigDigest: "1",
+				Lanes: []string{"h"},
 				Items: []OutlineItem{{Addr: "directory.srv", Lane: "h", Action: plan.Delete, Digest: "1",
 					Effects: []plan.Effect{e}}}}
 		}
