@@ -55,12 +55,28 @@ func mergeHosts(list diag.List) []*diagGroup {
 			g = &diagGroup{d: d}
 			seen[key] = g
 			out = append(out, g)
+		} else {
+			g.d.Detail = withFlagsOf(g.d.Detail, d.Detail)
 		}
 		if d.Host != "" {
 			g.hosts = append(g.hosts, d.Host)
 		}
 	}
 	return out
+}
+
+// withFlagsOf adds to the -allow flags of a refusal those of the same refusal on another host, because a flag may name
+// its host.
+func withFlagsOf(text, twin string) string {
+	const flagLine = "\n  -allow="
+	before, rest, _ := strings.Cut(text, flagLine)
+	_, twinRest, has := strings.Cut(twin, flagLine)
+	flags, _, _ := strings.Cut(rest, "\n")
+	more, _, _ := strings.Cut(twinRest, "\n")
+	if !has || more == flags {
+		return text
+	}
+	return before + flagLine + flags + " -allow=" + more + rest[len(flags):]
 }
 
 // unnamed replaces the name of a host in a text, so that messages about several hosts compare as

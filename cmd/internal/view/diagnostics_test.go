@@ -124,3 +124,21 @@ func TestManyHostsAreOneMessage(t *testing.T) {
 		t.Errorf("the plan says\n%s", b.String())
 	}
 }
+
+func TestMergedRefusalHasTheFlagsOfAllHosts(t *testing.T) {
+	for flag, want := range map[string]string{
+		"-allow=data-loss:archive.app@HOST":    "-allow=data-loss:archive.app@m1 -allow=data-loss:archive.app@m2",
+		`-allow=kills:'mesos.a.agent["HOST"]'`: `-allow=kills:'mesos.a.agent["m1"]' -allow=kills:'mesos.a.agent["m2"]'`,
+		"-allow=data-loss:app.db":              "-allow=data-loss:app.db",
+	} {
+		var list diag.List
+		for _, host := range []string{"m1", "m2"} {
+			detail := strings.ReplaceAll("On host HOST, add:\n\n  "+flag+"\n\nOr don't.", "HOST", host)
+			list = append(list, diag.Diagnostic{Kind: diag.Refused, Summary: "Refused", Host: host, Detail: detail})
+		}
+		text := (&Stream{}).diagnostics(list, nil)
+		if !strings.Contains(text, "\n  "+want+"\n\nOr don't.") || strings.Count(text, "Error: ") != 1 {
+			t.Errorf("want %s in\n%s", want, text)
+		}
+	}
+}
