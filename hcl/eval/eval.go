@@ -116,6 +116,8 @@ type Result struct {
 	// SSH are the settings of the root module's ssh "default": the way to
 	// hosts that left the configuration and are known from ledgers only.
 	SSH providers.SSH
+	// OtherSSH are the root module's ssh blocks in the order of their names, if none is the default.
+	OtherSSH []providers.SSH
 	// Missing are the required variables without a value, with AllowMissing.
 	Missing []string
 	// Name is that of the configuration.
@@ -141,6 +143,8 @@ func (r *run) result() (*Result, diag.List) {
 	ds := r.finish()
 	if h, ok := r.handles["ssh.default"].(sshHandle); ok {
 		res.SSH = h.SSH
+	} else if o.Placement == nil {
+		res.OtherSSH = r.rootSSH()
 	}
 	if o.Placement != nil {
 		res.SSH = o.Placement.SSH

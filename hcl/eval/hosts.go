@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -68,6 +69,23 @@ func (s *scope) ssh(n *node) bool {
 	s.run.handles[addr] = sshHandle(spec)
 	s.ctx.Variables[it.name] = cty.ObjectVal(map[string]cty.Value{"id": cty.StringVal(addr), "name": cty.StringVal(it.block.Label)})
 	return true
+}
+
+// rootSSH returns the ssh blocks of the root module, in the order of their names.
+func (r *run) rootSSH() (blocks []providers.SSH) {
+	var names []string
+	for addr := range r.handles {
+		if strings.HasPrefix(addr, "ssh.") {
+			names = append(names, addr)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if h, is := r.handles[name].(sshHandle); is {
+			blocks = append(blocks, h.SSH)
+		}
+	}
+	return blocks
 }
 
 // checkSSH checks what the types do not.

@@ -17,7 +17,7 @@ func (l *Lanes) Join(name string, ref plan.MemberRef) {
 	if _, have := l.targets[name]; have {
 		return
 	}
-	present := l.o.Left
+	present := l.o.loginFor(ref)
 	present.Name, present.Address, present.Port = name, ref.Address, cmp.Or(ref.Port, present.Port)
 	recorded := present
 	recorded.User, recorded.Sudo = cmp.Or(ref.User, present.User), ref.Sudo
@@ -27,6 +27,18 @@ func (l *Lanes) Join(name string, ref plan.MemberRef) {
 	if recorded.User != present.User || recorded.Sudo != present.Sudo {
 		l.recorded[name] = recorded
 	}
+}
+
+// loginFor returns the present login of a host that left. Ledgers don't name its ssh block, so the user must tell: it is
+// the recorded one, or that of the only block, which a colleague may have applied as somebody else.
+func (o Options) loginFor(ref plan.MemberRef) Target {
+	for _, login := range o.OtherLogins {
+		colleague := len(o.OtherLogins) == 1 && login.User != "" && ref.User != ""
+		if login.User == ref.User || colleague {
+			return login
+		}
+	}
+	return o.Left
 }
 
 // connectOr is connect with a second login, for a host that rejects the lane's own or its sudo.

@@ -48,3 +48,24 @@ func TestJoinWithoutSudo(t *testing.T) {
 		t.Errorf("commands run as %s", got)
 	}
 }
+
+func TestLoginOfAHostWithoutADefaultBlock(t *testing.T) {
+	team, old := Target{User: "ann", ConfigFile: "team"}, Target{User: "admin", ConfigFile: "old"}
+	for _, c := range []struct {
+		blocks         []Target
+		recorded, want string
+	}{
+		{[]Target{team}, "ann", "team"},
+		{[]Target{team}, "bob", "team"},
+		{[]Target{team}, "", ""},
+		{[]Target{old, team}, "ann", "team"},
+		{[]Target{old, team}, "bob", ""},
+	} {
+		l := New(nil, Options{Name: "t", OtherLogins: c.blocks})
+		l.Join("gone", plan.MemberRef{Address: "127.0.0.1", User: c.recorded})
+		if got := l.targets["gone"].ConfigFile; got != c.want {
+			t.Errorf("%d blocks, and the user %q: got the block %q", len(c.blocks), c.recorded, got)
+		}
+		l.Close()
+	}
+}

@@ -39,6 +39,8 @@ type Options struct {
 	Name string // of the configuration: /var/lib/clusterform/NAME
 	// Left has the present login for hosts that left the configuration. Ledgers add their addresses.
 	Left Target
+	// OtherLogins may replace Left for a host, if its ledger entry fits one of them.
+	OtherLogins []Target
 	// Prompt asks the person at the terminal; nil when there is none.
 	Prompt  func(ctx context.Context, question string, echo bool) (string, error)
 	Secrets *secret.Set // is told passwords and passphrases; may be nil

@@ -56,9 +56,9 @@ func SSH(res *eval.Result, o HostOptions) (Hosts, diag.List) {
 			}
 		}
 	}
-	left := target(&providers.Host{SSH: res.SSH}, res.Dir)
-	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: left, Prompt: o.Ask,
-		Keep: o.Keep, ReadTimeout: o.ReadTimeout}), ds
+	login := func(block providers.SSH) ssh.Target { return target(&providers.Host{SSH: block}, res.Dir) }
+	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: login(res.SSH),
+		OtherLogins: providers.Map(res.OtherSSH, login), Prompt: o.Ask, Keep: o.Keep, ReadTimeout: o.ReadTimeout}), ds
 }
 
 // target takes the connection settings of a host block. Relative paths are
