@@ -32,7 +32,7 @@ type Effect struct {
 	FollowsTask bool `json:"-"`
 }
 
-// EffectKind is the verb of an effect.
+// EffectKind is the verb of an effect. A verb that only one package needs is a constant beside its Rule.
 type EffectKind string
 
 const (

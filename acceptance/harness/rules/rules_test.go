@@ -25,6 +25,9 @@ func TestReference(t *testing.T) {
 	for _, fault := range found.faults {
 		t.Error(fault)
 	}
+	if t.Failed() {
+		return // the page would have wrong rows
+	}
 	file := filepath.Join(root, "docs/reference/effects.md")
 	page, err := os.ReadFile(file)
 	if err != nil {
@@ -69,6 +72,15 @@ func TestFaults(t *testing.T) {
 		got := strings.Join(scanned(t, code).faults, "\n")
 		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s has the faults %q, want %q", code, got, want)
+		}
+	}
+}
+
+func TestVerbBesideItsRule(t *testing.T) {
+	for _, verb := range []string{`const hides plan.EffectKind = "hides"`, `const hides = plan.EffectKind("hides")`} {
+		found := scanned(t, `var r = plan.Rule{Kind: hides, When: "Always."}`+"\n"+verb)
+		if row := found.rules[0].row(); row != "| hides | Always. | none |\n" || found.faults != nil {
+			t.Errorf("%s gives the row %q and the faults %q", verb, row, found.faults)
 		}
 	}
 }

@@ -31,14 +31,13 @@ type findings struct {
 
 	files     *token.FileSet
 	constants map[string]string // of the package plan
+	own       map[string]string // of the package that is being read
 }
 
 func scan(tree fs.FS, dirs ...string) (*findings, error) {
-	f := &findings{files: token.NewFileSet(), constants: map[string]string{}}
+	f := &findings{files: token.NewFileSet()}
 	packages, err := f.parse(tree, append([]string{"plan"}, dirs...))
-	for _, file := range packages["plan"] {
-		f.readConstants(file)
-	}
+	f.constants = f.readConstants(packages["plan"])
 	for dir, files := range packages {
 		asked := func(root string) bool { return strings.HasPrefix(dir+"/", path.Clean(root)+"/") }
 		if dir != "plan" && slices.ContainsFunc(dirs, asked) {
@@ -101,15 +100,19 @@ func values(file *ast.File, visit func(name *ast.Ident, value ast.Expr)) {
 	}
 }
 
-func (f *findings) readConstants(file *ast.File) {
-	values(file, func(name *ast.Ident, value ast.Expr) {
-		if text, constant := f.text(value); constant {
-			f.constants[name.Name] = text
-		}
-	})
+func (f *findings) readConstants(files []*ast.File) map[string]string {
+	constants := map[string]string{}
+	for _, file := range files {
+		values(file, func(name *ast.Ident, value ast.Expr) {
+			if text, constant := f.text(value); constant {
+				constants[name.Name] = text
+			}
+		})
+	}
+	return constants
 }
 
-// text evaluates strings, their sums, and the constants of the package plan.
+// text evaluates strings, their sums, and the constants of their own package and of the package plan.
 func (f *findings) text(expr ast.Expr) (text string, constant bool) {
 	switch e := expr.(type) {
 	case *ast.BasicLit:
@@ -119,6 +122,13 @@ func (f *findings) text(expr ast.Expr) (text string, constant bool) {
 		left, leftKnown := f.text(e.X)
 		right, rightKnown := f.text(e.Y)
 		return left + right, leftKnown && rightKnown
+	case *ast.CallExpr:
+		if ofPlan(e.Fun) == "EffectKind" && len(e.Args) == 1 {
+			return f.text(e.Args[0])
+		}
+	case *ast.Ident:
+		text, constant = f.own[e.Name]
+		return text, constant
 	}
 	text, constant = f.constants[ofPlan(expr)]
 	return text, constant
@@ -141,6 +151,8 @@ func (f *findings) fault(at ast.Node, format string, args ...any) {
 }
 
 func (f *findings) readPackage(dir string, files []*ast.File) {
+	f.own = nil // those of the previous package don't count
+	f.own = f.readConstants(files)
 	rules, declared := map[string]*rule{}, map[ast.Node]bool{}
 	for _, file := range files {
 		values(file, func(name *ast.Ident, value ast.Expr) {
@@ -171,7 +183,7 @@ func (f *findings) readRule(dir string, name *ast.Ident, literal *ast.CompositeL
 		}
 		text, constant := f.text(field.Value)
 		if !constant {
-			f.fault(field, "the fields of the rule %s must be strings or constants of the package plan", r.name)
+			f.fault(field, "the fields of the rule %s must be strings or constants of its package or of plan", r.name)
 		}
 		r.fields[fmt.Sprint(field.Key)] = text
 	}
