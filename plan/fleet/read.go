@@ -222,7 +222,7 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			r.Held[n] = true
 		}
 		if a.err != nil {
-			reason := ReasonOf(a.err)
+			reason := ReasonAfterName(n, a.err)
 			r.Errs[n] = a.err
 			sev := diag.Error
 			if o.AllowUnreachable || r.Beside[n] {
@@ -290,6 +290,15 @@ func ReasonOf(err error) string {
 		reason = u.Reason
 	}
 	return strings.TrimSuffix(reason, ".") + "."
+}
+
+// ReasonAfterName is ReasonOf for a text that has just named the lane.
+func ReasonAfterName(lane string, err error) string {
+	reason := ReasonOf(err)
+	if rest, named := strings.CutPrefix(reason, lane+" "); named && timedOut(err) {
+		return "it " + rest
+	}
+	return reason
 }
 
 // lockFirst takes the lock of a lane before it is read, if it can. An error means that the lane

@@ -22,7 +22,7 @@ func (p *Plan) silence(q *plan.Inquiry, lane string) string {
 	case p.Read.Beside[lane], p.Read.Paused[lane], !slices.Contains(p.Read.Lanes, lane):
 		return ""
 	case p.Read.Errs[lane] != nil:
-		return fleet.ReasonOf(p.Read.Errs[lane])
+		return fleet.ReasonAfterName(lane, p.Read.Errs[lane])
 	case q.TimedOut(lane):
 		return "a query timed out."
 	}

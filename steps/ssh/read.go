@@ -131,7 +131,11 @@ func (h *lane) shell(ctx context.Context, qs []plan.Query) (plan.Reading, error)
 	m, decode := compile(qs, h.all.paths.Ledger)
 	rctx, cancel := h.limitRead(ctx, &m, qs)
 	defer cancel()
-	rs, err := h.do(rctx, fmt.Sprintf("answering %d queries", len(qs)), nil, m, true, nil)
+	doing := fmt.Sprintf("answering %d queries", len(qs))
+	if len(qs) == 1 {
+		doing = "answering a query"
+	}
+	rs, err := h.do(rctx, doing, nil, m, true, nil)
 	if err != nil {
 		return plan.Reading{}, err
 	}

@@ -10,8 +10,10 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/distro"
 	"github.com/clusterform/clusterform/providers/source"
 )
@@ -57,6 +59,10 @@ way to build on macOS. It contacts no host.`,
 		}
 		defer v.Close()
 		v.Plan(saved, view.PlanOptions{Expand: expand})
+		if len(saved.Allow) > 0 && !asJSON {
+			flags := providers.Map(saved.Allow, func(text string) string { return plan.ParseConsent(text).Flag() })
+			v.Say("The plan was saved with this consent, which its apply uses too:\n\n  " + strings.Join(flags, " "))
+		}
 		v.Diagnostics(saved.Diagnostics())
 		if html != "" {
 			if ds := a.writePage(html, saved); ds != nil {

@@ -230,7 +230,9 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	drift, intended := p.Outline().OnlyDrift()
 	if len(p.Items) > 0 || !ds.HasErrors() {
 		s.view.Plan(drift, view.PlanOptions{Expand: expand, Drift: true})
-		if intended > 0 {
+		if intended == 1 {
+			s.view.Say("1 change of the configuration isn't applied yet: clusterform plan shows it.")
+		} else if intended > 1 {
 			s.view.Say(fmt.Sprintf("%d changes of the configuration aren't applied yet: clusterform plan shows them.", intended))
 		}
 	}
