@@ -29,8 +29,8 @@ func (l *Lanes) Join(name string, ref plan.MemberRef) {
 	}
 }
 
-// loginFor returns the present login of a host that left. Ledgers don't name its ssh block, so the user must tell: it is
-// the recorded one, or that of the only block, which a colleague may have applied as somebody else.
+// loginFor returns the present login of a host that left. Ledgers don't name its ssh block, so the user must tell:
+// it is the recorded one, or that of the only block, which a colleague may have applied as somebody else.
 func (o Options) loginFor(ref plan.MemberRef) Target {
 	for _, login := range o.OtherLogins {
 		colleague := len(o.OtherLogins) == 1 && login.User != "" && ref.User != ""
