@@ -104,13 +104,13 @@ func TestReportKnowsKeptAddresses(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		judged, err := report.CheckMove(res.Desired.Resources, app.Target{To: "swarm"})
+		judged, err := report.CheckMove(res.Desired.Resources, app.Target{To: "swarm"}, nil)
 		work, calls := "", 0
 		for _, o := range judged.Outlooks {
 			calls += len(o.Calls)
 			for _, f := range o.Findings {
 				if f.Fit == app.Impossible {
-					work += f.Says
+					work += f.Text()
 				}
 			}
 		}

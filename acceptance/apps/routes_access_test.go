@@ -105,7 +105,7 @@ func TestAcceptanceRouteAccess(t *testing.T) {
 	answers(labelledAnswers)
 	run(0, "plan -detailed-exitcode")
 	run(2, "status", "HAPROXY_0_BACKEND_HTTP_OPTIONS")
-	run(0, "app check-move -to=swarm", "HAPROXY_0_AUTH", "HAPROXY_0_BACKEND_HTTP_OPTIONS")
+	run(0, "app check-move -to=swarm", "No declared proxy serves it", "HAPROXY_0_BACKEND_HTTP_OPTIONS")
 
 	suite.Edit(t, d, "edge.cf.hcl", `"external"`, `"*"`)
 	run(7, apply, "opens http://payroll.test/", "opens port 10004")

@@ -114,7 +114,7 @@ func TestSettingThatNamesMarathonsAddress(t *testing.T) {
 func TestOtherProgramsLoseAppsThatLeaveMesos(t *testing.T) {
 	for from, want := range map[string]bool{"marathon": true, "swarm": false} {
 		judged, err := report.CheckMove(mustEvaluate(t, appOn(from, `{"cmd": "serve"}`, "")),
-			app.Target{To: "kubernetes"})
+			app.Target{To: "kubernetes"}, nil)
 		if err != nil || strings.Contains(fmt.Sprint(judged.Usual), "your own load balancers") != want {
 			t.Errorf("from %s: %v, %v", from, judged.Usual, err)
 		}
@@ -242,7 +242,8 @@ func TestAdvertisedHostMayBecomeAName(t *testing.T) {
 func TestVariableThatAParameterAlsoSets(t *testing.T) {
 	const def = `{"container": {"docker": {"image": "a", "parameters": [{"key": "env", "value": "MODE=a"}]}}}`
 	for blocks, want := range map[string]bool{`env = { MODE = "b" }`: true, `env = { MODE = "a" }`: false, "": false} {
-		judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
+		judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)),
+			app.Target{To: "swarm.main"}, nil)
 		if err != nil || strings.Contains(fmt.Sprint(judged), "It sets MODE") != want {
 			t.Errorf("%s: %v, %v", blocks, judged, err)
 		}
@@ -260,7 +261,8 @@ func TestPortBlocksInPlaceOfThoseOfTheDefinition(t *testing.T) {
 		first + second: "",
 	} {
 		blocks += `image = "a"`
-		judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)), app.Target{To: "swarm.main"})
+		judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, blocks)),
+			app.Target{To: "swarm.main"}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -278,7 +280,7 @@ func TestChecksThatAreEscapedForAnOldMesos(t *testing.T) {
 			command)
 		inBlock := fmt.Sprintf("health { command = %q }", command)
 		for _, block := range []string{appOn("marathon", inJSON, ""), appOn("marathon", `{"cmd": "up"}`, inBlock)} {
-			judged, err := report.CheckMove(mustEvaluate(t, block), app.Target{To: "swarm.main"})
+			judged, err := report.CheckMove(mustEvaluate(t, block), app.Target{To: "swarm.main"}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -47,7 +47,7 @@ func TestReportNamesTheRoutesThatAPlanRefuses(t *testing.T) {
 			}
 			for apps := range min(2, len(c.labels)) {
 				rs := mustEvaluate(t, moved(apps))
-				judged, err := report.CheckMove(rs, app.Target{To: "swarm", BaseImage: "base:1"})
+				judged, err := report.CheckMove(rs, app.Target{To: "swarm", BaseImage: "base:1"}, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -67,7 +67,7 @@ func TestIngressTakesNoAddressOfAProxy(t *testing.T) {
 	for _, ingress := range []bool{true, false} {
 		there := appOn("kubernetes", def, fmt.Sprintf("kubernetes { ingress = %t }", ingress))
 		rs := mustEvaluate(t, externalProxy+appOn("marathon", def, "")+strings.Replace(there, `"a"`, `"b"`, 1))
-		judged, err := report.CheckMove(rs, app.Target{To: "kubernetes.main"})
+		judged, err := report.CheckMove(rs, app.Target{To: "kubernetes.main"}, nil)
 		if err != nil || says(judged.Outlooks[0], "serve shop.example.com/") == ingress {
 			t.Errorf("ingress = %t: %v, %v", ingress, judged.Outlooks, err)
 		}

@@ -82,7 +82,7 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 			t.Run(c.Name+"/"+to, func(t *testing.T) {
 				t.Parallel()
 				rs := mustEvaluate(t, appOn("marathon", def, ""))
-				judged, err := report.CheckMove(rs, app.Target{To: to + ".main"})
+				judged, err := report.CheckMove(rs, app.Target{To: to + ".main"}, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -90,7 +90,7 @@ func TestReportExportAndPlanAgree(t *testing.T) {
 				exported, failed := export(rs, format)
 				seen := strings.Join(strings.Fields(exported), " ")
 				for _, f := range o.Findings {
-					seen += fmt.Sprintf("\n%s: %s", f.Name, f.Says)
+					seen += fmt.Sprintf("\n%s: %s", f.Name, f.Text())
 				}
 				for _, d := range failed {
 					if d.Severity == diag.Warning {
@@ -201,7 +201,7 @@ func TestMoveBlockKeepsASingleInstanceFromRunningTwice(t *testing.T) {
 func TestDefaultsOnlyMoveWithTheirBlock(t *testing.T) {
 	const block = "app \"a\" {\nplatform = marathon.main\nimage = \"a\"\ninstances = 1\n%s\n}"
 	rs := mustEvaluate(t, fmt.Sprintf(block, "move { to = kubernetes.main }"))
-	judged, _ := report.CheckMove(rs, app.Target{To: "kubernetes"})
+	judged, _ := report.CheckMove(rs, app.Target{To: "kubernetes"}, nil)
 	if findings := fmt.Sprint(judged.Outlooks[0].Findings); !strings.Contains(findings, `implies memory = "128MB"`) ||
 		strings.Contains(translate.Meanings(rs)["app.a.move"], "128Mi") {
 		t.Errorf("the findings are %s", findings)
@@ -242,7 +242,7 @@ func TestReportBehindANameServer(t *testing.T) {
 	for name, c := range cases {
 		blocks += strings.Replace(appOn("marathon", "{"+c.fields+"}", ""), `"a"`, `"`+name+`"`, 1)
 	}
-	judged, err := report.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
+	judged, err := report.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"}, nil)
 	if err != nil || len(judged.Outlooks) != len(cases) {
 		t.Fatal(judged, err)
 	}
@@ -261,7 +261,7 @@ func outlooks(t *testing.T, defs map[string]string) map[string]report.Outlook {
 	for name, def := range defs {
 		blocks += strings.Replace(appOn("marathon", def, ""), `"a"`, `"`+name+`"`, 1)
 	}
-	judged, err := report.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"})
+	judged, err := report.CheckMove(mustEvaluate(t, blocks), app.Target{To: "swarm.main"}, nil)
 	if err != nil || len(judged.Outlooks) != len(defs) {
 		t.Fatal(judged, err)
 	}
@@ -318,7 +318,7 @@ func TestReportNamesTheFilesOfAJob(t *testing.T) {
 	for mode, want := range map[string]bool{"RW": true, "RO": false} {
 		def := `{"name": "sum", "command": "sum", "schedule": "R/2020-03-01T02:30:00Z/P1D", "container": {
 			"image": "a", "volumes": [{"hostPath": "/srv/sums", "containerPath": "/out", "mode": "` + mode + `"}]}}`
-		judged, err := report.CheckMove(mustEvaluate(t, fmt.Sprintf(blocks, def)), app.Target{To: "kubernetes"})
+		judged, err := report.CheckMove(mustEvaluate(t, fmt.Sprintf(blocks, def)), app.Target{To: "kubernetes"}, nil)
 		if err != nil || strings.Contains(fmt.Sprint(judged), "Its files don't move") != want {
 			t.Errorf("%s: %v, %v", mode, judged, err)
 		}
@@ -342,7 +342,7 @@ func TestJobKeepsItsSandbox(t *testing.T) {
 
 func TestLoginThatIsNotAnArchive(t *testing.T) {
 	const def = `{"container": {"docker": {"image": "a"}}, "uris": ["file:///root/.dockercfg"]}`
-	judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, "")), app.Target{To: "kubernetes"})
+	judged, err := report.CheckMove(mustEvaluate(t, appOn("marathon", def, "")), app.Target{To: "kubernetes"}, nil)
 	if err != nil || !says(judged.Outlooks[0], "generic dockercfg-login --type=kubernetes.io/dockercfg") {
 		t.Error(judged, err)
 	}

@@ -86,13 +86,14 @@ var sequences = []string{"command", "entrypoint", "aliases"}
 
 // missing returns the part of want that a body doesn't set. Values that differ are the user's choice.
 func missing(have, want providers.Body) (out providers.Body) {
+	out.Attrs = map[string]providers.Value{}
 	for name, v := range want.Attrs {
 		set := have.Attrs[name].Value
 		if !set.IsNull() && slices.Contains(sequences, name) {
 			continue
 		}
 		if rest := missingValue(set, v.Value); !rest.IsNull() {
-			out.Set(name, rest, "")
+			out.Attrs[name] = providers.Value{Value: rest, Items: v.Items}
 		}
 	}
 	for _, n := range want.Blocks {
@@ -137,7 +138,12 @@ func joined(base, more providers.Body) providers.Body {
 	maps.Copy(out.Attrs, base.Attrs)
 	for name, v := range more.Attrs {
 		if set := base.Attrs[name]; !set.Value.IsNull() {
-			set.Value = joinedValue(set.Value, v.Value)
+			items := map[string]diag.Range{}
+			maps.Copy(items, set.Items)
+			for key := range entries(v.Value) {
+				items[key] = cmp.Or(items[key], v.Items[key], v.At)
+			}
+			set.Value, set.Items = joinedValue(set.Value, v.Value), items
 			v = set
 		}
 		out.Attrs[name] = v
@@ -166,14 +172,14 @@ func joinedValue(base, more cty.Value) cty.Value {
 	return cty.ObjectVal(all)
 }
 
-// placed returns a body as if all of it were written at one place.
+// placed returns a body as if it were written at one place, except for the entries and blocks that have their own.
 func placed(b providers.Body, at diag.Range) providers.Body {
 	out := providers.Body{Attrs: map[string]providers.Value{}, Range: at}
 	for name, v := range b.Attrs {
-		out.Attrs[name] = providers.Value{Value: v.Value, At: at}
+		out.Attrs[name] = providers.Value{Value: v.Value, At: at, Items: v.Items}
 	}
 	for _, n := range b.Blocks {
-		out.Block(n.Type, placed(n.Body, at), n.Labels...)
+		out.Block(n.Type, placed(n.Body, cmp.Or(n.Body.Range, at)), n.Labels...)
 	}
 	return out
 }

@@ -34,6 +34,9 @@ func (s *Spec) check(in *providers.Instance) diag.List {
 		default:
 			names[c.Name] = true
 			ds = append(ds, c.check(in, c.Body(in.Body), ports)...)
+			if !c.Image.Set {
+				ds = append(ds, c.WithoutContainer()...)
+			}
 		}
 	}
 	for _, v := range s.Volumes {
@@ -53,6 +56,17 @@ func (s *Spec) check(in *providers.Instance) diag.List {
 	return ds
 }
 
+// WithoutContainer returns the errors of the ports of a program that has no image.
+func (g *Program) WithoutContainer() (ds diag.List) {
+	for _, p := range g.Ports {
+		if p.Container.Set {
+			ds = append(ds, diag.Errorf(p.Container.At, "No container", "The task has no container of its own without "+
+				"an image, so it can't have a port in one. Remove container.")...)
+		}
+	}
+	return ds
+}
+
 // check checks a program, which is written in b. taken has the names of the app's other ports.
 func (g *Program) check(in *providers.Instance, b providers.Body, taken map[string]bool) diag.List {
 	ds := g.Task.check(in, b)
@@ -66,8 +80,6 @@ func (g *Program) check(in *providers.Instance, b providers.Body, taken map[stri
 			errorf(p.Range, "Duplicate port", "There is another port %q in this app. Port names must be unique.", p.Name)
 		case p.Protocol.Set && p.Protocol.V != "tcp" && p.Protocol.V != "udp":
 			errorf(p.Protocol.At, "Unknown protocol", "protocol must be \"tcp\" or \"udp\", not %q.", p.Protocol.V)
-		case p.Container.Set && !g.Image.Set:
-			errorf(p.Container.At, "No container", "The task has no container of its own without an image, so it can't have a port in one. Remove container.")
 		}
 		for _, r := range p.Routes {
 			ds = append(ds, r.check(p)...)

@@ -29,7 +29,6 @@ const (
 	HostPort      Feature = "fixed host port"
 	RoutedPort    Feature = "route"
 	PinnedRoute   Feature = "route that keeps clients on one task"
-	NetworkCheck  Feature = "HTTP or TCP health check"
 	HarmlessCheck Feature = "health check that never replaces a task"
 	HostVolume    Feature = "directory of the host"
 	DockerFiles   Feature = "socket or directory of Docker on the host"
@@ -55,6 +54,8 @@ const (
 	Directory      Feature = "working directory"           // path
 	HostNetwork    Feature = "network of the host"
 	OwnAddress     Feature = "task that uses $HOST as its own address"
+	LocalCheck     Feature = "check of 127.0.0.1 in the network of the host"
+	CheckOfHost    Feature = "check that asks $HOST for a port of the container, beside a fixed port"
 	LowPorts       Feature = "port below 1024 for a user"        // FirstOpenPort, "0"
 	Entrypoint     Feature = "entrypoint"                        // program
 	Hostname       Feature = "host name of the container"        // name
@@ -114,7 +115,7 @@ const (
 
 // These sentences hold on all platforms that apps move to.
 const (
-	ExcludesByName = "It only excludes a node with this name. If that agent becomes a node, check its new name."
+	ExcludesByName = "It only excludes a node with this name."
 	NewerImages    = "Nodes pull images anew, so a tag such as latest may mean a newer one than the agents have."
 )
 
@@ -128,23 +129,28 @@ const BesideFixedPort = "beside a fixed port"
 type Setting struct {
 	Name string // as the user finds it in the block
 	At   diag.Range
+	// Given is its value as it is written, with the types of JSON; nil if Name tells it. It may be secret.
+	Given any
 	// Feature is "" if Common or Says tells it all, or if no other platform has anything like it.
 	Feature Feature
 	Key     string
 	Value   any
 	// Common is the same setting in the arguments that all platforms have.
 	Common providers.Body
-	// Fit and Says are as in Equal. Kind.Describe sets them for what holds on all other platforms.
-	Fit  Fit
-	Says string
-	// Keep says what to declare so that an Address outlives a move, "" if nothing does that.
-	Keep string
+	// Fit, Says and Advice are as in Equal. Kind.Describe sets them for what holds on all other platforms.
+	Fit    Fit
+	Says   string
+	Advice Advice
+	// Keep says what to declare so that an Address outlives a move; it is empty if nothing does that.
+	Keep Advice
+	// Loss says that data stays behind.
+	Loss bool
 	// Needed says that the workload fails without it, even if it is only a default.
 	Needed bool
 	// Guess says that it was found in text, so that plans and exports only warn.
 	Guess bool
-	// Framework is as in Equal.
-	Framework bool
+	// Framework and General are as in Equal.
+	Framework, General bool
 }
 
 // Fit says how well something moves. A higher one is worse.
@@ -159,8 +165,11 @@ const (
 // Equal is what a platform does for a feature.
 type Equal struct {
 	Fit Fit
-	// Says is the difference, or the reason and the remedy, in full sentences.
-	Says string
+	// Says is the difference or the reason, in full sentences. It gives no instruction.
+	Says   string
+	Advice Advice
+	// General says that the difference is one of the whole cluster, which a report names once.
+	General bool
 	// Framework says that the workload ends with Mesos, even if a proxy keeps its addresses.
 	Framework bool
 	// Argument is the one in the platform's own block that gets the setting's value, "" for none.
@@ -208,7 +217,7 @@ func Megabytes(s Setting) any {
 
 // NoImageEffects is what any platform says of BaseImage.
 const NoImageEffects = "It runs in the base image, so the programs, users and files of the agent are no longer " +
-	"there. Check that the image has all that it uses. Its memory is a hard limit."
+	"there. Its memory is a hard limit."
 
 // CopyEffects and DisposalEffects are what any platform says of Copied and Disposable.
 const (
@@ -227,7 +236,7 @@ type Mention struct {
 	// Keys returns those of the settings with the feature Address that a match may mean. May be nil.
 	Keys func(match []string) []string
 	// Keep replaces the remedy of these settings, if that doesn't help with this form of their address.
-	Keep string
+	Keep Advice
 }
 
 // described is a spec that lists its features.
@@ -255,13 +264,20 @@ func (d *description) add(has bool, f Feature, name string, at diag.Range) {
 	}
 }
 
+// addGiven adds a setting whose name doesn't tell its value.
+func (d *description) addGiven(has bool, f Feature, name string, at diag.Range, given any) {
+	if has {
+		d.settings = append(d.settings, Setting{Name: name, At: at, Feature: f, Given: given})
+	}
+}
+
 var dockerPath = regexp.MustCompile(`^(/var)?/run/docker\.sock$|^/var/lib/docker(/containers)?/?$`)
 
 // addDocker describes a volume that needs Docker on the host. It is a guess, because any node may have Docker too.
 func (d *description) addDocker(inside, host string, at diag.Range) {
 	if d.moves && dockerPath.MatchString(host) {
 		d.settings = append(d.settings, Setting{Name: fmt.Sprintf("volume %q", inside), At: at, Feature: DockerFiles,
-			Guess: true})
+			Given: host, Guess: true})
 	}
 }
 
@@ -277,12 +293,14 @@ func (s *Spec) describe(d *description) {
 	}
 	d.add(d.moves && s.Sticky(), PinnedRoute, "route", d.block)
 	for _, v := range s.Volumes {
-		d.add(v.Copied(), Copied, fmt.Sprintf("volume %q", v.Path), v.Range)
-		d.add(v.Size.Set && v.Movable(), Disposable, fmt.Sprintf("volume %q", v.Path), v.Range)
-		d.add(v.Host.Set && !v.Copied(), HostVolume, fmt.Sprintf("volume %q", v.Path), v.Range)
+		name := fmt.Sprintf("volume %q", v.Path)
+		d.add(v.Copied(), Copied, name, v.Range)
+		d.add(v.Size.Set && v.Movable(), Disposable, name, v.Range)
+		d.addGiven(v.Host.Set && !v.Copied(), HostVolume, name, v.Range, v.Host.V)
 		d.addDocker(v.Path, v.Host.V, v.Range)
-		d.add(v.keepsData(), LocalData, fmt.Sprintf("volume %q", v.Path), v.Range)
-		d.add(v.Size.Set && !v.Data.Set, Persistent, fmt.Sprintf("volume %q", v.Path), v.Range)
+		d.addGiven(v.keepsData(), LocalData, name, v.Range, v.Host.V)
+		size := providers.Megabytes(float64(v.Size.V) / (1 << 20))
+		d.addGiven(v.Size.Set && !v.Data.Set, Persistent, name, v.Range, size)
 	}
 }
 
@@ -291,12 +309,12 @@ func (s *JobSpec) describe(d *description) {
 	s.Task.describe(d)
 	for _, v := range s.Volumes {
 		d.addDocker(v.Path, v.Host.V, v.Range)
-		volume := Setting{Name: fmt.Sprintf("volume %q", v.Path), At: v.Range, Feature: HostVolume}
+		volume := Setting{Name: fmt.Sprintf("volume %q", v.Path), At: v.Range, Given: v.Host.V, Feature: HostVolume}
 		if d.moves && !v.ReadOnly.V && placement.MayHoldData(v.Host.V) {
-			volume.Fit, volume.Says = Differs, "Its files don't move."
+			volume.Fit, volume.Says, volume.Loss = Differs, "Its files don't move.", true
 			if leftOnHosts(v.Host.V).Needs != "" {
-				volume.Says = "Its files don't move, so the move needs -allow=data-loss. Copy them first, unless all " +
-					"hosts see the same files."
+				volume.Says = "Its files don't move, so the move needs -allow=data-loss."
+				volume.Advice = Remind("Copy the files of the job first, unless all hosts see the same ones.")
 			}
 		}
 		d.settings = append(d.settings, volume)
@@ -308,15 +326,22 @@ func (s *JobSpec) describe(d *description) {
 
 func (g *Program) describe(d *description) {
 	g.Task.describe(d)
-	for _, p := range g.Ports {
-		d.add(!p.Container.Set && !p.Host.Set, ChosenPort, fmt.Sprintf("port %q", p.Name), p.Range)
-		d.add(p.Host.Set, HostPort, fmt.Sprintf("port %q", p.Name), p.Host.At)
-		d.add(len(p.Routes) > 0, RoutedPort, fmt.Sprintf("route of port %q", p.Name), p.Range)
+	for i, p := range g.Ports {
+		name := fmt.Sprintf("port %q", p.Name)
+		d.add(!p.Container.Set && !p.Host.Set && !g.isSeenOn(i), ChosenPort, name, p.Range)
+		d.addGiven(p.Host.Set, HostPort, name, p.Host.At, p.Host.V)
+		d.add(len(p.Routes) > 0, RoutedPort, "route of "+name, p.Range)
 	}
 	if h := g.Health; h != nil {
-		d.add(!h.Command.Set, NetworkCheck, "health", h.Range)
 		d.add(h.Failures.Set && h.Failures.V == 0, HarmlessCheck, "health.failures", h.Failures.At)
 	}
+}
+
+// isSeenOn reports whether its command or its check shows that the task listens on the port with an index.
+func (g *Program) isSeenOn(index int) bool {
+	h := g.Health
+	checked := h != nil && !h.Command.Set && h.Port.Or(g.Ports[0].Name) == g.Ports[index].Name
+	return checked || ReadsPort.MatchString(g.Command.V.Line)
 }
 
 func (t *Task) describe(d *description) {

@@ -51,8 +51,8 @@ func (fs Files) Problem(schemes ...string) string {
 	for _, f := range fs {
 		switch u, err := url.Parse(f.URI); {
 		case f.OnHost() == "" && (err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme)):
-			return fmt.Sprintf("fetch needs an absolute path on the host, or a valid URL (%s). Put other files "+
-				"into the image.", strings.Join(schemes, ", "))
+			return fmt.Sprintf("fetch needs an absolute path on the host, or a valid URL (%s). Other files "+
+				"must be in the image.", strings.Join(schemes, ", "))
 		case !filepath.IsLocal(f.Name()):
 			return "fetch needs a URL that ends with a file name, or a path within the working directory."
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -62,6 +63,8 @@ func (d *Declaration) from() Kind {
 // Finding is a setting, with what becomes of it on a platform.
 type Finding struct {
 	Setting
+	// Shown is what a report may show of Given.
+	Shown string
 	// block is the type of the platform's block that it comes from, "" for none.
 	block string
 	// mention says that it is about a name in a text.
@@ -83,7 +86,8 @@ func (d *Declaration) Translate(from Kind) (t Translation, ds diag.List) {
 	for _, k := range d.Kinds.Of(d.In.Type) {
 		// The block of the app's second platform has no meaning for the first.
 		second := k.Block == d.Other.Block && d.Move == nil
-		if k.Block == d.Kind.Block || second || k.Block != from.Block && nested(d.In.Body, k.Block) < 0 {
+		unused := nested(d.In.Body, k.Block) < 0 || d.Prepares(k)
+		if k.Block == d.Kind.Block || second || k.Block != from.Block && unused {
 			continue
 		}
 		settings, more := k.Settings(&d.In)
@@ -105,16 +109,20 @@ func (d *Declaration) Translate(from Kind) (t Translation, ds diag.List) {
 	all := description{block: d.In.Range, moves: from.Block != ""}
 	spec.describe(&all)
 	for _, s := range all.settings {
-		if why := immovable[s.Feature]; why != "" && from.Block != "" {
-			s.Fit, s.Says = Impossible, why
+		if row, stays := immovable[s.Feature]; stays && from.Block != "" {
+			s = s.Judged(row)
+			s.Loss = true
 		} else if _, listed := d.Kind.Takes[s.Feature]; listed {
 			s, _ = d.find(s)
 		}
 		t.Findings = append(t.Findings, Finding{Setting: s})
 	}
-	t.Findings = slices.Concat(t.Findings, d.mentions(d.Texts(t)), d.otherResolvers(t))
+	t.Findings = slices.Concat(t.Findings, d.mentions(d.Texts(t)), d.otherResolvers(t), d.resolvedByNodes(t))
 	return t, ds
 }
+
+// Prepares reports whether a block for a kind of platform only prepares a move from Mesos to it.
+func (d *Declaration) Prepares(k Kind) bool { return d.OnMesos() && k.Takes != nil }
 
 // Texts returns those that the platform gets.
 func (d *Declaration) Texts(t Translation) []Text {
@@ -136,19 +144,21 @@ func (d *Declaration) carry(t *Translation, s Setting, k Kind) {
 	more := missing(t.In.Body, wanted)
 	switch {
 	case d.Move != nil && slices.Contains(d.Move.Without.V, s.Name):
-		s.Fit, s.Says = Differs, "It runs without it."
+		s = s.Judged(Equal{Fit: Differs, Says: "It runs without it."})
 	case s.yieldsToNode() && namesNode(d.In.Body):
-		s.Fit, s.Says = Differs, "Instead, its one task stays on the node of its volume, and stops before an update."
+		s = s.Judged(Equal{Fit: Differs,
+			Says: "Instead, its one task stays on the node of its volume, and stops before an update."})
 	case isEmpty(more):
 	case nested(d.In.Body, k.Block) < 0:
-		s.Fit, s.Says = Differs, fmt.Sprintf("%s implies %s, which only moves with a %[1]s block. Add an empty "+
-			"one to keep it: %[1]s {}", k.Block, strings.Join(strings.Fields(strings.Join(lines(more), " ")), " "))
-		if s.Needed {
-			s.Fit = Impossible
+		implied := strings.Join(strings.Fields(strings.Join(lines(more), " ")), " ")
+		s = s.Judged(Work(fmt.Sprintf("%s implies %s, which only moves with a %[1]s block.", k.Block, implied),
+			Advise("To keep the defaults, add an empty block: %s {}", k.Block)))
+		if !s.Needed {
+			s.Fit = Differs
 		}
 	case d.Move != nil && Sets(more, "overlap"):
-		s.Fit, s.Says = Impossible, "It keeps the app from running twice, and a move block runs it on both "+
-			"platforms. Change platform instead. If both may run, set overlap = true."
+		s = s.Judged(Work("It keeps the app from running twice, and a move block runs it on both platforms.",
+			Advise("Remove the move block and change platform instead, or set overlap = true if both may run.")))
 	default:
 		more = placed(more, cmp.Or(s.At, d.In.Range))
 		t.In.Body, t.Carried = joined(t.In.Body, more), joined(t.Carried, more)
@@ -203,10 +213,15 @@ func (k Kind) Settings(in *providers.Instance) (out []Setting, _ diag.List) {
 	return out, nil
 }
 
-// immovable are the features whose data no move takes along, with the remedy.
-var immovable = map[Feature]string{
-	Persistent: "The data of a persistent volume doesn't move. " + persistentRemedy,
-	LocalData:  "The data in a directory of the host doesn't move. " + localDataRemedy,
+// immovable are the features whose data no move takes along.
+var immovable = map[Feature]Equal{
+	Persistent: Work("The data of a persistent volume doesn't move.",
+		Advise(`In a volume block with the path of each persistent volume, set data = "copy" and node, or `+
+			`data = "disposable".`)),
+	LocalData: Work("The data in a directory of the host doesn't move.",
+		Advise(`In a volume block with the path of each directory, set data = "copy" and node, or `+
+			`data = "disposable", or data = "shared" if all hosts see the same files. Shared files need `+
+			`overlap = false, unless two tasks may use them at once.`)),
 }
 
 // find looks a setting up in the table of the platform, and returns the arguments that stand for it there.
@@ -214,8 +229,8 @@ func (d *Declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 	row, listed := d.Kind.Takes[s.Feature]
 	if !listed {
 		if s.Says == "" && (s.Feature != "" || isEmpty(s.Common)) {
-			s.Fit, s.Says = Impossible, fmt.Sprintf("It has no equivalent there. Check that the %s works without it.",
-				d.In.Type)
+			s = s.Judged(Work("It has no equivalent there.",
+				Advise("Check that the %s works without the setting, and remove it.", d.In.Type)))
 		}
 		return s, s.Common
 	}
@@ -227,6 +242,10 @@ func (d *Declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 		row = row.For(s, sets)
 	}
 	if row.Fit != Same {
+		if row.Fit >= s.Fit {
+			s.Advice = cmp.Or(row.Advice, s.Advice)
+		}
+		s.General = row.General && s.Fit == Same
 		s.Fit, s.Says = max(s.Fit, row.Fit), strings.TrimSpace(s.Says+" "+row.Says)
 	}
 	if own := row.body(s); !isEmpty(own) {
@@ -238,6 +257,7 @@ func (d *Declaration) find(s Setting) (_ Setting, wanted providers.Body) {
 // admit reports everything that the platform would drop. accept asks the platform itself, for the translated block.
 func (d *Declaration) admit(accept func(*providers.Instance) diag.List) diag.List {
 	t, ds := d.Translate(d.from())
+	ds = append(ds, d.preparations()...)
 	var late diag.List // the platform may have more to say about these
 	for _, f := range t.Findings {
 		switch {
@@ -247,12 +267,12 @@ func (d *Declaration) admit(accept func(*providers.Instance) diag.List) diag.Lis
 		case f.mention: // CheckNames knows the proxies
 			d.doubts = append(d.doubts, f)
 		case f.Guess:
-			ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
+			ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Text())...)
 		case f.block != "":
 			ds = append(ds, d.leftBehind(f)...)
 		default:
 			late = append(late, diag.Errorf(f.At, "Not possible on this platform", "%s on %s: %s",
-				f.Name, d.Address, f.Says)...)
+				f.Name, d.Address, f.Text())...)
 		}
 	}
 	if !ds.HasErrors() {
@@ -264,18 +284,49 @@ func (d *Declaration) admit(accept func(*providers.Instance) diag.List) diag.Lis
 	return ds
 }
 
-// differences returns the notes for a workload that arrives from the platform with an address.
-func (d *Declaration) differences(address string) (notes []string) {
-	from := d.from()
+// preparations warns of the blocks that have no effect until the workload moves.
+func (d *Declaration) preparations() (ds diag.List) {
 	for _, k := range d.Kinds.Of(d.In.Type) {
-		if k.Block == TypeOf(address) && k.Block != d.Kind.Block {
-			from = k
+		if !d.Prepares(k) || k.Block == d.Other.Block {
+			continue
+		}
+		if settings, _ := k.Settings(&d.In); len(settings) > 0 {
+			ds = append(ds, diag.Warnf(settings[0].At, "Setting of another platform", "%s is a setting of %s. %s "+
+				"ignores that block, so it only applies after a move.", settings[0].Name, k.Block, d.Address)...)
 		}
 	}
-	t, _ := d.Translate(from) // admit has reported the errors
+	return ds
+}
+
+// kindAt returns the kind of the platform with an address that a workload arrives from, unless that is its own.
+func (d *Declaration) kindAt(address string) Kind {
+	for _, k := range d.Kinds.Of(d.In.Type) {
+		if k.Block == TypeOf(address) && k.Block != d.Kind.Block {
+			return k
+		}
+	}
+	return d.from()
+}
+
+// dropsBlock refuses a workload that returns to Mesos without the settings in the block of the platform that it leaves.
+func (d *Declaration) dropsBlock(address string) *plan.Refusal {
+	from := d.kindAt(address)
+	if d.Move != nil || from.Block == d.Other.Block || !d.Prepares(from) {
+		return nil
+	}
+	if settings, _ := from.Settings(&d.In); len(settings) > 0 {
+		return plan.Unsafef("%s is a setting of %s, and %s would ignore it. To run without it, remove the %[2]s block.",
+			settings[0].Name, from.Block, d.Address)
+	}
+	return nil
+}
+
+// differences returns the notes for a workload that arrives from the platform with an address.
+func (d *Declaration) differences(address string) (notes []string) {
+	t, _ := d.Translate(d.kindAt(address)) // admit has reported the errors
 	for _, f := range t.Findings {
 		if f.Fit == Differs && !d.isKept(f, t) || f.Fit == Impossible && (f.block != "" || f.Feature == DockerFiles) {
-			notes = append(notes, f.Name+": "+f.Says)
+			notes = append(notes, f.Name+": "+f.Text())
 		}
 	}
 	return notes
@@ -288,5 +339,5 @@ func (d *Declaration) leftBehind(f Finding) diag.List {
 		remedy = fmt.Sprintf("To move without it, add %q to without in the move block.", f.Name)
 	}
 	return diag.Errorf(cmp.Or(f.At, d.In.Range), "Setting of another platform", "%s is a setting of %s, and %s would "+
-		"ignore it. %s\n\n%s", f.Name, f.block, d.Address, f.Says, remedy)
+		"ignore it. %s\n\n%s", f.Name, f.block, d.Address, f.Text(), remedy)
 }

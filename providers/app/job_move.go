@@ -74,6 +74,9 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 			from, PlatformOf(r.ID)))
 		c.Effects = append(c.Effects, r.declaredData()...)
 		if r.Written != nil {
+			if refusal := r.Written.dropsBlock(from); refusal != nil {
+				return plan.Change{Action: plan.None, Refusal: refusal}
+			}
 			c.Notes = append(c.Notes, r.Written.differences(from)...)
 			c.Notes = append(c.Notes, "apply starts no run there; try one with: clusterform job run "+r.Job.Name())
 			c.Finders = append(c.Finders, r.Written.mover.JobArrival(r)...)

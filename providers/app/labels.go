@@ -1,8 +1,6 @@
 package app
 
 import (
-	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -117,56 +115,6 @@ func (e declaredPort) unprotectedBy(server string, except ...string) diag.List {
 }
 
 func (e declaredPort) read() table.Labels { return table.Settings{}.ReadLabels(e.labels, e.index, 0) }
-
-// LabelFindings says what becomes of each label for a proxy, and of each service port, when an app moves.
-func LabelFindings(whole providers.Body) (out []Finding) {
-	s := new(Spec)
-	if providers.Decode(whole, s).HasErrors() {
-		return nil // translate reports it
-	}
-	ports := s.declaredPorts("", "", "", 0, s.Labels.V)
-	for _, e := range ports {
-		if e.ordinal > 0 {
-			continue
-		}
-		say := func(fit Fit, what, format string, args ...any) {
-			setting := Setting{Name: fmt.Sprintf("%s of port %q", what, e.name), At: cmp.Or(s.Labels.At, whole.Range)}
-			setting.Fit, setting.Says = fit, fmt.Sprintf(format, args...)
-			out = append(out, Finding{Setting: setting})
-		}
-		l := e.read()
-		if err := l.Refusal(); err != nil {
-			say(Impossible, "labels", "The port gets no route: %v. Write the restriction in the route block, and "+
-				"remove the labels or name them in ignore_labels of the proxy.", err)
-		}
-		if len(l.Ignored) > 0 {
-			say(Differs, "labels", "A proxy block ignores %s.", strings.Join(l.Ignored, ", "))
-		}
-		if len(l.Unmovable) > 0 {
-			say(Differs, "labels", "After a move, a proxy block ignores %s.", strings.Join(l.Unmovable, ", "))
-		}
-		if len(l.Used) > 0 {
-			say(Differs, "labels", "A proxy block applies %s to the route block on every platform; other proxies "+
-				"don't. Keep these labels.", strings.Join(l.Used, ", "))
-		}
-		if !l.AsksForRoute() || l.DisabledBy != "" {
-			continue
-		}
-		own := providers.Filter(ports, func(o declaredPort) bool { return o.index == e.index })
-		declared := addressesOf(own)
-		lacking := slices.DeleteFunc(l.Addresses(), func(a string) bool { return slices.Contains(declared, a) })
-		if len(lacking) > 0 {
-			say(Impossible, "addresses", "Only labels have %s, and labels can't share traffic between platforms. "+
-				"Set host, aliases, path and listen in the route block.", strings.Join(lacking, ", "))
-		}
-		listens := slices.ContainsFunc(declared, func(address string) bool { return address[0] == ':' })
-		if !listens && l.Listen == 0 {
-			say(Differs, "service port", "It closes when the app leaves Marathon. To keep it, set listen in the "+
-				"route block. The plan of the move shows its number.")
-		}
-	}
-	return out
-}
 
 // Unexported returns why a server that knows only host and path must not serve the route of a port; "" if it may.
 func (s *Spec) Unexported(port string) string {

@@ -238,6 +238,9 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 			"the move to %s could change its number of tasks. Set instances; clusterform app list shows the "+
 			"number.", here)}
 	}
+	if refusal := r.Written.dropsBlock(from); refusal != nil {
+		return plan.Change{Action: plan.None, Refusal: refusal}
+	}
 	c.Finders = append(c.Finders, r.Written.mover.Arrival(r, OriginsOf(in))...)
 	c.Notes = slices.Concat(c.Notes, r.Written.differences(from))
 	return c

@@ -164,9 +164,9 @@ type Lookup struct {
 	Address string
 }
 
-// LookUp finds the addresses of the directory, and returns the text without them. Hosts resolve the names in images.
+// LookUp finds the addresses of the directory, and returns the text without them.
 func (d *Declaration) LookUp(t Text) (found []Lookup, rest string) {
-	if d.directory == nil || strings.HasSuffix("."+t.Name, ".image") {
+	if d.directory == nil {
 		return nil, t.Value
 	}
 	rest = oldName.ReplaceAllStringFunc(t.Value, func(address string) string {
@@ -220,25 +220,48 @@ func (d *Declaration) keeps(s Setting) bool {
 func (d *Declaration) withObstacle(s Setting) Setting {
 	shown, _ := s.Value.(string)
 	if found, _ := d.LookUp(Text{Value: shown}); s.Feature == Address && len(found) == 1 {
-		s.Says = found[0].Says
+		s.Says, s.Advice = found[0].Says, found[0].Advice
 	}
+	s.Advice, s.Keep = d.Fitting(s.Advice), d.Fitting(s.Keep)
 	return s
+}
+
+// Fitting replaces the advice to add a dns block, if there is one.
+func (d *Declaration) Fitting(a Advice) Advice {
+	if a == KeepName && d.directory != nil {
+		return Advise("The dns block doesn't answer these names. Correct platforms, domain and framework of its " +
+			"proxy, and dns_name of the apps.")
+	}
+	return a
+}
+
+// resolvedByNodes returns the images whose registry has a name of the directory.
+func (d *Declaration) resolvedByNodes(t Translation) (out []Finding) {
+	for _, text := range providers.Filter(d.Texts(t), Text.isImage) {
+		if _, rest := d.LookUp(text); rest != text.Value {
+			out = append(out, Finding{Setting: Setting{Name: text.Name, At: text.At, Given: text.Value, Fit: Differs,
+				Says: "The node resolves the name of a registry, and only tasks ask the proxy.",
+				Advice: Remind("Let the new nodes ask the proxy for names: make %s the first name server in "+
+					"their /etc/resolv.conf.", strings.Join(d.directory.Servers(), " and "))}})
+		}
+	}
+	return out
 }
 
 // otherResolvers returns the name servers of a workload's own that keep it from the names that it uses.
 func (d *Declaration) otherResolvers(t Translation) (out []Finding) {
 	usesName := func(t Text) bool {
 		_, rest := d.LookUp(t)
-		return rest != t.Value
+		return rest != t.Value && !t.isImage()
 	}
 	for _, f := range t.Findings {
 		if f.Feature != NameServer || !slices.ContainsFunc(d.Texts(t), usesName) {
 			continue
 		}
 		if servers := d.directory.Servers(); !slices.Contains(servers, fmt.Sprint(f.Value)) {
-			says := "It asks another name server than the proxy, which keeps the names that it uses. Remove that one, " +
-				"or replace it with " + strings.Join(servers, " or ") + "."
-			s := Setting{Name: f.Name, At: f.At, Fit: Impossible, Says: says, Guess: true}
+			row := Work("It asks another name server than the proxy, which keeps the names that it uses.",
+				Advise("Remove the other name server, or replace it with %s.", strings.Join(servers, " or ")))
+			s := Setting{Name: f.Name, At: f.At, Given: f.Given, Guess: true}.Judged(row)
 			out = append(out, Finding{Setting: s, mention: true})
 		}
 	}
@@ -274,7 +297,7 @@ func CheckNames(rs []*plan.Resource, of func(platform string, onMesos bool) Addr
 		}
 		for _, f := range findings {
 			if f.Fit == Impossible {
-				ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Says)...)
+				ds = append(ds, diag.Warnf(f.At, "Name doesn't move", "%s: %s", f.Name, f.Text())...)
 			}
 		}
 	}
@@ -305,10 +328,10 @@ var hostLabel = regexp.MustCompile(`(^|\.)labels\.(HAPROXY_\d+_VHOST|traefik\..*
 // Finding says what a move does to the use of the address in a text.
 func (l Lookup) Finding(t Text) Setting {
 	if hostLabel.MatchString(t.Name) {
-		return Setting{Name: t.Name, At: t.At, Fit: l.Fit, Says: fmt.Sprintf("The host name of its route leads to "+
-			"the hosts of tasks, where no proxy may run after the move. Add record %q {} to the dns block, so that "+
-			"it leads to the proxy.", l.Address)}
+		return Setting{Name: t.Name, At: t.At, Given: l.Address, Fit: l.Fit,
+			Says:   "The host name of its route leads to the hosts of tasks, where no proxy may run after the move.",
+			Advice: Advise("Add record %q {} to the dns block, so that it leads to the proxy.", l.Address)}
 	}
 	name := fmt.Sprintf("%s, for %s of %s", t.Name, l.Address, l.Apps[0])
-	return Setting{Name: name, At: t.At, Fit: l.Fit, Says: l.Says}
+	return Setting{Name: name, At: t.At, Given: l.Address}.Judged(l.Equal)
 }

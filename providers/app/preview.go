@@ -35,12 +35,14 @@ func (d *Declaration) On(t Target) (target *Declaration, lacks string, _ error) 
 	found := false
 	target = &Declaration{Kinds: d.Kinds, In: d.In, Address: t.To, directory: d.directory}
 	for _, k := range d.Kinds {
-		p := k.Of(d.In.World.Handles[t.To])
+		address := cmp.Or(d.onlyBlock(k, t.To), t.To)
+		p := k.Of(d.In.World.Handles[address])
 		if known = append(known, k.Block); p == nil && k.Block != t.To {
 			continue
 		}
 		if found, lacks = true, k.Lacks; k.Runs == d.In.Type {
 			target.Kind, target.Platform, target.Base = k, p, cmp.Or(t.BaseImage, baseImageOf(p))
+			target.Address = address
 		}
 	}
 	if known = providers.SortedSet(known); !found {
@@ -48,6 +50,22 @@ func (d *Declaration) On(t Target) (target *Declaration, lacks string, _ error) 
 			t.To, strings.Join(known, ", "), diag.DidYouMean(t.To, known))
 	}
 	return target, lacks, nil
+}
+
+// onlyBlock returns the address of the platform of the kind with a name, "" unless exactly one is declared.
+func (d *Declaration) onlyBlock(k Kind, name string) (only string) {
+	if k.Block != name {
+		return ""
+	}
+	for address, handle := range d.In.World.Handles {
+		if k.Of(handle) == nil {
+			continue
+		} else if only != "" {
+			return ""
+		}
+		only = address
+	}
+	return only
 }
 
 // AsItRuns is translate for a workload that is still on the kind of platform from. It assumes that the block has the

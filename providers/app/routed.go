@@ -181,6 +181,8 @@ type Routed struct {
 // Router is the spec of a resource that serves routes by following their tasks.
 type Router interface {
 	Serves(platform string, r *Route) bool
+	// ReadLabels reads those of the port with this index as the router does.
+	ReadLabels(labels map[string]string, index int) table.Labels
 	// Excludes says why the labels of an app keep the port with this index from the router.
 	Excludes(labels map[string]string, index int) error
 	// Refusals returns the errors of each route if it had just these, and followed all platforms of their apps.

@@ -14,6 +14,7 @@ import (
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -25,6 +26,9 @@ type Text struct {
 	At    diag.Range
 	Value string
 }
+
+// isImage reports whether it is the name of an image, which nodes resolve.
+func (t Text) isImage() bool { return strings.HasSuffix("."+t.Name, ".image") }
 
 // silent are the arguments and blocks that call nobody.
 var silent = []string{"platform", "after", "name", "dns_name", "vips", "description", "route", moveBlock}
@@ -98,7 +102,7 @@ func walk(path string, v cty.Value, found func(path, value string)) {
 	}
 }
 
-// mentions finds the names of other kinds of platforms. It never quotes a text, which may be sensitive.
+// mentions finds the names of other kinds of platforms. Only Given quotes a text, which may be sensitive.
 func (d *Declaration) mentions(texts []Text) (out []Finding) {
 	texts = slices.Clone(texts)
 	for i, t := range texts {
@@ -108,8 +112,8 @@ func (d *Declaration) mentions(texts []Text) (out []Finding) {
 		for _, m := range k.Mentions {
 			for _, t := range texts {
 				if k.Block != d.Kind.Block && m.Fit != Same && m.isIn(t) {
-					s := Setting{Name: t.Name, At: t.At, Fit: m.Fit, Says: m.Says, Guess: true, Key: m.Pattern.String(),
-						Framework: m.Framework}
+					s := Setting{Name: t.Name, At: t.At, Given: t.Quote(m.Matches(t.Value)), Guess: true,
+						Key: m.Pattern.String()}.Judged(m.Equal)
 					out = append(out, Finding{Setting: s, mention: true})
 				}
 			}
@@ -121,6 +125,30 @@ func (d *Declaration) mentions(texts []Text) (out []Finding) {
 func (m Mention) isIn(t Text) bool {
 	return m.Field != nil && m.Field.MatchString(t.Name) || len(m.Matches(t.Value)) > 0
 }
+
+// Quote returns the matches in a text for people, or without any the whole text. They are sensitive if the text looks
+// like a secret, unless they follow the login of a URL.
+func (t Text) Quote(matches [][]string) string {
+	words := providers.Map(matches, func(match []string) string {
+		word := strings.TrimPrefix(strings.Trim(match[0], delimiters), "//")
+		if strings.Count(word, "/") == 1 {
+			return strings.TrimSuffix(word, "/") // a path follows the name
+		}
+		return word
+	})
+	if len(words) == 0 {
+		words = []string{t.Value}
+	}
+	login := strings.LastIndexByte(t.Value, '@') + 1
+	inLogin := slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(t.Value[login:], word) })
+	if providers.LikelySecret(t.Name, t.Value[login:]) || inLogin && providers.LikelySecret(t.Name, t.Value) {
+		return secret.Redacted
+	}
+	return strings.Join(slices.Compact(words), ", ")
+}
+
+// delimiters are what a Mention may match around a name.
+const delimiters = " \t\n\"'`,;:=@.()[]{}<>|&?#"
 
 // Matches returns those of its pattern that count.
 func (m Mention) Matches(text string) [][]string {

@@ -32,6 +32,10 @@ var unneeded = map[string]string{
 	"dataProcessingJobType": "Nothing counts the elements that a run has processed.",
 }
 
+// spellings is definition.Describer.Spellings.
+var spellings = map[string][]string{"env": {"environmentVariables"}, "cmd": {"command"}, "args": {"arguments"},
+	"fetch": {"uris"}}
+
 // read returns a writer with the definition in a job's block.
 func read(in *providers.Instance) *definition.Writer {
 	w := &definition.Writer{In: in, Kind: "job"}
@@ -51,6 +55,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 		return nil, d.Diags
 	}
 	d.Def = normal(d.Def)
+	d.Whole, d.Spellings = definition.Copied(d.Def), spellings
 	d.variables()
 	d.Argument("name", "name")
 	d.Argument("description", "description")
@@ -110,7 +115,7 @@ func (d *describer) program() {
 	d.JobEnvironment(network == "HOST")
 	for _, field := range []string{"cpus", "mem"} {
 		if _, isNumber := d.Def[field].(float64); !isNumber {
-			d.AddAs(field, app.Setting{Fit: app.Impossible, Says: "It must be a number."})
+			d.Work(field, "It must be a number.", app.Advise("Write %s as a number.", field))
 		}
 	}
 	d.Task()
@@ -162,8 +167,9 @@ func (d *describer) schedule() {
 	case own:
 		out.Says = "The schedule block takes its place."
 	case err != nil:
-		d.AddAs(field, app.Setting{Fit: app.Impossible, Says: fmt.Sprintf("Cron can't express when it runs: %v. "+
-			"Choose its times in a schedule block; with enabled = false, it only runs on request.", err)})
+		d.Work(field, fmt.Sprintf("Cron can't express when it runs: %v.", err),
+			app.Advise("Choose the times of the job in a schedule block. With enabled = false, "+
+				"it only runs on request."))
 		return
 	default:
 		all["cron"], all["timezone"] = line, zone

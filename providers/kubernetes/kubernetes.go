@@ -94,6 +94,14 @@ var (
 	labelValue = regexp.MustCompile(`^[a-zA-Z0-9]([\w.-]{0,61}[a-zA-Z0-9])?$`)
 )
 
+// Nodes returns those that the block installs.
+func (c *Cluster) Nodes() []kubeadm.Node {
+	if c.installed == nil {
+		return nil
+	}
+	return c.installed.Nodes
+}
+
 // Installs reports whether the block makes a host one of its nodes.
 func (c *Cluster) Installs(host string) bool {
 	if c.installed == nil {

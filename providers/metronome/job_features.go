@@ -40,6 +40,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	if d.Native("metronome", readOnly); d.Diags.HasErrors() {
 		return nil, d.Diags
 	}
+	d.Whole = definition.Copied(d.Def)
 	run, _ := d.Def["run"].(definition.JSON)
 	if run == nil {
 		run = definition.JSON{}

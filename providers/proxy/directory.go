@@ -209,17 +209,13 @@ func (d *directory) addVIP(name string, members []member) {
 			}
 		}
 	} else {
-		d.ds = append(d.ds, diag.Warnf(members[0].port().VIPs.At, "VIP isn't served", "%s", verdict.Says)...)
+		d.ds = append(d.ds, diag.Warnf(members[0].port().VIPs.At, "VIP isn't served", "%s", verdict.Text())...)
 	}
 	for _, m := range members {
 		for _, at := range []address{{name, m.vipPort}, {name, 0}} {
 			d.others[at] = app.Listing{Apps: append(d.others[at].Apps, m.App), Equal: verdict}
 		}
 	}
-}
-
-func work(format string, args ...any) app.Equal {
-	return app.Equal{Fit: app.Impossible, Says: fmt.Sprintf(format, args...)}
 }
 
 // obstacle says why the proxy can't serve all ports of a VIP. With only some, callers could reach another app.
@@ -232,8 +228,9 @@ func (d *directory) obstacle(name string, members []member) app.Equal {
 			why = "that port belongs to " + d.owners[m.vipPort].name
 		}
 		if why != "" {
-			return work("The proxy can't serve %s:%d, because %s. Give the port %q of %s the fixed host port %[2]d, "+
-				"so that the name can lead straight to the tasks.", name, m.vipPort, why, m.port().Name, m.App)
+			return app.Work(fmt.Sprintf("The proxy can't serve %s:%d, because %s.", name, m.vipPort, why),
+				app.Advise("Set host = %d in the block port %q of %s, so that its VIP can lead straight to the tasks.",
+					m.vipPort, m.port().Name, m.App))
 		}
 	}
 	return app.Equal{}
@@ -284,8 +281,8 @@ func byAddress(c app.Callee, port int) app.Equal {
 	if port != 0 {
 		number = strconv.Itoa(port)
 	}
-	return work("The name leads to the hosts of the tasks, where only fixed ports answer after a move. Declare the "+
-		"port that callers use in a port block of %s, with host = %s.", c.App, number)
+	return app.Work("The name leads to the hosts of the tasks, where only fixed ports answer after a move.",
+		app.Advise("Declare the port that callers use in a port block of %s, with host = %s.", c.App, number))
 }
 
 // byService judges a caller that asks for SRV records.
@@ -295,13 +292,15 @@ func byService(c app.Callee, asked table.Question) app.Equal {
 	}
 	switch {
 	case asked.Protocol == "udp":
-		return work("The proxy has no SRV records for UDP. Give %s a fixed host port, and use its plain name.", c.App)
+		return app.Work("The proxy has no SRV records for UDP.",
+			app.Advise("Give %s a fixed host port, and use its plain name.", c.App))
 	case !slices.ContainsFunc(c.Ports, listed):
-		return work("The record is empty, because %s has no such port. Declare it in a port block.", c.App)
+		return app.Work(fmt.Sprintf("The record is empty, because %s has no such port.", c.App),
+			app.Advise("Declare the port of the SRV record in a port block of %s.", c.App))
 	case c.Guarded():
 		return app.Equal{Fit: app.Differs, Says: "A route restricts access to the app, so on Kubernetes it gets " +
 			"node ports only if the cluster has node_ports. Otherwise the record has the addresses of its pods. " +
-			"For callers outside, set service_type = \"NodePort\"."}
+			"Callers outside the cluster need service_type = \"NodePort\"."}
 	}
 	return app.Equal{}
 }

@@ -174,7 +174,7 @@ func (f *forecast) closingName(n table.Name) plan.Effect {
 	isReplaced := func(b table.Backend) bool { return f.apps[app.ClaimID(b)].Replaced }
 	switch vip, declared := d.others[address{name: n.Name}]; {
 	case declared:
-		return usedNameCloses.On(n.Name, detail, vip.Says)
+		return usedNameCloses.On(n.Name, detail, vip.Text())
 	case slices.ContainsFunc(n.Backends, isReplaced):
 		return usedNameCloses.On(n.Name, detail,
 			"To keep the name, set dns_name to the app's earlier name, and let the proxy follow its platform.")

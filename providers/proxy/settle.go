@@ -32,9 +32,14 @@ func inGroup(s table.Settings, r *app.Route) bool {
 	return !r.Group.Set || s.InGroup([]string{r.Group.V})
 }
 
+// ReadLabels implements app.Router.
+func (p *proxy) ReadLabels(labels map[string]string, index int) table.Labels {
+	return p.settings.ReadLabels(labels, index, 0)
+}
+
 // Excludes implements app.Router.
 func (p *proxy) Excludes(labels map[string]string, index int) error {
-	return p.settings.Exclusion(p.settings.ReadLabels(labels, index, 0))
+	return p.settings.Exclusion(p.ReadLabels(labels, index))
 }
 
 // settle gives each proxy the routes that it serves. Apps and proxies don't refer to each other.

@@ -36,7 +36,7 @@ or the address of a platform's block. It contacts no host.`,
 		if a.err.PrintDiagnostics(ds, sourcesOf(res)); ds.HasErrors() {
 			return exitCode(ds)
 		}
-		judged, err := report.CheckMove(res.Desired.Resources, apps.Target{To: to, BaseImage: base})
+		judged, err := report.CheckMove(res.Desired.Resources, apps.Target{To: to, BaseImage: base}, res.Files())
 		if err != nil {
 			return a.fail(problem("Unknown platform", "%v", err))
 		}

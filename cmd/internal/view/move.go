@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/app/report"
 )
@@ -58,23 +58,60 @@ func (m Move) title() string {
 		plural(count[app.Apps], "app"), plural(count[app.Jobs], "job"), m.Name, m.To)
 }
 
-// finding is one difference or obstacle, with everything that it concerns.
+// harms has, for each rank of tasks, its word in JSON, the title of its section, and its class on a page.
+var harms = [...]struct{ word, title, class string }{
+	report.LostData:   {"lost_data", "Data that would be lost", "high"},
+	report.Work:       {"needs_work", "Work before the move", "high"},
+	report.ByHand:     {"by_hand", "Steps that the report can't see, so it keeps naming them", "medium"},
+	report.Difference: {"differs", "Differences after the move", "medium"},
+}
+
+func withHarm(tasks []report.Task, harm report.Harm) []report.Task {
+	return providers.Filter(tasks, func(t report.Task) bool { return t.Harm == harm })
+}
+
+// taskNumbers returns them by report.TaskKey.
+func taskNumbers(tasks []report.Task) map[string]int {
+	out := map[string]int{}
+	for _, t := range tasks {
+		out[report.TaskKey(t.Cases[0].Finding)] = t.Number
+	}
+	return out
+}
+
+// headOf returns the number of a task, its advice or else its reason, and how many blocks it concerns.
+func headOf(t report.Task) string {
+	head := fmt.Sprintf("%d. %s", t.Number, report.TaskKey(t.Cases[0].Finding))
+	if n := t.Workloads(); n > 1 {
+		head += fmt.Sprintf(" (%d blocks)", n)
+	}
+	return head
+}
+
+// reasonsOf groups the cases of a task by their reasons.
+func reasonsOf(t report.Task) (out [][]report.Case) {
+	for _, c := range t.Cases {
+		at := slices.IndexFunc(out, func(cases []report.Case) bool { return cases[0].Says == c.Says })
+		if at < 0 {
+			at, out = len(out), append(out, nil)
+		}
+		out[at] = append(out[at], c)
+	}
+	return out
+}
+
+// placeOf returns the setting of a finding with its value and its line.
+func placeOf(f app.Finding) string {
+	if f.Shown == "" || strings.Contains(f.Name, f.Shown+", ") || strings.Contains(f.Name, " for "+f.Shown) { // a call
+		return fmt.Sprintf("%s (%s)", f.Name, fileAndLine(f.At))
+	}
+	return fmt.Sprintf("%s: %s (%s)", f.Name, f.Shown, fileAndLine(f.At))
+}
+
+// finding is a paragraph of a report, with the lines below it.
 type finding struct {
 	says   string
 	places []string
-}
-
-// findings groups the findings with a fit, the most frequent first.
-func (m Move) findings(fit app.Fit) (out []finding) {
-	for _, o := range m.Outlooks {
-		for _, f := range o.Findings {
-			if f.Fit == fit {
-				out = grouped(out, f.Says, fmt.Sprintf("%s: %s (%s)", o.Addr, f.Name, fileAndLine(f.At)))
-			}
-		}
-	}
-	slices.SortStableFunc(out, func(a, b finding) int { return len(b.places) - len(a.places) })
-	return out
 }
 
 // grouped adds a place to the finding with a text.
@@ -101,27 +138,20 @@ func (m Move) edits() (out []finding) {
 
 const wavesID = "waves"
 
-// moveSection is a part of the report, with its id and class on a page.
+// moveSection is a part of the report, with its id on a page.
 type moveSection struct {
-	id, class, title string
-	findings         []finding
+	id, title string
+	findings  []finding
 }
 
-// sections returns those that have findings.
-func (m Move) sections() []moveSection {
-	work, differs := verdicts[app.Impossible], verdicts[app.Differs]
-	var usual []finding
-	for _, text := range m.Usual {
-		usual = append(usual, finding{says: text})
-	}
+// closingSections returns those after the tasks that aren't empty.
+func (m Move) closingSections() []moveSection {
+	usual := providers.Map(m.Usual, func(e app.Equal) finding { return finding{says: e.Text()} })
 	return slices.DeleteFunc([]moveSection{
-		{work.word, work.class, "Work before the move", m.findings(app.Impossible)},
-		{differs.word, differs.class, "Differences after the move", m.findings(app.Differs)},
-		{wavesID, alreadyThere.class, "Order: an app moves after those that it calls, the others at any time",
-			m.waves()},
-		{"usual", differs.class, "Differences for all", usual},
-		{"edits", alreadyThere.class, "Lines to add, so that the defaults of the present platform move too", m.edits()},
-	}, func(c moveSection) bool { return c.findings == nil })
+		{wavesID, "Order: an app moves after those that it calls, the others at any time", m.waves()},
+		{"usual", "Differences for all", usual},
+		{"edits", "Lines to add, so that the defaults of the present platform move too", m.edits()},
+	}, func(c moveSection) bool { return len(c.findings) == 0 })
 }
 
 // PrintMove shows the report, the summary first.
@@ -142,7 +172,14 @@ func (s *Stream) PrintMove(m Move, asJSON bool) {
 			b.WriteString(wrap(strings.Join(names, ", "), s.width(), "    "))
 		}
 	}
-	for _, c := range m.sections() {
+	tasks := m.Tasks()
+	for i, t := range tasks {
+		if i == 0 || tasks[i-1].Harm != t.Harm {
+			b.WriteString("\n" + s.paint(bold, harms[t.Harm].title) + "\n")
+		}
+		b.WriteString("\n" + s.task(t))
+	}
+	for _, c := range m.closingSections() {
 		b.WriteString("\n" + s.paint(bold, c.title) + "\n")
 		for _, r := range c.findings {
 			if b.WriteString("\n" + wrap(r.says, s.width(), "  ")); r.places != nil {
@@ -153,8 +190,23 @@ func (s *Stream) PrintMove(m Move, asJSON bool) {
 	s.Print(b.String())
 }
 
+// task returns its advice, and below each of its reasons the settings.
+func (s *Stream) task(t report.Task) string {
+	text := wrap(headOf(t), s.width(), "  ")
+	for _, cases := range reasonsOf(t) {
+		if t.Advice != "" {
+			text += wrap(cases[0].Says, s.width(), "    ")
+		}
+		lines := providers.Map(cases, func(c report.Case) string { return string(c.Addr) + ": " + placeOf(c.Finding) })
+		text += wrap(strings.Join(lines, "\n"), 0, "      ")
+	}
+	return text
+}
+
 func (s *Stream) printMoveJSON(m Move) {
-	summary := map[string]any{"type": "move_summary", "to": m.To}
+	summary := map[string]any{"type": "move_summary", "to": m.To,
+		"for_all": append([]string{}, providers.Map(m.Usual, app.Equal.Text)...)}
+	tasks := taskNumbers(m.Tasks())
 	for _, v := range append(verdicts[:], alreadyThere) {
 		summary[v.word] = len(m.with(v))
 	}
@@ -163,7 +215,8 @@ func (s *Stream) printMoveJSON(m Move) {
 		findings := []map[string]any{}
 		for _, f := range o.Findings {
 			findings = append(findings, map[string]any{"setting": f.Name, "verdict": verdicts[f.Fit].word,
-				"text": f.Says, "file": f.At.File, "line": f.At.Start.Line})
+				"text": f.Text(), "file": f.At.File, "line": f.At.Start.Line, "value": f.Shown,
+				"advice": f.Advice.Text, "harm": harms[report.HarmOf(f)].word, "task": tasks[report.TaskKey(f)]})
 		}
 		calls := []map[string]any{}
 		for _, c := range o.Calls {
@@ -174,32 +227,4 @@ func (s *Stream) printMoveJSON(m Move) {
 			"platform": o.Platform, "verdict": verdictOf(o).word, "findings": findings,
 			"calls": calls, "wave": o.Wave, "write": strings.Join(o.Write, "\n")})
 	}
-}
-
-// MovePage renders the report as one HTML file, in the style of Page.
-func MovePage(m Move, secrets *secret.Set) ([]byte, error) {
-	g := &pager{s: NewStream(nil)}
-	g.s.Secrets = secrets
-	title := g.text(m.title())
-	figures := each(m.shownVerdicts(), func(v verdict) part {
-		return el("div", class(v.class), el("dt", shown(v.text)), el("dd", number(len(m.with(v)))))
-	})
-	cards := each(m.shownVerdicts(), func(v verdict) part {
-		names := each(m.with(v), func(o report.Outlook) part { return el("li", g.text(string(o.Addr))) })
-		return el("div", class("card "+v.class), el("h3", shown(diag.Capitalize(v.text))), el("ul", names))
-	})
-	body := parts{chapter("apps", "Apps and jobs", el("div", class("cards"), cards))}
-	for _, c := range m.sections() {
-		items := each(c.findings, func(r finding) part {
-			places := el("details", when(len(r.places) < 6, attr{"open", ""}),
-				el("summary", shown(plural(len(r.places), "place"))), el("pre", g.text(strings.Join(r.places, "\n"))))
-			return el("li", class(c.class), g.text(r.says), when(r.places != nil, places))
-		})
-		body = append(body, chapter(c.id, shown(c.title), when(c.id == wavesID, g.callGraph(m)),
-			el("ul", class("risks"), items)))
-	}
-	return document(title, pageFile("page.css")+pageFile("move.css"), "",
-		el("header", el("p", class("kind"), shown("clusterform app check-move")), el("h1", title),
-			el("dl", class("figures"), figures)),
-		el("main", body))
 }

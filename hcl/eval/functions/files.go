@@ -63,6 +63,9 @@ func (f *Files) Read() []FileRead {
 	return out
 }
 
+// Content returns that of a file in Read, nil if only its digest or its existence was asked for.
+func (f *Files) Content(path string) []byte { return f.content[location{path: path}.key()].bytes }
+
 func (f *Files) remember(path string, b []byte) {
 	sum := sha256.Sum256(b)
 	f.seen[path] = hex.EncodeToString(sum[:])

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/graph"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -22,6 +23,8 @@ type Call struct {
 	To plan.Addr
 	// Address is as the callee declares it, and Setting is the caller's field that has it.
 	Address, Setting string
+	// At is the place of that field.
+	At diag.Range
 	// Ends says that the move ends the address.
 	Ends bool
 	// Dependency says that the app only declares that it needs the other one. Address is then that app's name.
@@ -43,6 +46,8 @@ type party struct {
 	dependencies app.Setting
 	// routes are those that proxies get after the move.
 	routes []app.Routed
+	// general are its differences that hold for the whole cluster.
+	general []app.Equal
 }
 
 // answer is an address with its owner.
@@ -51,6 +56,8 @@ type answer struct {
 	owner int
 	ends  bool
 }
+
+var useRoute = app.Advise("Give the app that is called a route, and let its callers use that.")
 
 // connect finds the calls, and names an address that ends as work on both sides.
 func connect(all []party, ks app.Kinds) {
@@ -70,15 +77,15 @@ func connect(all []party, ks app.Kinds) {
 	for _, k := range ks {
 		mentions = append(mentions, providers.Filter(k.Mentions, func(m app.Mention) bool { return m.Keys != nil })...)
 	}
-	callers := map[[2]string][]string{} // by the callee and the key
-	remedies := map[[2]string]string{}
+	callers := map[[2]string][]string{} // by the callee and the address
+	remedies := map[[2]string]app.Advice{}
 	for i, p := range all {
 		for _, t := range p.texts {
 			for _, m := range mentions {
 				for _, a := range p.answersTo(m, t, answers) {
-					a.Keep = cmp.Or(m.Keep, a.Keep)
+					a.Keep = p.written.Fitting(cmp.Or(m.Keep, a.Keep, useRoute))
 					if a.owner != i && p.call(t, all[a.owner].Addr, a) {
-						key := [2]string{string(all[a.owner].Addr), a.Key}
+						key := [2]string{string(all[a.owner].Addr), fmt.Sprint(a.Value)}
 						callers[key] = append(callers[key], string(p.Addr))
 						remedies[key] = cmp.Or(m.Keep, remedies[key], a.Keep)
 					}
@@ -88,15 +95,14 @@ func connect(all []party, ks app.Kinds) {
 	}
 	for _, p := range all {
 		for _, s := range p.addresses {
-			key := [2]string{string(p.Addr), s.Key}
+			key := [2]string{string(p.Addr), fmt.Sprint(s.Value)}
 			if names := callers[key]; names != nil {
 				p.drop(func(f app.Finding) bool {
-					return f.Feature == app.Address && f.Key == s.Key && f.Fit == app.Differs
+					return f.Feature == app.Address && f.Value == s.Value && f.Fit == app.Differs
 				})
 				name := fmt.Sprintf("%s, called by %s", s.Value, strings.Join(providers.SortedSet(names), ", "))
-				p.add(app.Setting{Name: name, At: s.At, Fit: app.Impossible,
-					Says: "Others use an address of it that ends with the move. " +
-						cmp.Or(remedies[key], "Give it a route, and let them use that first.")})
+				p.add(app.Setting{Name: name, At: s.At, Given: s.Value}.Judged(
+					app.Work("Others use an address of it that ends with the move.", remedies[key])))
 			}
 		}
 	}
@@ -132,43 +138,57 @@ func nameFrameworkCallers(all []party) {
 		for _, c := range p.Calls {
 			if frameworks[c.To] && !c.Ends {
 				p.add(app.Setting{Name: fmt.Sprintf("%s, for %s of %s", c.Setting, c.Address, c.To),
-					At: p.written.In.Range, Fit: app.Impossible, Says: "It calls a framework, which ends with Mesos. " +
-						"Let it call the replacement, or give that the same address."})
+					At: c.At, Given: c.Address}.Judged(app.Work("It calls a framework, which ends with Mesos.",
+					app.Advise("Let the callers of %s call its replacement, or give that the same address.", c.To))))
 			}
 		}
 	}
 }
 
-// answersTo returns the addresses that a text has. If other apps explain all matches, the finding of the mention goes.
+// answersTo returns the addresses that a text has. The finding of the mention keeps only the matches that no other app
+// explains.
 func (p party) answersTo(m app.Mention, t app.Text, answers map[string][]answer) (out []answer) {
-	matches := m.Matches(t.Value)
-	explained := len(matches) > 0
-	for _, match := range matches {
+	var unexplained [][]string
+	for _, match := range m.Matches(t.Value) {
 		var found []answer
 		for _, key := range m.Keys(match) {
-			found = append(found, answers[key]...)
+			found = append(found, providers.Filter(answers[key], func(a answer) bool { return a.fits(match[0]) })...)
 		}
 		out = append(out, found...)
-		explained = explained && found != nil
+		isOwn := func(a answer) bool { return slices.ContainsFunc(p.addresses, a.is) }
+		if found == nil || slices.ContainsFunc(found, isOwn) {
+			unexplained = append(unexplained, match)
+		}
 	}
-	others := !slices.ContainsFunc(out, func(a answer) bool { return slices.ContainsFunc(p.addresses, a.is) })
-	if explained && others {
-		p.drop(func(f app.Finding) bool { return f.Name == t.Name && f.Key == m.Pattern.String() })
+	isMention := func(f app.Finding) bool { return f.Name == t.Name && f.Key == m.Pattern.String() }
+	switch at := slices.IndexFunc(p.Findings, isMention); {
+	case at < 0 || out == nil:
+	case unexplained == nil:
+		p.drop(isMention)
+	default:
+		p.Findings[at].Given = t.Quote(unexplained)
 	}
 	return out
 }
 
+var statedPort = regexp.MustCompile(`:\d+$`)
+
+// fits reports whether a caller may mean this address. If both state a port, that decides.
+func (a answer) fits(called string) bool {
+	own, asked := statedPort.FindString(fmt.Sprint(a.Value)), statedPort.FindString(called)
+	return own == "" || asked == "" || own == asked
+}
+
 // call records one, and reports whether it is new and its address ends.
 func (p party) call(t app.Text, to plan.Addr, a answer) bool {
-	c := Call{To: to, Address: fmt.Sprint(a.Value), Setting: t.Name, Ends: a.ends}
+	c := Call{To: to, Address: fmt.Sprint(a.Value), Setting: t.Name, At: t.At, Ends: a.ends}
 	if slices.Contains(p.Calls, c) || p.shares(t, a) {
 		return false
 	}
 	p.Calls = append(p.Calls, c)
 	if a.ends {
-		p.add(app.Setting{Name: fmt.Sprintf("%s, for %s of %s", t.Name, a.Value, to), At: t.At, Fit: app.Impossible,
-			Says: "It uses an address that ends when one of the two moves. " +
-				cmp.Or(a.Keep, "Use a route of the other app instead.")})
+		p.add(app.Setting{Name: fmt.Sprintf("%s, for %s of %s", t.Name, a.Value, to), At: t.At, Given: a.Value}.
+			Judged(app.Work("It uses an address that ends when one of the two moves.", a.Keep)))
 	}
 	return a.ends
 }
@@ -184,8 +204,8 @@ func (a answer) is(s app.Setting) bool { return s.Key == a.Key }
 
 func (o *Outlook) drop(is func(app.Finding) bool) {
 	o.Findings, o.Fit = slices.DeleteFunc(o.Findings, is), app.Same
-	if len(o.Findings) > 0 {
-		o.Fit = o.Findings[0].Fit
+	for _, f := range o.Findings {
+		o.Fit = max(o.Fit, f.Fit)
 	}
 }
 
@@ -241,7 +261,7 @@ func connectByDirectory(all []party) {
 }
 
 func (p party) callKept(t app.Text, l app.Lookup, callee party) {
-	c := Call{To: callee.Addr, Address: l.Address, Setting: t.Name, Ends: l.Fit == app.Impossible}
+	c := Call{To: callee.Addr, Address: l.Address, Setting: t.Name, At: t.At, Ends: l.Fit == app.Impossible}
 	if slices.Contains(p.Calls, c) {
 		return
 	}
@@ -249,6 +269,6 @@ func (p party) callKept(t app.Text, l app.Lookup, callee party) {
 	if callee.Addr != p.Addr {
 		p.Calls = append(p.Calls, c)
 		callee.add(app.Setting{Name: fmt.Sprintf("%s, called by %s", l.Address, p.Addr), At: callee.written.In.Range,
-			Fit: l.Fit, Says: l.Says})
+			Given: l.Address}.Judged(l.Equal))
 	}
 }

@@ -35,8 +35,8 @@ func (p party) nameLimitedRoute(t app.Text, routes []app.LimitedRoute) {
 	r, calls := providers.First(routes, func(r app.LimitedRoute) bool { return r.App != p.Addr && r.IsCalledIn(t) })
 	if calls && !p.There {
 		p.add(app.Setting{Name: fmt.Sprintf("%s, for %s", t.Name, r.App), At: t.At, Fit: app.Differs,
-			Says: "It calls a route that admits only some networks. Make sure that these include the new nodes, " +
-				"and on Kubernetes their pods."})
+			Says:   "It calls a route that admits only some networks.",
+			Advice: app.Remind("Check that the routes of %s admit the new nodes, and on Kubernetes their pods.", r.App)})
 	}
 }
 
@@ -47,9 +47,11 @@ func (p party) nameHostPorts(t app.Text, moving map[int][]plan.Addr) {
 			hosts := slices.Collect(maps.Values(p.written.In.World.Hosts))
 			if slices.ContainsFunc(hosts, func(h *providers.Host) bool { return h.Is(m[1]) }) {
 				p.add(app.Setting{Name: fmt.Sprintf("%s, for port %d of %s", t.Name, port, callee), At: t.At,
-					Fit: app.Differs,
+					Given: m[0], Fit: app.Differs,
 					Says: "It has the address of a host with the fixed port of an app. That ends when the app " +
-						"leaves the host. Use the app's name in DNS, or a route with listen."})
+						"leaves the host.",
+					Advice: app.Advise("Call %s by its name in the dns block of a proxy, or by a route with listen.",
+						callee)})
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,8 +28,7 @@ func nameRefusedRoutes(all []party, routers []app.Router) {
 			continue
 		}
 		for _, e := range refusals[i] {
-			owners[i].add(app.Setting{Name: fmt.Sprintf("route of port %q", r.Backends[0].Port),
-				At: *cmp.Or(e.Subject, &r.Declared.Range), Fit: app.Impossible, Says: e.Detail})
+			owners[i].addError(fmt.Sprintf("route of port %q", r.Backends[0].Port), e, r.Declared.Range)
 		}
 	}
 }

@@ -74,10 +74,10 @@ func export(d *app.Declaration, to app.Kind, base string, addr plan.Addr) (app.E
 		case f.Fit != app.Impossible:
 		case f.Guess, f.Feature == app.LocalData,
 			f.Feature == app.Persistent && to.Takes[app.Persistent].Fit != app.Impossible:
-			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Says)...)
+			ds = append(ds, diag.Warnf(f.At, "Setting doesn't move", "%s of %s: %s", f.Name, addr, f.Text())...)
 		default:
 			ds = append(ds, diag.Errorf(cmp.Or(f.At, d.In.Range), "Setting can't be exported", "%s of %s: %s",
-				f.Name, addr, f.Says)...)
+				f.Name, addr, f.Text())...)
 		}
 	}
 	in := t.In

@@ -32,7 +32,7 @@ func Rewrites(rs []*plan.Resource) (out []Rewrite) {
 		}
 		one := Rewrite{Block: d.In.Block, Type: d.In.Type, At: d.In.Range}
 		for _, k := range d.Kinds.Of(d.In.Type) {
-			if k.Block != d.Kind.Block && app.Sets(d.In.Body, k.Block) {
+			if k.Block != d.Kind.Block && !d.Prepares(k) && app.Sets(d.In.Body, k.Block) {
 				one.Remove = append(one.Remove, k.Block)
 			}
 		}

@@ -13,24 +13,23 @@ var ofAgent = regexp.MustCompile(`\$\{?(LIBPROCESS_IP|` +
 	`MESOS_(?:CONTAINER_(?:IP|NAME)|DIRECTORY|AGENT_ENDPOINT|(?:SLAVE|FRAMEWORK|EXECUTOR)_ID))\b`)
 
 // dcosPrograms is where DC/OS installs itself on each agent, with its own Python and Java.
-const dcosPrograms = "/opt/mesosphere/"
+var dcosPrograms = regexp.MustCompile("/opt/mesosphere/")
 
 // agent names the variables and programs of the agent that a task is seen to use.
 func (d *Describer) agent(r Runtime) {
-	work := func(says string) {
-		d.AddAs(d.inRoot("cmd"), app.Setting{Fit: app.Impossible, Guess: true, Says: says})
-	}
 	texts := d.Texts()
-	if r == Bare && strings.Contains(texts, dcosPrograms) {
-		work("It uses files of DC/OS in " + dcosPrograms + ", which stay on the agent. Use the programs of the " +
-			"base image instead, or set image to one that has these files.")
+	if r == Bare && dcosPrograms.MatchString(texts) {
+		d.Suspect(d.FieldWith(dcosPrograms), "It uses files of DC/OS, which stay on the agent.",
+			app.Advise("Use the programs of the base image instead of those of DC/OS, "+
+				"or set image to one that has them."))
 	}
 	known := d.Strings("env")
 	for _, m := range ofAgent.FindAllStringSubmatch(texts, -1) {
 		name := m[1]
 		if _, set := known[name]; !set && !strings.Contains(texts, name+"=") {
 			known[name] = ""
-			work("It uses " + name + ", which only Mesos sets. Set it in env, or in the command.")
+			d.Suspect(d.FieldWith(regexp.MustCompile(name)), "It uses "+name+", which only Mesos sets.",
+				app.Advise("Set %s in env, or in the command.", name))
 		}
 	}
 }

@@ -23,17 +23,37 @@ type Describer struct {
 	// Own is the block of the app, the job or the container. What it says replaces the fields of the definition.
 	Own      providers.Body
 	Settings []app.Setting
+	// Whole is a copy of the definition from before it is taken apart.
+	Whole JSON
+	// Below is the path of that definition in a larger one, with a dot after it.
+	Below string
+	// Spellings has, for the beginnings of paths, the others that the attribute json may have instead.
+	Spellings map[string][]string
 }
 
-// Placed returns a setting with the name and the place of the field at a path.
+// Placed returns a setting with the name, the place and the value of the field at a path.
 func (d *Describer) Placed(path string, s app.Setting) app.Setting {
-	s.Name, s.At = strings.TrimPrefix(path, d.Root+"."), cmp.Or(s.At, d.At(path))
+	given, at := d.written(path)
+	s.Name, s.At = strings.TrimPrefix(path, d.Root+"."), cmp.Or(s.At, at)
+	if s.Given == nil {
+		s.Given = given
+	}
 	return s
 }
 
 // AddAs adds the field at a path as a setting.
 func (d *Describer) AddAs(path string, s app.Setting) {
 	d.Settings = append(d.Settings, d.Placed(path, s))
+}
+
+// Work adds the field at a path as one that no other platform takes.
+func (d *Describer) Work(path, says string, a app.Advice) {
+	d.AddAs(path, app.Setting{}.Judged(app.Work(says, a)))
+}
+
+// Suspect is Work for something that is only guessed, so that plans and exports go on.
+func (d *Describer) Suspect(path, says string, a app.Advice) {
+	d.AddAs(path, app.Setting{Guess: true}.Judged(app.Work(says, a)))
 }
 
 // Add adds the field at a path as a feature.
@@ -78,6 +98,21 @@ func (d *Describer) Texts() string {
 	return strings.Join(append(all, slices.Sorted(maps.Values(d.Strings("env")))...), "\n")
 }
 
+// FieldWith returns the path of the variable that a pattern matches, unless it matches the command too.
+func (d *Describer) FieldWith(pattern *regexp.Regexp) string {
+	env := d.Strings("env")
+	name, found := providers.First(slices.Sorted(maps.Keys(env)), func(name string) bool {
+		return pattern.MatchString(env[name])
+	})
+	switch {
+	case found && !pattern.MatchString(d.CommandLine()):
+		return d.inRoot("env." + name)
+	case d.CommandLine() == "" && !app.Sets(d.Own, "command"):
+		return d.inRoot("args")
+	}
+	return d.inRoot("cmd")
+}
+
 // Strings returns the variables or the labels of the definition and of Own.
 func (d *Describer) Strings(field string) map[string]string {
 	all, out := JSON{}, map[string]string{}
@@ -112,6 +147,7 @@ func (d *Describer) Task() {
 			own := JSON{field: Take(d.Def, path)}
 			(&Reader{Def: own, Body: b, At: at}).Task()
 			Place(d.Def, path, own["env"])
+			d.placeEntries(b, field, path)
 		})
 	}
 }
@@ -162,8 +198,8 @@ func (d *Describer) Volumes(list string) {
 		case path.IsAbs(host):
 			d.Volume(at, inside, host, nil, v["mode"] == "RO")
 		case !slices.ContainsFunc(all, isSource):
-			d.AddAs(at, app.Setting{Fit: app.Impossible, Says: "It mounts a path of the sandbox, which no other " +
-				"platform does. Remove this volume, and let the command use or link that path below $MESOS_SANDBOX."})
+			d.Work(at, "It mounts a path of the sandbox, which no other platform does.",
+				app.Advise("Remove the volume, and let the command use or link its path below $MESOS_SANDBOX."))
 		case v["mode"] == "RO":
 			d.AddAs(at, app.Setting{Fit: app.Differs, Says: "The task can write to the volume at each of its paths."})
 		}

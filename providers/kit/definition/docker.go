@@ -121,14 +121,15 @@ func (d *Describer) Parameters(list string) {
 			s, ok = read(value)
 		}
 		if name, given, _ := strings.Cut(value, "="); key == "env" && d.overrides(name, given) {
-			s.Fit, s.Guess = app.Impossible, true
-			s.Says = "It sets " + name + ", and so does env. Docker uses this value now, and the new platform gets " +
-				"the other one. Remove the one that you don't want."
+			s = s.Judged(app.Work("It sets "+name+", and so does env. Docker uses this value now, and the new "+
+				"platform gets the other one.",
+				app.Advise("Remove the parameter that sets %s, or that variable.", name)))
+			s.Guess = true
 		}
 		if !ok {
 			s = app.Setting{Feature: app.EngineOption, Key: key}
 		}
-		if s.Value != false {
+		if s.Given = key + "=" + value; s.Value != false {
 			all = append(all, d.Placed(fmt.Sprintf("%s[%d]", list, i), s))
 		}
 	}

@@ -60,15 +60,16 @@ func (d *Describer) Sandbox(list string, r Runtime) {
 		}
 		d.Add(list, app.Fetch, starts, files)
 	}
-	if r != InMesos {
+	setsDirectory := func(n providers.NestedBlock) bool { return app.Sets(n.Body, "directory") }
+	if r != InMesos || slices.ContainsFunc(d.In.Body.Blocks, setsDirectory) {
 		return
 	}
-	s := app.Setting{Fit: app.Differs, Says: "If the image has no WORKDIR, the task starts in / instead of its " +
-		"sandbox. Set directory in the block of the new platform if that matters."}
+	s := app.Setting{Fit: app.Differs, Says: "If the image has no WORKDIR, the task starts in / instead of its sandbox.",
+		Advice: app.Advise("If the working directory matters, set directory in the block of the new platform.")}
 	if files != nil {
 		s.Feature, s.Value = app.Directory, app.Sandbox
 		s.Says = "The task starts in its sandbox, with the fetched files. If the image has a WORKDIR, Mesos has " +
-			"used that: set directory in the block of the new platform to it."
+			"used that instead."
 	}
 	d.AddAs("working directory", s)
 }
@@ -94,8 +95,8 @@ func (d *Describer) JobEnvironment(onHost bool) {
 		b.SetMap("env", map[string]string{app.SandboxVariable: app.Sandbox}, at)
 	})
 	if m := ofScheduler.FindStringSubmatch(texts); m != nil && d.Strings("env")[m[1]] == "" {
-		d.AddAs(d.inRoot("cmd"), app.Setting{Fit: app.Impossible, Guess: true,
-			Says: "It uses " + m[1] + ", which runs don't get there. Set it in env."})
+		d.Suspect(d.FieldWith(ofScheduler), "It uses "+m[1]+", which runs don't get there.",
+			app.Advise("Set %s in env of the job.", m[1]))
 	}
 	if onHost && Loopback.MatchString(texts) {
 		d.Add(d.inRoot("networks"), app.HostNetwork, "", true)

@@ -13,8 +13,12 @@ import (
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-func differs(says string) app.Equal    { return app.Equal{Fit: app.Differs, Says: says} }
-func impossible(says string) app.Equal { return app.Equal{Fit: app.Impossible, Says: says} }
+func differs(says string) app.Equal { return app.Equal{Fit: app.Differs, Says: says} }
+
+func advised(row app.Equal, a app.Advice) app.Equal {
+	row.Advice = a
+	return row
+}
 
 type arguments = app.Arguments
 
@@ -47,12 +51,31 @@ func percentage(s app.Setting) any {
 }
 
 // limited is the row for a limit of tasks for each value of a label.
-func limited(label func(app.Setting) string, says string) app.Equal {
+func limited(label func(app.Setting) string) app.Equal {
 	return app.Equal{For: func(s app.Setting, _ func(string) bool) app.Equal {
 		if s.Value != 1.0 {
 			return differs("Kubernetes can only limit pods to 1, so this limit is gone. spread comes closest.")
 		}
-		return carried(says, "unique", func(s app.Setting) any { return []string{label(s)} })
+		return carried("", "unique", func(s app.Setting) any { return []string{label(s)} })
+	}}
+}
+
+// labelled completes a row that needs a label on the nodes.
+func labelled(row app.Equal) app.Equal {
+	return app.Equal{For: func(s app.Setting, sets func(string) bool) app.Equal {
+		out := row
+		if row.For != nil {
+			out = row.For(s, sets)
+		}
+		if out.Fit != app.Same || sets(app.LabelArgument+app.NodeLabel(s)) {
+			return out
+		}
+		lacking := app.Unlabelled(s)
+		if !sets("control_planes") {
+			lacking.Advice = app.Remind("Give the nodes the label %s, with kubectl label node.", app.NodeLabel(s))
+		}
+		lacking.Arguments = out.Arguments
+		return lacking
 	}}
 }
 
@@ -66,29 +89,31 @@ var numbers = map[any]string{"root": "0", "nobody": "65534"}
 func takeUser(s app.Setting, sets func(string) bool) app.Equal {
 	name := cmp.Or(numbers[s.Value], fmt.Sprint(s.Value))
 	if !sets("user") && !user.MatchString(name) {
-		return impossible("Kubernetes knows users only by number. Set user in the kubernetes block to the number " +
-			"that this one has in the image.")
+		return app.Work("Kubernetes knows users only by number.",
+			app.Advise("Set user in the kubernetes block to the number that %s has in the image.", name))
 	}
 	return carried("", "user", func(app.Setting) any { return name })
 }
 
 func takeOwnAddress(s app.Setting, _ func(string) bool) app.Equal {
 	if s.Key == app.BesideFixedPort {
-		return impossible("It uses HOST, which is the node for an app with a fixed host port. Its other ports don't " +
-			"answer there. Give each port that it advertises a number with host.")
+		return app.Work("It uses HOST, which is the node for an app with a fixed host port. Its other ports don't "+
+			"answer there.", app.Advise("Give each port of an app that advertises HOST a fixed number with host."))
 	}
 	return differs("HOST is the address of the pod, which only the cluster's network reaches.")
 }
 
 func takeFiles(s app.Setting, sets func(string) bool) app.Equal {
 	row := differs("An init container puts the files into $MESOS_SANDBOX once for each pod, without a cache. " +
-		"After a crash, the command finds them as it left them: use cp instead of mv, and mkdir -p. " +
-		"Its default image doesn't verify certificates; see fetch_image. A file of the agent must be on every node.")
+		"After a crash, the command finds them as it left them. Its default image doesn't verify certificates; see " +
+		"fetch_image. A file of the agent must be on every node.")
+	row.Advice = app.Remind("Check that the command can run twice on its fetched files: with cp instead of mv, and " +
+		"mkdir -p.")
 	if sets("fetch") {
 		return row
 	}
 	if why := s.Value.(app.Files).Problem(schemes...); why != "" {
-		return impossible(why)
+		return app.Work(why, app.CorrectFetch)
 	}
 	row.Argument = "fetch"
 	return row
@@ -98,21 +123,23 @@ func takeLogin(s app.Setting, sets func(string) bool) app.Equal {
 	if sets("image_pull_secrets") {
 		return app.Equal{}
 	}
-	create := "Unpack the file, and run: kubectl create secret docker-registry %[1]s " +
-		"--from-file=.dockerconfigjson=.docker/config.json"
+	create := app.Remind("Unpack the fetched login, and run: kubectl create secret docker-registry %s "+
+		"--from-file=.dockerconfigjson=.docker/config.json", s.Value)
 	if s.Key == ".dockercfg" {
-		create = "Run: kubectl create secret generic %[1]s --type=kubernetes.io/dockercfg --from-file=.dockercfg"
+		create = app.Remind("Run: kubectl create secret generic %s --type=kubernetes.io/dockercfg "+
+			"--from-file=.dockercfg", s.Value)
 	}
-	return carried(fmt.Sprintf("Nodes pull the image with the Secret %s instead. "+create, s.Value),
-		"image_pull_secrets", listed("%[2]s"))
+	says := fmt.Sprintf("Nodes pull the image with the Secret %s instead.", s.Value)
+	return advised(carried(says, "image_pull_secrets", listed("%[2]s")), create)
 }
 
 func takeRoute(_ app.Setting, sets func(string) bool) app.Equal {
 	if sets("node_ports") {
 		return app.Equal{}
 	}
-	return differs("A proxy block serves the route. If its hosts can't reach the addresses of pods, set " +
-		"node_ports = true in the block of the cluster.")
+	return app.Equal{Fit: app.Differs, General: true, Says: "A proxy block sends the requests of routes to the pods.",
+		Advice: app.Advise("If its hosts can't reach the addresses of pods, set node_ports = true in the block of " +
+			"the cluster.")}
 }
 
 func takePinnedRoute(_ app.Setting, sets func(string) bool) app.Equal {
@@ -124,7 +151,8 @@ func takePinnedRoute(_ app.Setting, sets func(string) bool) app.Equal {
 
 func takeHostname(s app.Setting, _ func(string) bool) app.Equal {
 	if !kubernetes.DNSLabel.MatchString(fmt.Sprint(s.Value)) {
-		return impossible("The host name of a pod has only lower case letters, digits and dashes.")
+		return app.Work("The host name of a pod has only lower case letters, digits and dashes, so it has no domain.",
+			app.Advise("Shorten the parameter hostname to a plain name, and let callers use the app's Service."))
 	}
 	return carried("", "pod_spec.hostname", same)
 }
@@ -154,25 +182,24 @@ const (
 		"Unlike on Mesos, it keeps its sandbox, so its command must be able to run there twice. A pod on an " +
 		"unreachable node is replaced after 5 minutes. Unless an app says otherwise, an update adds a quarter of its " +
 		"pods at a time, and a pod has 10 s to stop. Only the first process gets SIGTERM. A port that Marathon has " +
-		"picked on the host is gone: PORT0 is the port in the pod. MARATHON_APP_VERSION, MESOS_CONTAINER_NAME " +
-		"and the variables for GPUs and for resources of 0 aren't set. An unhealthy pod gets requests until its " +
-		"check has failed as often as failures says. " + app.NewerImages
+		"picked on the host is gone: PORT0 is the port in the pod, and localhost is the pod. MARATHON_APP_VERSION, " +
+		"MESOS_CONTAINER_NAME and the variables for GPUs and for resources of 0 aren't set. Checks connect to the " +
+		"address of the pod. An unhealthy pod gets requests until its check has failed as often as failures says. " +
+		app.NewerImages
 	usualOfJobs = "On Kubernetes, a run has a network of its own unless a finding says otherwise, and lacks most " +
 		"variables that Mesos and its frameworks set. The history of runs starts again. " + app.NewerImages
 )
 
 const (
-	hostLabel   = "kubernetes.io/hostname"
-	keepsLogs   = "Kubernetes has no logging drivers. It keeps the logs on the node, where a collector can read them."
-	needsLabels = "Give the nodes this label, with kubectl label node."
+	hostLabel = "kubernetes.io/hostname"
+	keepsLogs = "Kubernetes has no logging drivers. It keeps the logs on the node, where a collector can read them."
 )
 
 // takes says what becomes of each feature of an app on Kubernetes. Source: PodSpec, DeploymentSpec and
 // CronJobSpec in the reference of its API.
 var takes = map[app.Feature]app.Equal{
-	app.NoImage: impossible("Kubernetes runs only containers. Name an image with the programs that it uses: in " +
-		"image, or in base_image of the cluster's block. Without that block, as in an export, use -base-image."),
-	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "directory"},
+	app.NoImage:   app.Work("Kubernetes runs only containers.", app.NameImage),
+	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Advice: app.CheckBaseImage, Argument: "directory"},
 	app.Label: {For: func(s app.Setting, _ func(string) bool) app.Equal {
 		if annotationOf(s.Key) == s.Key {
 			return app.Equal{}
@@ -181,26 +208,27 @@ var takes = map[app.Feature]app.Equal{
 	}},
 	app.Containers: differs("Kubernetes restarts a failed container alone, and the others keep running."),
 	app.CPUShare:   {},
-	app.NoMemory:   differs("Kubernetes has no default for memory, so it neither reserves nor limits any. Set memory."),
-	app.Disk:       differs("Kubernetes doesn't limit disk space. It reserves space only with the argument disk."),
-	app.ChosenPort: differs("The pod has its own address, and PORT_NAME is a port there. Only the cluster's network " +
-		"reaches $HOST:$PORT_NAME, and localhost is no longer the host. If it listens on ports of its own choice, " +
-		"declare each with host."),
+	app.NoMemory: advised(differs("Kubernetes has no default for memory, so it neither reserves nor limits any."),
+		app.SetMemory),
+	app.Disk: differs("Kubernetes doesn't limit disk space. It reserves space only with the argument disk."),
+	app.ChosenPort: advised(differs("The pod has its own address, and PORT_NAME is a port there. Only the cluster's "+
+		"network reaches $HOST:$PORT_NAME, and localhost is no longer the host."), app.DeclarePorts),
 	app.HostPort: differs("With a fixed port, an update stops each pod before its successor starts. With max_surge, " +
 		"which upgradeStrategy may set, it can wait for another node instead. On a host of both platforms, " +
 		"only one of them can have the port. HOST is the node, where only the fixed ports answer."),
 	app.PinnedRoute:   {For: takePinnedRoute},
 	app.RoutedPort:    {For: takeRoute},
 	app.SecretValue:   {},
-	app.NetworkCheck:  differs("The check connects to the address of the pod, not to 127.0.0.1."),
+	app.LocalCheck:    differs("The check connects to the address of the pod, not to 127.0.0.1."),
 	app.HarmlessCheck: differs("A pod that fails its check keeps running, but gets no requests through its Service."),
 	app.HostVolume: differs("The directory is on the node of each pod. A node that lacks it makes an empty one, " +
 		"which only root can write to. Many clusters forbid such volumes."),
 	app.Persistent: {},
 	app.Copied:     differs(app.CopyEffects),
 	app.Disposable: differs(app.DisposalEffects),
-	app.DockerFiles: impossible("It uses Docker on its host. Most nodes of Kubernetes run containerd or CRI-O " +
-		"instead, whose pods and images Docker doesn't see. Use Kubernetes' API, or install Docker on the nodes."),
+	app.DockerFiles: app.Work("It uses Docker on its host, which works only if the nodes have it. Most run containerd "+
+		"or CRI-O instead, whose pods and images Docker doesn't see.",
+		app.Advise("Let it use Kubernetes' API instead of Docker, and remove the volume.")),
 
 	app.User:          {For: takeUser},
 	app.Terminal:      {Argument: "tty"},
@@ -213,10 +241,13 @@ var takes = map[app.Feature]app.Equal{
 	app.HostNetwork: {Fit: app.Differs, Argument: "host_network", Says: "The pods use the network of their node, " +
 		"which many clusters forbid. An update stops each pod before its successor starts."},
 	app.OwnAddress: {For: takeOwnAddress},
-	app.StoredSecret: impossible("Kubernetes has its own Secrets. Name them in env_secrets, or use sensitive " +
-		"values in env."),
-	app.ExternalVolume: impossible("Declare a PersistentVolumeClaim in a manifest, and mount it with pod_spec and " +
-		"container_spec. Only one platform can attach it at a time, so set overlap = false."),
+	app.CheckOfHost: app.Work("The check asks HOST for a port that only the pod has. With a fixed host port, HOST is "+
+		"the node.", app.CheckLocally),
+	app.StoredSecret: app.Work("Kubernetes has its own Secrets, which env_secrets names.", app.ReplaceSecret),
+	app.ExternalVolume: app.Work("Kubernetes has its own drivers for volumes, and only one platform can attach "+
+		"this one.",
+		app.Advise("When the app moves, replace the external volume by a PersistentVolumeClaim in a manifest, "+
+			"mounted with pod_spec and container_spec. Set overlap = false.")),
 	app.Privileged:   {Argument: "privileged"},
 	app.Capability:   carried("", "cap_add", capability),
 	app.NoCapability: carried("", "container_spec.securityContext.capabilities.drop", capability),
@@ -242,52 +273,61 @@ var takes = map[app.Feature]app.Equal{
 	app.SharedMemory: {Arguments: sharedMemory},
 	app.Init: carried("The pod's own first process reaps orphans, and passes no signals on.",
 		"pod_spec.shareProcessNamespace", same),
-	app.LogDriver:  differs(keepsLogs),
-	app.LogOption:  differs(keepsLogs),
-	app.Ulimit:     differs("Pods get the limits of the container runtime on their node."),
-	app.StopSignal: impossible("Kubernetes sends the signal that the image names. Set STOPSIGNAL in the image."),
-	app.EngineOption: impossible("This option of docker run isn't translated. Most have a field in pod_spec or " +
-		"container_spec."),
-	app.Network: differs("All pods share the cluster's network, which doesn't reach the tasks of other platforms. If " +
-		"the old network keeps others out, declare a NetworkPolicy in a manifest."),
-	app.NetworkAlias: impossible("Pods have no aliases. Declare a Service with this name and clusterIP: None in a " +
-		"manifest, and remove the parameter."),
+	app.LogDriver: differs(keepsLogs),
+	app.LogOption: differs(keepsLogs),
+	app.Ulimit:    differs("Pods get the limits of the container runtime on their node."),
+	app.StopSignal: app.Work("Kubernetes sends the signal that the image names.",
+		app.Advise("Set STOPSIGNAL in the image, and remove the parameter.")),
+	app.EngineOption: {For: func(s app.Setting, _ func(string) bool) app.Equal {
+		return app.Work("This option of docker run isn't translated.",
+			app.Advise("When the app moves, replace the parameter %s by a field in pod_spec or container_spec.", s.Key))
+	}},
+	app.Network: advised(differs("All pods share the cluster's network, which doesn't reach the tasks of other "+
+		"platforms."), app.Remind("If the old network keeps others out, declare a NetworkPolicy in a manifest.")),
+	app.NetworkAlias: app.Work("Pods have no aliases.", app.Advise("Declare a Service with the name of the alias and "+
+		"clusterIP: None in a manifest, and remove the parameter.")),
 	app.AlwaysPull:   carried("", "image_pull_policy", func(app.Setting) any { return "Always" }),
 	app.StopGrace:    {Argument: "stop_grace"},
 	app.Backoff:      differs("Kubernetes restarts a failed container in place after 10 s, doubling up to 5 minutes."),
 	app.Unreachable:  differs("Kubernetes replaces a pod 5 minutes after its node has become unreachable."),
 	app.StopOrder:    differs("Kubernetes chooses the pods that end when an app shrinks."),
 	app.Role:         differs("Kubernetes has no roles or reserved resources: pods may run on every node."),
-	app.Dependencies: differs("Kubernetes starts pods in any order. Use after for the order of deployments."),
+	app.Dependencies: advised(differs("Kubernetes starts pods in any order."), app.UseAfter),
 	app.Readiness: {Fit: app.Differs, Says: "The readiness check runs permanently, not only in a deployment, and " +
 		"takes a pod out of its Service.", Block: "readiness"},
-	app.ServicePort:    differs("Its service port ends. Pods use the app's Service; others need service_type."),
-	app.StopFirst:      carried("", "max_unavailable", percentage),
-	app.StartFirst:     carried("", "max_surge", percentage),
-	app.PerHost:        limited(func(app.Setting) string { return hostLabel }, ""),
-	app.PerAttribute:   limited(func(s app.Setting) string { return s.Key }, needsLabels),
-	app.OnHost:         carried("A node must have this name.", "constraints", listed(hostLabel+"=%[2]s")),
-	app.NotOnHost:      carried(app.ExcludesByName, "constraints", listed(hostLabel+"!=%[2]s")),
-	app.AttributeIs:    carried(needsLabels, "constraints", listed("%s=%s")),
-	app.AttributeIsNot: carried(needsLabels, "constraints", listed("%s!=%s")),
-	app.HostPattern: impossible("Kubernetes has no patterns for nodes. Give the matching nodes one label, and " +
-		"require that in constraints."),
-	app.Together:    impossible("Choose one value of the label in constraints, or set a podAffinity in pod_spec."),
-	app.SpreadHosts: carried("", "spread", func(app.Setting) any { return []string{hostLabel} }),
-	app.Spread:      carried(needsLabels, "spread", listed("%[1]s")),
+	app.ServicePort: advised(differs("Its service port ends. Pods can use the app's Service, and others can with "+
+		"service_type."), app.KeepPort),
+	app.StopFirst:    carried("", "max_unavailable", percentage),
+	app.StartFirst:   carried("", "max_surge", percentage),
+	app.PerHost:      limited(func(app.Setting) string { return hostLabel }),
+	app.PerAttribute: labelled(limited(func(s app.Setting) string { return s.Key })),
+	app.OnHost:       carried("A node must have this name.", "constraints", listed(hostLabel+"=%[2]s")),
+	app.NotOnHost: advised(carried(app.ExcludesByName, "constraints", listed(hostLabel+"!=%[2]s")),
+		app.CheckNodeName),
+	app.AttributeIs:    labelled(carried("", "constraints", listed("%s=%s"))),
+	app.AttributeIsNot: labelled(carried("", "constraints", listed("%s!=%s"))),
+	app.HostPattern:    app.Work("Kubernetes has no patterns for nodes.", app.LabelNodes),
+	app.Together:       app.Work("Only a podAffinity in pod_spec keeps pods together.", app.ChooseValue),
+	app.SpreadHosts:    carried("", "spread", func(app.Setting) any { return []string{hostLabel} }),
+	app.Spread:         labelled(carried("", "spread", listed("%[1]s"))),
 }
 
 func jobTakes() map[app.Feature]app.Equal {
 	out := maps.Clone(takes)
 	out[app.Scheduled] = differs("starting_deadline limits only how late a run is created; its pod can wait for a " +
 		"node without a limit. concurrent = false doesn't count manual runs, or runs on another platform.")
-	out[app.Retries] = app.Equal{For: func(s app.Setting, _ func(string) bool) app.Equal {
+	out[app.Retries] = app.Equal{For: func(s app.Setting, sets func(string) bool) app.Equal {
+		const delays = "Kubernetes tries again after 10 s, doubling up to 6 minutes."
 		if s.Value != nil {
-			return carried("Kubernetes tries again after 10 s, doubling up to 6 minutes.", "retries", same)
+			return carried(delays, "retries", same)
 		}
-		return carried("A failed run is tried again 6 times, however long that takes. To change that, set retries, "+
-			"or deadline, which also stops a pod that still runs.",
-			"retries", func(app.Setting) any { return 6 }) // the default of backoffLimit
+		row := carried(delays, "retries", func(app.Setting) any { return 6 }) // the default of backoffLimit
+		if !sets("retries") && !sets("deadline") {
+			row.Says = "A failed run is tried again 6 times, however long that takes."
+			row.Advice = app.Advise("To limit the attempts, set retries in the kubernetes block, or deadline, which " +
+				"also stops a pod that still runs.")
+		}
+		return row
 	}}
 	out[app.RunDeadline] = app.Equal{Fit: app.Differs, Says: "The time counts for all attempts of a run together.",
 		Argument: "deadline"}

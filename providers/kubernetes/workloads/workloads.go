@@ -9,6 +9,7 @@ package workloads
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -17,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
+	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -70,7 +72,15 @@ func (p Platform) Reach() ([]string, string) { return []string{p.cluster.Lane}, 
 func (p Platform) BaseImage() string { return p.cluster.BaseImage }
 
 // Sets implements app.Configured.
-func (p Platform) Sets(argument string) bool { return argument == "node_ports" && p.cluster.NodePorts }
+func (p Platform) Sets(argument string) bool {
+	switch argument {
+	case "node_ports":
+		return p.cluster.NodePorts
+	case "control_planes":
+		return p.cluster.Nodes() != nil
+	}
+	return slices.ContainsFunc(p.cluster.Nodes(), func(n kubeadm.Node) bool { return app.HasLabel(n.Labels, argument) })
+}
 
 // Feed implements app.AppPlatform.
 func (p Platform) Feed(in *providers.Instance) (app.Feed, diag.List) { return p.cluster.Feed(in) }

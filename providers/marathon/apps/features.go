@@ -51,9 +51,16 @@ var plainFeatures = []definition.Plain{
 // allFields is a version that has every field of the tables.
 var allFields = version.Must(version.NewVersion("1.11.0"))
 
+// spellings is definition.Describer.Spellings, for the forms that modernise replaces.
+var spellings = map[string][]string{"fetch": {"uris"}, "portDefinitions": {"ports"},
+	"networks":               {"container.docker.network", "ipAddress"},
+	"container.portMappings": {"container.docker.portMappings", "ipAddress.discovery.ports"}}
+
 type describer struct {
 	definition.Describer
 	ports []describedPort
+	// replaced says that port blocks take the place of the definition's ports.
+	replaced bool
 	// shared is the same for all containers of a pod.
 	shared *podNetwork
 }
@@ -81,6 +88,7 @@ func describe(in *providers.Instance) ([]app.Setting, diag.List) {
 	if w.Diags.HasErrors() {
 		return nil, providers.Filter(w.Diags, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
 	}
+	d.Whole, d.Spellings = copied(d.Def), spellings
 	d.names()
 	d.Argument("id", "name")
 	instances := d.instances()
@@ -152,8 +160,10 @@ func (d *describer) dataInContainer() {
 	hasVolume := len(d.Blocks("volume")) > 0 || len(definition.Objects(member(d.Def, "container")["volumes"])) > 0 ||
 		slices.ContainsFunc(definition.Objects(docker["parameters"]), mounts)
 	if databaseImage.MatchString(d.image()) && !databaseClient.MatchString(d.image()) && !hasVolume {
-		d.differs("container.docker.image", "It looks like a database, and has no volume, so it starts empty. To "+
-			"keep its data, dump it before the move, and restore it afterwards.")
+		d.AddAs("container.docker.image", app.Setting{Fit: app.Differs, Loss: true,
+			Says: "It looks like a database, and has no volume, so it starts empty.",
+			Advice: app.Advise(`To keep the data of a database, dump it, add a volume block with host, node ` +
+				`and data = "copy", and restore the dump. If it may be lost, set data = "disposable" there.`)})
 	}
 }
 
@@ -164,16 +174,17 @@ var execsProgram = regexp.MustCompile(`(^|[\s;&|(])exec\s`)
 func (d *describer) signals(r definition.Runtime) {
 	line := text(d.Def["cmd"])
 	if r != definition.InDocker && line != "" && !app.Sets(d.Own, "command") && !execsProgram.MatchString(line) {
-		d.differs("cmd", "Mesos sends SIGTERM to all its processes. After the move only the shell gets it, so the "+
-			"program may be killed without a clean stop. Put exec before the last command.")
+		d.advise("cmd", "Mesos sends SIGTERM to all its processes. After the move only the shell gets it, so the "+
+			"program may be killed without a clean stop.", app.Advise("Put exec before the last command."))
 	}
 }
 
 // fetchBesideData names the persistent volumes in a sandbox that also gets files. Archives can have any path.
 func (d *describer) fetchBesideData() {
 	if names := persistentNames(d.Def); len(names) > 0 && len(objects(d.Def["fetch"])) > 0 {
-		d.differs("fetch", "Check that no fetched file lands below %s in the sandbox. Depending on the platform, the "+
-			"volume hides that file, or it replaces the volume's own at every start.", diag.Listed(names, 5))
+		d.advise("fetch", "Depending on the platform, a persistent volume hides a fetched file, or that file "+
+			"replaces the volume's own at every start.",
+			app.Remind("Check that no fetched file lands below %s in the sandbox.", diag.Listed(names, 5)))
 	}
 }
 
@@ -198,8 +209,11 @@ func (d *describer) rest() {
 }
 
 // differs names something that no other platform does, and that an app works without.
-func (d *describer) differs(path, format string, args ...any) {
-	d.AddAs(path, app.Setting{Fit: app.Differs, Says: fmt.Sprintf(format, args...)})
+func (d *describer) differs(path, says string) { d.advise(path, says, app.Advice{}) }
+
+// advise is differs with advice.
+func (d *describer) advise(path, says string, a app.Advice) {
+	d.AddAs(path, app.Setting{Fit: app.Differs, Says: says, Advice: a})
 }
 
 func (d *describer) constraints() {

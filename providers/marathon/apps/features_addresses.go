@@ -22,46 +22,50 @@ import (
 // Sources: records/generator.go of Mesos-DNS, dcos_l4lb_mesos_poller.erl of dcos-net, and the manuals of Registrator
 // and marathon-consul.
 
-var isFramework = app.Equal{Fit: app.Impossible, Framework: true, Says: "It talks to the masters of Mesos, as a " +
-	"framework does. No framework runs without Mesos: replace it, and move its tasks."}
+var isFramework = app.Equal{Fit: app.Impossible, Framework: true,
+	Says:   "It talks to the masters of Mesos, as a framework does. No framework runs without Mesos.",
+	Advice: app.Advise("Replace the framework, move its tasks, and remove its block.")}
 
-var numericVIP = app.Equal{Fit: app.Impossible,
-	Says: "Only DC/OS serves this virtual address. Give the port a route, and let its callers use that."}
+var numericVIP = app.Work("Only DC/OS serves this virtual address.",
+	app.Advise("Give the port a route, let its callers use that, and remove the label with the VIP."))
 
-const inConsul = "It is registered in Consul, and nothing does that on the new platform. Register it there, or let " +
-	"its callers use a route."
+var inConsul = app.Work("It is registered in Consul, and nothing does that on the new platform.",
+	app.Advise("Register it in another way or give its callers a route. Then remove the setting for Consul."))
 
 // keepers say what keeps an address, by the first word of its key.
-var keepers = map[string]string{"name": keepName,
-	"port": "To keep the port, give a proxy a dns block and groups = [\"*\"], or give the app a route with listen."}
+var keepers = map[string]app.Advice{"name": app.KeepName, "port": app.KeepPort}
 
-const keepName = "To keep the name, add a dns block to a proxy that follows both platforms."
-
-const completeName = "A name that ends in .marathon needs a search domain, which tasks may lack on the new " +
-	"platform. Write the whole name in the caller, and let a proxy with a dns block keep it."
+var (
+	completeName = app.Advise("Write the whole name in the caller, because one that ends in .marathon needs a " +
+		"search domain. Let a proxy with a dns block keep it.")
+	setDomain = app.Advise("To keep the names of another domain, set domain in the dns block of a proxy.")
+)
 
 var usualDomain = regexp.MustCompile(`\.(mesos|thisdcos\.directory|consul)$`)
 
 // mentions are the names that only Mesos and Marathon provide.
 var mentions = []app.Mention{
-	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?:$|[^\w.-]|\.(?:$|\W))`), Keys: nameKeys,
-		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Mesos-DNS or DC/OS, which only finds tasks on " +
-			"Mesos. A proxy with a dns block keeps the names of declared apps, and those of its record blocks."}},
-	{Pattern: regexp.MustCompile(`^marathon\.l4lb\.thisdcos\.directory\.?$`), Equal: app.Equal{Fit: app.Impossible,
-		Says: "It searches for short names of VIPs. A VIP on the proxy's port for HTTP answers only to its whole " +
-			"name: write that in the caller."}},
+	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?::\d+|$|[^\w.-]|\.(?:$|\W))`),
+		Keys: nameKeys, Equal: app.Work("It has a name of Mesos-DNS or DC/OS, which only finds tasks on Mesos. A "+
+			"proxy keeps only the names of declared apps, and those of its record blocks.",
+			app.Advise("Let a proxy with a dns block keep each name: declare the app behind it, "+
+				"or add a record block."))},
+	{Pattern: regexp.MustCompile(`^marathon\.l4lb\.thisdcos\.directory\.?$`),
+		Equal: app.Work("It searches for short names of VIPs. A VIP on the proxy's port for HTTP answers only to its "+
+			"whole name.", app.Advise("Write the whole names of VIPs in the caller, and remove the search domain."))},
 	// After a single slash, it is the name of a file.
 	{Pattern: regexp.MustCompile(`(?:^|//|[^\w./-])([\w.-]*\w\.marathon)(?::\d+|$|[^\w.=-])`), Keys: nameKeys,
-		Keep: completeName, Equal: app.Equal{Fit: app.Impossible, Says: completeName}},
+		Keep: completeName, Equal: app.Work("It has a name without its domain, which tasks may not search on the "+
+			"new platform.", completeName)},
 	// The first of these two rows finds the callee. The second stays a finding even if a proxy keeps its usual name.
-	{Pattern: regexp.MustCompile(`([\w.-]*\w\.marathon)\.[\w.-]*\w`), Except: usualDomain, Keys: nameKeys},
-	{Pattern: regexp.MustCompile(`\w\.marathon\.[\w.-]*\w`), Except: usualDomain, Equal: app.Equal{Fit: app.Differs,
-		Says: "It has a name that may come from a Mesos-DNS with its own domain. To keep such names, set domain in " +
-			"the dns block of a proxy."}},
+	{Pattern: regexp.MustCompile(`([\w.-]*\w\.marathon)\.[\w.-]*\w`), Except: usualDomain, Keys: nameKeys,
+		Keep: setDomain},
+	{Pattern: regexp.MustCompile(`[\w.-]*\w\.marathon\.[\w.-]*\w`), Except: usualDomain, Equal: app.Equal{
+		Fit: app.Differs, Says: "It has a name that may come from a Mesos-DNS with its own domain.", Advice: setDomain}},
 	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
-		Equal: app.Equal{Fit: app.Impossible, Says: "It has a name of Consul. Let the new platform resolve " +
-			"that zone, or use the host name of a route instead."}},
+		Equal: app.Work("It has a name of Consul, which works only if the new platform resolves that zone.",
+			app.Advise("Replace the name of Consul by the host name of a route."))},
 	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b|\b(?:leader|master)\.mesos:5050\b`),
 		Field: regexp.MustCompile(`(?:^|\.)env\.(?:\w+_)?(?:FRAMEWORK_(?:NAME|PRINCIPAL|ROLE)|` +
 			`MESOS_(?:MASTERS?|ZK|ROLE|PRINCIPAL|NATIVE_(?:JAVA_)?LIBRARY))$`),
@@ -72,40 +76,45 @@ var mentions = []app.Mention{
 	// Other directories below that of an agent's work may hold the app's own data.
 	{Pattern: regexp.MustCompile(`^/(?:etc|opt|(?:var/)?run|var/log)/(?:mesos(?:phere|-\w+)?|dcos)(?:/\S*)?$|` +
 		`^/(?:var/lib|tmp)/(?:mesos|dcos)/?$|^/\S*/mesos/(?:slaves?|agent|meta)(?:/\S*)?$|^/\S*/libmesos\S*\.so$`),
-		Equal: app.Equal{Fit: app.Impossible,
-			Says: "It uses files of Mesos or DC/OS, which the new nodes lack. Replace what it needs from there."}},
+		Equal: app.Work("It uses files of Mesos or DC/OS, which the new nodes lack.",
+			app.Advise("Replace what it needs from the files of Mesos, and remove the path."))},
 	{Pattern: regexp.MustCompile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
-		Says: "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos: give it another master."}},
-	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`), Equal: app.Equal{Fit: app.Impossible,
-		Says: "It uses Marathon's artifact store, which ends with Marathon. Serve the file from another server."}},
+		Says:   "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos.",
+		Advice: app.Remind("Give Spark another master than Mesos.")}},
+	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`),
+		Equal: app.Work("It uses Marathon's artifact store, which ends with Marathon.",
+			app.Advise("Serve the artifact from another server, and change its URL."))},
 	// Other programs have these paths too, so the address needs Marathon's name or default port.
 	{Pattern: regexp.MustCompile(`(?i)(?::8080|marathon[^/\s]*)/v2/(?:apps|groups|pods|tasks|events|deployments)\b|` +
 		`(?:^|[^\w.-])(?:leader|master|marathon)\.mesos:(?:8080|8443)\b|` +
 		`(?:^|\s)--?marathon(?:[._-]?(?:ur[il]|endpoint|api))?[= ]["']?https?://`),
 		Field: regexp.MustCompile(`(?i)(?:^|\.)env\.(?:\w+_)?MARATHON_(?:UR[IL]S?|ENDPOINT|API)$`),
-		Equal: app.Equal{Fit: app.Impossible, Says: "It calls Marathon's API, which doesn't know the apps that " +
-			"have moved, and ends with Marathon. Let it use names in DNS, or the API of the new platform."}},
-	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`), Equal: app.Equal{Fit: app.Impossible,
-		Says: "It uses the ZooKeeper of DC/OS, whose names only DC/OS resolves. Name the hosts of an ensemble " +
-			"that stays."}},
+		Equal: app.Work("It calls Marathon's API, which doesn't know the apps that have moved, and ends with Marathon.",
+			app.Advise("Replace the calls to Marathon by names in DNS or the API of the new platform."))},
+	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`),
+		Equal: app.Work("It uses the ZooKeeper of DC/OS, whose names only DC/OS resolves.",
+			app.Advise("Name the hosts of a ZooKeeper ensemble that stays."))},
 	{Pattern: regexp.MustCompile(`\b\d+(?:\.\d+){3}:\d+\b`),
 		Keys: func(m []string) []string { return []string{vipKey(m[0])} }},
 	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
 	// Marathon assigns service ports from 10000 upwards (--local_port_min).
 	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Equal: app.Equal{Fit: app.Differs,
-		Says: "It has a port that may be a service port of Marathon, which ends when the app behind it moves. " +
-			"Give that app a route with listen."}},
+		Says:   "It has a port that may be a service port of Marathon, which ends when the app behind it moves.",
+		Advice: app.Advise("Give the app behind the service port a route with listen.")}},
 	// Agents offer the ports from 31000 to 32000 by default.
 	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(31\d\d\d|32000)\b`), Keys: portKeys,
 		Except: regexp.MustCompile(`^0\.0\.0\.0:|\.(marathon|mesos|thisdcos\.directory|consul):`),
 		Equal: app.Equal{Fit: app.Differs, Says: "It has an address that may be that of a task on an agent, which " +
-			"ends when that task's app moves. Give that app a route with listen, and use the route instead."}},
+			"ends when that task's app moves.",
+			Advice: app.Advise("Give the app of that task a route with listen, and use the route instead.")}},
 	// Early versions of Docker used 172.17.42.1.
 	{Pattern: regexp.MustCompile(`\b172\.17\.(?:0|42)\.1\b`), Equal: app.Equal{Fit: app.Differs,
 		Says: "It has the default address of Docker's bridge, which leads to the task's own agent. The new nodes may " +
-			"lack that address, or the program behind it. Use a name that they can reach."}},
-	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`), Equal: app.Equal{Fit: app.Impossible,
-		Says: "It uses MARATHON_APP_VERSION, which other platforms don't set. Set your own variable in env."}},
+			"lack that address, or the program behind it.",
+		Advice: app.Advise("Replace the address of the bridge by a name that the new nodes can reach.")}},
+	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`),
+		Equal: app.Work("It uses MARATHON_APP_VERSION, which other platforms don't set.",
+			app.Advise("Replace MARATHON_APP_VERSION by a variable of your own in env."))},
 }
 
 func nameKey(label string) string     { return "name " + table.DNSLabel(label) }
@@ -146,8 +155,7 @@ func portKeys(match []string) []string {
 
 // address describes one under which others may call the app. verdict is what holds if no caller is known.
 func (d *describer) address(path, key, shown string, verdict app.Equal) {
-	s := app.Setting{Feature: app.Address, Key: key, Value: shown, Fit: verdict.Fit, Says: verdict.Says, Guess: true,
-		Framework: verdict.Framework}
+	s := app.Setting{Feature: app.Address, Key: key, Value: shown, Given: shown, Guess: true}.Judged(verdict)
 	if kind, _, _ := strings.Cut(key, " "); s.Fit != app.Impossible {
 		s.Keep = keepers[kind]
 	}
@@ -180,9 +188,8 @@ func (d *describer) toolOfMesos() {
 		}
 		at = "cmd"
 	}
-	d.AddAs(at, app.Setting{Fit: app.Impossible, Guess: true, Says: "It looks like a tool for Mesos or Marathon, " +
-		"which doesn't see the apps that have moved. Replace it instead of moving it. A proxy block replaces " +
-		"marathon-lb and Mesos-DNS."})
+	d.Suspect(at, "It looks like a tool for Mesos or Marathon, which doesn't see the apps that have moved.",
+		app.Advise("Replace the tool, and remove its block. A proxy block replaces marathon-lb and Mesos-DNS."))
 }
 
 // registrator matches its variables. A fork for Marathon takes the index of a port, as in SERVICE_PORT0_NAME.
@@ -206,14 +213,13 @@ func (d *describer) names() {
 		d.address("labels", frameworkKey(name), "the names of the framework "+table.DNSLabel(name), framework)
 	}
 
-	registered := app.Equal{Fit: app.Impossible, Says: inConsul}
 	if name, asks := labels["consul"]; asks {
 		if name == "" || name == "true" {
 			name = strings.Join(id, ".")
 		}
-		d.address("labels.consul", consulKey(name), name+".service.consul", registered)
+		d.address("labels.consul", consulKey(name), name+".service.consul", inConsul)
 	}
-	d.registrations(registered)
+	d.registrations(inConsul)
 }
 
 // registrations describes the settings of Registrator, which reads the variables and the labels of a container.
@@ -233,14 +239,16 @@ func (d *describer) registrations(verdict app.Equal) {
 	all = providers.Filter(all, func(s setting) bool { return registrator.MatchString(s.name) })
 	if len(all) == 1 && all[0].path == "env.SERVICE_NAME" { // many apps have it for other reasons
 		verdict = app.Equal{Fit: app.Differs, Says: "If Registrator runs on the agents, this is the app's name in " +
-			"Consul, which ends with the move. Register it on the new platform, or let its callers use a route."}
+			"Consul, which ends with the move.",
+			Advice: app.Remind("Register the apps that Registrator names on the new platform or let their callers " +
+				"use a route.")}
 	}
 	named := providers.Filter(all, func(s setting) bool { return strings.HasSuffix(s.name, "_NAME") })
 	for _, s := range named {
 		d.address(s.path, consulKey(s.value), s.value+".service.consul", verdict)
 	}
 	if len(named) == 0 && len(all) > 0 { // Registrator names the service after its image
-		d.AddAs(all[0].path, app.Setting{Fit: app.Impossible, Says: inConsul, Guess: true})
+		d.AddAs(all[0].path, app.Setting{Guess: true}.Judged(inConsul))
 	}
 }
 
@@ -254,8 +262,9 @@ func (d *describer) dcosLabels(labels map[string]string) {
 		d.address("labels."+label, vipKey(address), address, numericVIP)
 	}
 	if labels["DCOS_SERVICE_NAME"] != "" && labels["DCOS_SERVICE_PORT_INDEX"] != "" {
-		d.differs("labels.DCOS_SERVICE_NAME", "The Admin Router of DC/OS no longer serves it under /service. "+
-			"If clients use that address, give the port a route with a login.")
+		d.advise("labels.DCOS_SERVICE_NAME", "The Admin Router of DC/OS no longer serves it under /service.",
+			app.Advise("If clients use the Admin Router, give the port a route with a login. Then remove "+
+				"DCOS_SERVICE_NAME."))
 	}
 }
 
@@ -274,7 +283,7 @@ func (d *describer) portLabels(p *describedPort, labels object) {
 		}
 		switch {
 		case label == "consul":
-			d.address(at, consulKey(value), value+".service.consul", app.Equal{Fit: app.Impossible, Says: inConsul})
+			d.address(at, consulKey(value), value+".service.consul", inConsul)
 		case !isVIP:
 			d.differs(at, "Ports have no labels there.")
 		case ip.IsValid():
@@ -287,11 +296,12 @@ func (d *describer) portLabels(p *describedPort, labels object) {
 
 func (d *describer) namedVIP(p *describedPort, at, name, port string) {
 	name = strings.Join(providers.Map(strings.Split(name, "."), table.DNSLabel), ".")
-	keep := "A proxy keeps only VIPs with a name and a port from 1 to 65535. Correct the label and its callers."
+	keep := app.Advise("Give the VIP a name and a port from 1 to 65535, in its label and its callers. A proxy keeps " +
+		"no others.")
 	if _, number := app.SplitVIP(name + ":" + port); number > 0 {
-		keep, p.vips = keepName, append(p.vips, name+":"+port)
+		keep, p.vips = app.KeepName, append(p.vips, name+":"+port)
 	}
 	d.AddAs(at, app.Setting{Feature: app.Address, Key: vipKey(name), Keep: keep, Guess: true,
 		Value: name + ".marathon.l4lb.thisdcos.directory:" + port, Fit: app.Differs,
-		Says: "The name of this VIP ends with the move, and a caller may have it in its image. " + keep})
+		Says: "The name of this VIP ends with the move, and a caller may have it in its image.", Advice: keep})
 }

@@ -22,14 +22,17 @@ func (d *describer) checks() {
 		})
 		all = nil
 		d.escapedCommand("health.command", d.ownHealth().Command.V)
+		if !d.ownHealth().Command.Set && d.keepsHost() {
+			d.AddAs("health", app.Setting{Feature: app.LocalCheck, At: d.ownHealth().Range})
+		}
 	}
 	// A check that only connects tells the least.
 	strongest := max(0, slices.IndexFunc(objects(all), func(h object) bool { return !isTCP(h) }))
 	for i, h := range objects(all) {
 		path := fmt.Sprintf("healthChecks[%d]", i)
 		if i != strongest {
-			d.differs(path, "A task has one health check there, so this one no longer runs. To check several "+
-				"things, write a health block with a command.")
+			d.advise(path, "A task has one health check there, so this one no longer runs.",
+				app.Advise("To check several things, replace the checks by a health block with a command."))
 			continue
 		}
 		kept = d.healthArguments(path, h)
@@ -54,6 +57,48 @@ func (d *describer) checkCommands() (lines string) {
 	return lines
 }
 
+const hostIsAName = "It uses HOST, which may be a name of the node instead of its address."
+
+var resolveNodes = app.Remind("Check that tasks and their callers can resolve the names of the new nodes, and that " +
+	"the programs that they call at HOST run there too.")
+
+// hostInChecks describes the checks that ask $HOST. The new platform leads them to the task if they ask only for
+// ports of the container.
+func (d *describer) hostInChecks() {
+	ports := providers.Map(d.ports, describedPort.declared)
+	asked := app.PortsAtHost(d.checkCommands(), ports)
+	inTask := providers.Filter(asked, func(port int) bool { return app.OnlyInTask(port, ports) })
+	s := app.Setting{Given: strings.TrimSpace(d.checkCommands()), Guess: true}
+	if app.Sets(d.Own, "health") {
+		s.At = d.ownHealth().Command.At
+	}
+	switch {
+	case len(asked) == 0 || d.Strings("env")["HOST"] != "":
+		return
+	case len(inTask) == 0:
+		s.Fit, s.Says, s.Advice = app.Differs, hostIsAName, resolveNodes
+	case len(inTask) < len(asked):
+		s = s.Judged(app.Work("The check asks HOST for a port that only the container has, and for another one. "+
+			"No address has both there.", app.CheckLocally))
+	case slices.ContainsFunc(ports, func(p app.Port) bool { return p.Host.Set }):
+		s.Feature = app.CheckOfHost
+	default:
+		return
+	}
+	d.AddAs("healthChecks", s)
+}
+
+// isChecked reports whether an HTTP or TCP check asks the port with an index.
+func (d *describer) isChecked(index int) bool {
+	if app.Sets(d.Own, "health") {
+		h := d.ownHealth()
+		return !h.Command.Set && h.Port.Or(d.ports[0].name) == d.ports[index].name
+	}
+	return slices.ContainsFunc(objects(d.Def["healthChecks"]), func(h object) bool {
+		return h["command"] == nil && h["port"] == nil && int(number(h["portIndex"], 0)) == index
+	})
+}
+
 func (d *describer) ownHealth() (h app.Health) {
 	_ = providers.Decode(d.Blocks("health")[0].Body, &h) // the block of the app has been checked
 	return h
@@ -66,8 +111,8 @@ var escapedForMesos = regexp.MustCompile(`^[^"'\\]*\\["$]`)
 // quotes for a second shell (MESOS-4812).
 func (d *describer) escapedCommand(path, command string) {
 	if escapedForMesos.MatchString(command) {
-		d.AddAs(path, app.Setting{Fit: app.Impossible, Guess: true, Says: "The check has backslashes that old " +
-			"versions of Mesos remove, and other platforms keep. Write the command as you would type it in a shell."})
+		d.Suspect(path, "The check has backslashes that old versions of Mesos remove, and other platforms keep.",
+			app.Advise("Write the command of the check as you would type it in a shell."))
 	}
 }
 
@@ -88,6 +133,9 @@ func (d *describer) healthArguments(path string, h object) app.Arguments {
 		out["command"] = text(member(h, "command")["value"])
 		d.escapedCommand(path+".command", text(out["command"]))
 		return out
+	}
+	if byMesos(h) && d.keepsHost() { // only there can a task be useful that listens on 127.0.0.1 alone
+		d.Add(path, app.LocalCheck, "", nil)
 	}
 	if !isTCP(h) {
 		out["http"] = "/" + strings.TrimPrefix(text(h["path"]), "/")
@@ -121,7 +169,7 @@ func (d *describer) checkedPort(path string, h object) string {
 	}
 	switch {
 	case at >= len(d.ports):
-		d.AddAs(path+".portIndex", app.Setting{Fit: app.Impossible, Says: "The app has no port with this index."})
+		d.Work(path+".portIndex", "The app has no port with this index.", app.Advise("Correct portIndex."))
 	case at > 0:
 		return d.ports[at].name
 	}
@@ -142,8 +190,8 @@ func (d *describer) readiness(path string, r object, health app.Arguments) {
 		return
 	}
 	if d.keepsUnhealthyTasks(health) {
-		d.AddAs(path, app.Setting{Fit: app.Impossible, Says: "Its health check ends no task, and only one check can " +
-			"decide on requests there. Remove this one, or let the health check end tasks after some failures."})
+		d.Work(path, "Its health check ends no task, and only one check can decide on requests there.",
+			app.Advise("Remove the readiness check, or let the health check end tasks after some failures."))
 		return
 	}
 	d.AddAs(path, app.Setting{Feature: app.Readiness, Value: check, Fit: app.Differs, Says: statuses})

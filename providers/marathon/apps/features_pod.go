@@ -23,6 +23,11 @@ var inApp = map[string]string{
 	"lifecycle.killGracePeriodSeconds": "taskKillGracePeriodSeconds", "linuxInfo": "container.linuxInfo",
 }
 
+// podSpellings is definition.Describer.Spellings for a container.
+var podSpellings = map[string][]string{"cmd": {"exec"}, "args": {"exec"}, "fetch": {"artifacts"},
+	"container.docker": {"image"}, "container.portMappings": {"endpoints"}, "portDefinitions": {"endpoints"},
+	"healthChecks[0]": {"healthCheck"}, "env": {"environment"}}
+
 // pod describes each container as an app of its own, and the volumes that they share.
 func (d *describer) pod() {
 	for _, n := range d.Blocks("container") {
@@ -78,8 +83,9 @@ func forAll(s app.Setting, each [][]app.Setting) app.Setting {
 	}
 	switch s.Feature {
 	case app.User, app.CPULimit, app.MemoryLimit, app.GPUs, app.HostNetwork:
-		s.Feature, s.Fit, s.Says = "", app.Impossible, "It would apply to all containers of the app. Give them the "+
-			"same value, or declare an app for each."
+		s.Feature = ""
+		s = s.Judged(app.Work("It would apply to all containers of the app.",
+			app.Advise("Give all containers the same value, or declare an app for each.")))
 	case app.Fetch, app.Directory, app.Terminal, app.AlwaysPull, app.StopGrace, app.SharedMemory:
 		s.Fit, s.Says = app.Differs, strings.TrimSpace(s.Says+" It applies to all containers of the app.")
 	}
@@ -94,7 +100,8 @@ func (d *describer) container(name string) []app.Setting {
 	delete(d.Def, "instances")
 	w := *d.Writer
 	w.Def = c
-	one := &describer{Describer: definition.Describer{Writer: &w}, shared: d.shared}
+	one := &describer{Describer: definition.Describer{Writer: &w, Below: at + ".", Spellings: podSpellings},
+		shared: d.shared}
 	for _, n := range d.Blocks("container") {
 		if n.Labels[0] == name {
 			one.Own = n.Body
@@ -111,12 +118,13 @@ func (d *describer) container(name string) []app.Setting {
 	}
 	one.podCommand()
 	one.podPorts()
+	one.Whole = copied(c)
 	one.program()
 	take(c, "networks")
 	one.rest()
 	for i := range one.Settings {
 		s := &one.Settings[i]
-		s.Name, s.At = at+"."+s.Name, d.At(at)
+		s.Name = at + "." + s.Name
 		if inner := s.Common; len(inner.Attrs)+len(inner.Blocks) > 0 {
 			s.Common = providers.Body{}
 			s.Common.Block("container", inner, name)
@@ -131,8 +139,8 @@ func (d *describer) podCommand() {
 	switch {
 	case app.Sets(d.Own, "command"):
 		if d.CommandLine() == "" {
-			d.differs("command", "A list replaces the entrypoint of the image on Marathon. There, it has the "+
-				"arguments of the entrypoint. If the image has one, write a command line.")
+			d.advise("command", "A list replaces the entrypoint of the image on Marathon. There, it has the "+
+				"arguments of the entrypoint.", app.Advise("If the image has an entrypoint, write command as a line."))
 		}
 	case argv != nil && replaces:
 		d.Def["cmd"] = "exec " + commandLine(argv)
@@ -210,8 +218,8 @@ func (d *describer) podVolumes() {
 			d.Add(at, app.StoredSecret, "", nil)
 			continue
 		case len(mounts) > 1 && !path.IsAbs(text(v["host"])):
-			d.AddAs(at, app.Setting{Fit: app.Impossible,
-				Says: "All containers mount a volume at the same path there. Use one mountPath for it."})
+			d.Work(at, "All containers mount a volume at the same path there.",
+				app.Advise("Use one mountPath for each volume of the pod."))
 			continue
 		case users > 0 && len(all) > 1:
 			d.differs(at, "All containers of the app mount it, and can write to it if one of them can.")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,18 +23,16 @@ type describedPort struct {
 	// inside is the port that the task listens on, host the one on its host, and service that of proxies. Each is 0 if
 	// Marathon chooses it.
 	inside, host, service int
-	block                 *providers.Body // nil for one of the definition
+	block                 *providers.Body // nil if it has none
 	vips                  []string
 	vipPorts              []int // also those of numeric VIPs
 }
 
-var (
-	readsPort = regexp.MustCompile(`\$\{?PORT`)
-	readsHost = regexp.MustCompile(`\$(HOST\b|\{HOST\b)`)
-)
-
-const hostIsAName = "It uses HOST, which may be a name of the node instead of its address. Check that the task and " +
-	"its callers can resolve the names of the new nodes. Programs that it calls at HOST must run there too."
+// declared returns the numbers that it has after the move.
+func (p describedPort) declared() app.Port {
+	return app.Port{Name: p.name, Container: providers.Attr[int]{V: p.inside, Set: p.inside != 0},
+		Host: providers.Attr[int]{V: p.host, Set: p.host != 0}}
+}
 
 // network describes the ports, their routes, and the network of the host. No other platform picks a port of the host
 // and tells the task, so an app that needs that gets a network of its own, with constant ports.
@@ -55,25 +52,25 @@ func (d *describer) network() {
 		d.AddAs("networks", app.Setting{Feature: app.HostNetwork, Value: true, Fit: app.Differs,
 			Says: "It uses localhost, so it stays in the network of its host. It gets no PORT0 there."})
 	case local:
-		d.AddAs("networks", app.Setting{Fit: app.Impossible, Guess: true, Says: "It uses localhost, which is the " +
-			"agent now, and will be the task itself. If it means the agent, give all its ports a fixed number " +
-			"with host, so that it stays in the network of its host."})
+		d.Suspect(d.FieldWith(definition.Loopback),
+			"It uses localhost, which is the agent now, and will be the task itself.",
+			app.Advise("If localhost means the agent, give all ports a fixed number with host, so that the app stays "+
+				"in the network of its host. If it means the task, set container in its port blocks."))
 	}
-	if chosen && len(d.ports) > 0 && readsHost.MatchString(d.Texts()) {
+	if chosen && len(d.ports) > 0 && app.ReadsHost.MatchString(d.Texts()) {
 		own := app.Setting{Feature: app.OwnAddress, Guess: true}
 		if slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.host != 0 }) {
 			own.Key = app.BesideFixedPort
 		}
-		d.AddAs("cmd", own)
-	} else if readsHost.MatchString(d.Texts()) {
-		d.differs("cmd", hostIsAName)
-	} else if check := d.checkCommands(); readsHost.MatchString(check) && !(chosen && readsPort.MatchString(check)) {
-		d.differs("healthChecks", hostIsAName)
+		d.AddAs(d.FieldWith(app.ReadsHost), own)
+	} else if app.ReadsHost.MatchString(d.Texts()) {
+		d.advise(d.FieldWith(app.ReadsHost), hostIsAName, resolveNodes)
 	}
 	if onHost && !d.keepsHost() {
 		d.undeclaredPorts()
 	}
 	d.portBlocks(path, onHost, needed)
+	d.hostInChecks()
 	d.routes()
 }
 
@@ -97,8 +94,9 @@ func (d *describer) keepsHost() bool {
 func (d *describer) refuseOtherNetworks() {
 	for i, s := range d.Settings {
 		if s.Feature == app.Network {
-			d.Settings[i] = app.Setting{Name: s.Name, At: s.At, Fit: app.Impossible, Says: "Marathon counts on the " +
-				"network of the host. Name this one in networks instead, with the mode container."}
+			d.Settings[i] = app.Setting{Name: s.Name, At: s.At, Given: s.Given}.Judged(
+				app.Work("Marathon counts on the network of the host.",
+					app.Advise("Name the network in networks instead of a parameter, with the mode container.")))
 		}
 	}
 }
@@ -110,9 +108,9 @@ func (d *describer) undeclaredPorts() {
 		if n == 0 || slices.ContainsFunc(d.ports, func(p describedPort) bool { return p.host == n }) {
 			continue
 		}
-		d.AddAs(fmt.Sprintf("healthChecks[%d].port", i), app.Setting{Fit: app.Impossible, Guess: true,
-			Says: fmt.Sprintf("It listens on port %d of its host without declaring it, so nobody would reach it "+
-				"there after the move. Write a port block with host = %[1]d.", n)})
+		d.Suspect(fmt.Sprintf("healthChecks[%d].port", i),
+			"It listens on this port of its host without declaring it, so nobody would reach it there after the move.",
+			app.Advise("Write a port block with host = %d.", n))
 	}
 }
 
@@ -125,14 +123,19 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 	if onHost {
 		path, given = "portDefinitions", defined
 	}
-	for _, n := range d.Blocks("port") {
+	blocks := d.Blocks("port")
+	own := providers.Map(blocks, func(n providers.NestedBlock) app.Port {
 		var p app.Port
 		_ = providers.Decode(n.Body, &p) // the block of the app has been checked
-		onHost = onHost && !p.Container.Set
-		d.ports = append(d.ports, describedPort{path: path, name: n.Labels[0], protocol: p.Protocol.Or("tcp"),
-			inside: p.Container.Or(p.Host.V), host: p.Host.V, block: &n.Body})
-	}
-	if d.ports != nil {
+		p.Name = n.Labels[0]
+		return p
+	})
+	if d.replaced = len(own) > 0 && (onHost || !complete(own, objects(mapped))); d.replaced {
+		for i, p := range own {
+			onHost = onHost && !p.Container.Set
+			d.ports = append(d.ports, describedPort{path: path, name: p.Name, protocol: p.Protocol.Or("tcp"),
+				inside: p.Container.Or(p.Host.V), host: p.Host.V, block: &blocks[i].Body})
+		}
 		d.replacedPorts(path, objects(given))
 		return path, onHost, false
 	}
@@ -147,6 +150,9 @@ func (d *describer) readPorts() (path string, onHost, implied bool) {
 			inside:   whole("containerPort"), host: whole("hostPort"), service: whole("servicePort") + whole("port")}
 		if onHost && fixed {
 			p.host = p.service
+		}
+		if i < len(own) {
+			p.name, p.host, p.block = own[i].Name, own[i].Host.Or(p.host), &blocks[i].Body
 		}
 		p.inside = cmp.Or(p.inside, p.host)
 		d.portLabels(&p, member(o, "labels"))
@@ -180,9 +186,9 @@ func (d *describer) replacedPorts(path string, ports []object) {
 			}
 		}
 		if lacks != nil {
-			d.AddAs(fmt.Sprintf("%s[%d]", path, i), app.Setting{Fit: app.Impossible, Guess: true,
-				Says: "The port blocks replace all ports of the definition, and lack " + strings.Join(lacks, ", ") +
-					". Complete the blocks, and remove the ports from the definition."})
+			d.Suspect(fmt.Sprintf("%s[%d]", path, i),
+				"The port blocks replace all ports of the definition, and lack "+strings.Join(lacks, ", ")+".",
+				app.Advise("Complete the port blocks, and remove the ports from the definition."))
 		}
 	}
 }
@@ -193,27 +199,28 @@ func (d *describer) listenOnVIP(p *describedPort) {
 	switch ports := slices.Compact(slices.Sorted(slices.Values(p.vipPorts))); {
 	case len(ports) == 1:
 		p.inside = ports[0]
-		d.AddAs(p.path, app.Setting{Fit: app.Impossible, Guess: true, Says: fmt.Sprintf("While it runs on Marathon, "+
-			"only DC/OS reaches this port; a proxy doesn't. Set containerPort to %d, the port of its VIP.", p.inside)})
+		d.Suspect(p.path, "While it runs on Marathon, only DC/OS reaches this port; a proxy doesn't.",
+			app.Advise("Set containerPort to %d, the port of its VIP.", p.inside))
 	case len(ports) > 1:
-		d.AddAs(p.path, app.Setting{Fit: app.Impossible, Says: "Without containerPort, each of its VIPs leads to " +
-			"a different port of the task. Write one mapping with containerPort for each."})
+		d.Work(p.path, "Without containerPort, each of its VIPs leads to a different port of the task.",
+			app.Advise("Write one mapping with containerPort for each VIP."))
 	}
 }
 
 // usesDefaultPort reports whether an app without ports is known to need the one that Marathon gives it.
 func (d *describer) usesDefaultPort() bool {
 	byIndex := func(h object) bool {
-		return h["port"] == nil && (h["command"] == nil || readsPort.MatchString(text(member(h, "command")["value"])))
+		command := text(member(h, "command")["value"])
+		return h["port"] == nil && (h["command"] == nil || app.ReadsPort.MatchString(command))
 	}
-	return readsPort.MatchString(d.Texts()) || slices.ContainsFunc(objects(d.Def["healthChecks"]), byIndex) ||
+	return app.ReadsPort.MatchString(d.Texts()) || slices.ContainsFunc(objects(d.Def["healthChecks"]), byIndex) ||
 		d.Def["readinessChecks"] != nil || app.Sets(d.Own, "health") && !app.Sets(d.Own, "health.command") ||
 		slices.ContainsFunc(slices.Collect(maps.Keys(d.Strings("labels"))), routeLabel.MatchString)
 }
 
 // portBlocks describes the ports of the definition as blocks.
 func (d *describer) portBlocks(path string, onHost, needed bool) {
-	if len(d.ports) == 0 || d.ports[0].block != nil {
+	if len(d.ports) == 0 || d.replaced {
 		return
 	}
 	keepsHost := d.keepsHost()
@@ -221,7 +228,9 @@ func (d *describer) portBlocks(path string, onHost, needed bool) {
 	for i := range d.ports {
 		p := &d.ports[i]
 		if p.inside == 0 {
-			d.Add(fmt.Sprintf("port %q", p.name), app.ChosenPort, "", nil)
+			if !d.isChecked(i) && !app.ReadsPort.MatchString(d.Texts()+d.checkCommands()) {
+				d.AddAs(fmt.Sprintf("port %q", p.name), app.Setting{Feature: app.ChosenPort, At: d.PlaceOf(p.path)})
+			}
 			p.inside = d.freePort(p.service)
 			d.shared.taken = append(d.shared.taken, p.inside)
 		}
@@ -236,7 +245,9 @@ func (d *describer) portBlocks(path string, onHost, needed bool) {
 			p.protocol = "tcp"
 			d.differs(p.path, "A port has one protocol, so UDP gets a second one, which PORTS lists last.")
 		}
-		all.Common.Block("port", p.body(keepsHost), p.name)
+		body := p.body(keepsHost)
+		body.Range = d.PlaceOf(p.path)
+		all.Common.Block("port", body, p.name)
 	}
 	all.Common.Blocks = append(all.Common.Blocks, twins.Blocks...)
 	d.AddAs(path, all)
@@ -289,27 +300,39 @@ func (d *describer) servicePort(p describedPort) {
 	})
 }
 
+func (p describedPort) hasRoute() bool { return p.block != nil && app.Sets(*p.block, "route") }
+
+// listens reports whether one of its own routes has listen, or else the route from its labels.
+func (p describedPort) listens(fromLabels providers.Body) bool {
+	if !p.hasRoute() {
+		return app.Sets(fromLabels, "listen")
+	}
+	return slices.ContainsFunc(p.block.Blocks, func(n providers.NestedBlock) bool { return app.Sets(n.Body, "listen") })
+}
+
+// anyLabels reads the addresses of a port even beside unknown labels. These still limit its route, so each proxy
+// decides by its own ignore_labels.
+var anyLabels = table.Settings{IgnoreLabels: []string{"*"}}
+
 // routes describes the labels for proxies as the route blocks that adopt makes of them.
 func (d *describer) routes() {
 	shown := feed.App{Name: d.Label(), Labels: d.Strings("labels")}
 	for _, p := range d.ports {
 		shown.Ports = append(shown.Ports, feed.Port{Name: p.name, Service: p.service})
 	}
-	routed := slices.ContainsFunc(d.ports, func(p describedPort) bool {
-		return p.block != nil && app.Sets(*p.block, "route")
-	})
+	routed := slices.ContainsFunc(d.ports, describedPort.hasRoute)
 	all := app.Setting{Needed: true}
 	for i, p := range d.ports {
 		labels := copied(object{"labels": shown.Labels}) // readRoute may take some out
-		route, _ := readRoute(&definition.Reader{Def: labels}, shown, i, p.name)
-		if !routed && len(route.Attrs) > 0 && p.protocol != "udp" {
+		route, _ := readRoute(&definition.Reader{Def: labels}, shown, i, p.name, anyLabels)
+		if !p.hasRoute() && !(routed && d.replaced) && len(route.Attrs) > 0 && p.protocol != "udp" {
 			var port providers.Body
 			port.Block("route", route)
 			all.Common.Block("port", port, p.name)
 		}
 		d.impliedMode(shown, i)
-		if p.service > 0 && !app.Sets(route, "listen") {
-			d.Add(p.path, app.ServicePort, "", float64(p.service))
+		if p.service > 0 && !p.listens(route) {
+			d.AddAs(p.path, app.Setting{Feature: app.ServicePort, Value: float64(p.service), Given: p.service})
 			d.servicePort(p)
 		}
 		if n := cmp.Or(readLabels(shown, i).Listen, p.service); n > 0 {
@@ -325,12 +348,22 @@ func (d *describer) routes() {
 		d.defaultRule(shown.Labels)
 		return
 	default:
-		all.Fit, all.Says = app.Impossible, "Its labels ask for a route, but have no address that a route block can "+
-			"take. Write a port block with a route; for a service port that Marathon has chosen, set "+
-			"listen to its number."
+		all = all.Judged(app.Work("Its labels ask for a route, but have no address that a route block can take.",
+			app.WriteRoute))
 	}
-	all.At = d.Own.Attrs["labels"].At
+	all.At, all.Given = d.Own.Attrs["labels"].At, addressLabels(shown.Labels)
 	d.AddAs("labels", all)
+}
+
+// addressLabels returns those that ask for routes.
+func addressLabels(all map[string]string) object {
+	out := object{}
+	for name, value := range all {
+		if routeLabel.MatchString(name) {
+			out[name] = value
+		}
+	}
+	return out
 }
 
 // impliedMode writes the label for a port that proxies serve as HTTP only because of its health check. They don't see
@@ -351,8 +384,8 @@ func (d *describer) defaultRule(labels map[string]string) {
 		return strings.HasPrefix(name, "traefik.")
 	})
 	if found {
-		d.AddAs("labels."+label, app.Setting{Fit: app.Impossible, Guess: true, Says: "Without a rule, Traefik " +
-			"derives a host name from the app's id, and that address ends with the move. Write a port block with " +
-			"a route for that host."})
+		d.Suspect("labels."+label,
+			"Without a rule, Traefik derives a host name from the app's id, and that address ends with the move.",
+			app.Advise("Write a port block with a route for the host that Traefik serves."))
 	}
 }

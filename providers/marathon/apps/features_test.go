@@ -67,6 +67,9 @@ func described(t *testing.T, def object) []app.Setting {
 	if ds != nil {
 		t.Fatalf("%s: %v", encoded(def), ds)
 	}
+	for i := range settings {
+		settings[i].Given = nil // it repeats every field, also one that has no effect
+	}
 	return settings
 }
 

@@ -38,7 +38,7 @@ func readServing(r *definition.Reader, have object) (notes []string) {
 				b.Set(argument, definition.ToCty(p[field]), r.At)
 			}
 		}
-		route, note := readRoute(r, shown, i, names[i])
+		route, note := readRoute(r, shown, i, names[i], table.Settings{})
 		if len(route.Attrs) > 0 && p["protocol"] != "udp" {
 			b.Block("route", route)
 			if note != "" {
@@ -91,12 +91,14 @@ func readPorts(r *definition.Reader, have object) []object {
 
 var routeLabel = regexp.MustCompile(`^(HAPROXY_(GROUP|0_GROUP|0_VHOST)|traefik\..*\.rule)$`)
 
-func readLabels(a feed.App, index int) table.Labels {
+func readLabels(a feed.App, index int) table.Labels { return readLabelsBy(table.Settings{}, a, index) }
+
+func readLabelsBy(s table.Settings, a feed.App, index int) table.Labels {
 	service := 0
 	if index < len(a.Ports) {
 		service = a.Ports[index].Service
 	}
-	return table.Settings{}.ReadLabels(a.Labels, index, service)
+	return s.ReadLabels(a.Labels, index, service)
 }
 
 // labelNotes names the labels and addresses that no route block has. blocks counts the port blocks.
@@ -127,8 +129,9 @@ func labelNotes(a feed.App, blocks int) (notes []string) {
 
 // readRoute returns the route block with the addresses in the labels of a port, empty for none. The labels
 // for marathon-lb and Traefik 1 stay: the proxy that runs now reads them, and they limit the block.
-func readRoute(r *definition.Reader, a feed.App, index int, port string) (b providers.Body, note string) {
-	l := readLabels(a, index)
+func readRoute(r *definition.Reader, a feed.App, index int, port string,
+	by table.Settings) (b providers.Body, note string) {
+	l := readLabelsBy(by, a, index)
 	given := member(r.Def, "labels")
 	label := func(name string) string { return strings.TrimSpace(a.Labels[name]) }
 	note = fmt.Sprintf("The route of the port %s comes from labels for marathon-lb or Traefik 1. Keep them: "+

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -126,6 +127,14 @@ func (w *writer) ports() {
 	if len(w.s.Ports) == 0 {
 		return
 	}
+	if !hasImage(w.Def) {
+		w.Diags = append(w.Diags, w.s.WithoutContainer()...)
+	}
+	mappings := objects(member(w.Def, "container")["portMappings"])
+	if !hostNetwork(w.Def) && complete(w.s.Ports, mappings) {
+		w.completeMappings(mappings)
+		return
+	}
 	inside := slices.ContainsFunc(w.s.Ports, func(p app.Port) bool { return p.Container.Set })
 	if inside && w.Def["networks"] == nil {
 		w.Def["networks"] = []any{object{"mode": "container/bridge"}}
@@ -140,7 +149,9 @@ func (w *writer) ports() {
 		case host:
 			one["port"] = float64(p.Host.V)
 		case !p.Container.Set:
-			w.Diags = append(w.Diags, diag.Errorf(p.Range, "Port in the container is missing", "The app has a network of its own. Set container to the port that it listens on.")...)
+			w.Diags = append(w.Diags, diag.Errorf(p.Range, "Port in the container is missing",
+				"The app has a network of its own. Set container to the port that it listens on.%s",
+				completing(mappings))...)
 		default:
 			one["containerPort"] = float64(p.Container.V)
 			if p.Host.Set {
@@ -163,6 +174,48 @@ func (w *writer) ports() {
 	w.Set("portDefinitions", w.s.Ports[0].Range, list)
 	if fixed > 0 {
 		w.Set("requirePorts", w.s.Ports[0].Range, true)
+	}
+}
+
+// complete reports whether port blocks only add to the first mappings of a definition, instead of replacing all. Such
+// blocks have no port in the container, and the names of the mappings in their order. Any name fits one without.
+func complete(blocks []app.Port, mappings []object) bool {
+	names := mappingNames(mappings)
+	for i, p := range blocks {
+		if i >= len(mappings) || p.Container.Set || p.Protocol.Set {
+			return false
+		}
+		if p.Name != names[i] && (mappings[i]["name"] != nil || slices.Contains(names, p.Name)) {
+			return false
+		}
+	}
+	return true
+}
+
+func mappingNames(mappings []object) (names []string) {
+	for i, m := range mappings {
+		names = append(names, cmp.Or(text(m["name"]), unnamedPort(i)))
+	}
+	return names
+}
+
+// completing is a sentence on how port blocks complete these mappings, "" without any.
+func completing(mappings []object) string {
+	if len(mappings) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" To add to the ports of the definition instead, leave container and protocol out of all port "+
+		"blocks, and write them from the first port on, in this order: %s.", strings.Join(mappingNames(mappings), ", "))
+}
+
+func (w *writer) completeMappings(mappings []object) {
+	for i, p := range w.s.Ports {
+		mappings[i]["name"] = p.Name
+		w.Place(fmt.Sprintf("container.portMappings[%d].name", i), p.Range)
+		if p.Host.Set {
+			mappings[i]["hostPort"] = float64(p.Host.V)
+		}
+		w.labelRoutes(i, p)
 	}
 }
 

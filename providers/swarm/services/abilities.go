@@ -4,7 +4,6 @@ import "github.com/clusterform/clusterform/providers/app"
 
 // without is app.Kind.Without.
 var without = []app.Excuse{
-	app.Without[app.Configured]("no setting of its block changes a translation"),
 	app.Without[app.Lister]("a plan reads its apps from the proxy's follower"),
 	app.Without[app.Forwarder]("each service names its own resolvers"),
 	app.Without[app.Catalog]("only Mesos is searched for a forgotten app or job"),

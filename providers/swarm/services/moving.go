@@ -2,13 +2,19 @@ package services
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/swarm"
 )
 
-func differs(says string) app.Equal    { return app.Equal{Fit: app.Differs, Says: says} }
-func impossible(says string) app.Equal { return app.Equal{Fit: app.Impossible, Says: says} }
+func differs(says string) app.Equal { return app.Equal{Fit: app.Differs, Says: says} }
+
+func advised(row app.Equal, a app.Advice) app.Equal {
+	row.Advice = a
+	return row
+}
 
 // carried is a row that sets one argument, which may be an entry of an object, with dots between their names.
 func carried(says, path string, value func(app.Setting) any) app.Equal {
@@ -41,19 +47,48 @@ func capability(s app.Setting) any {
 	return []string{"CAP_" + strings.TrimPrefix(name, "CAP_")}
 }
 
+// networkArgument begins the argument of Sets that asks for a network.
+const networkArgument = "network."
+
+// Sets implements app.Configured.
+func (p Platform) Sets(argument string) bool {
+	if name, asked := strings.CutPrefix(argument, networkArgument); asked {
+		return slices.Contains(p.swarm.Declared(swarm.Network), name)
+	}
+	return slices.ContainsFunc(p.swarm.Nodes, func(n swarm.Node) bool { return app.HasLabel(n.Labels, argument) })
+}
+
+// labelled completes a row that needs a label on the nodes.
+func labelled(row app.Equal) app.Equal {
+	return app.Equal{For: func(s app.Setting, sets func(string) bool) app.Equal {
+		if sets(app.LabelArgument + app.NodeLabel(s)) {
+			return row
+		}
+		lacking := app.Unlabelled(s)
+		lacking.Says, lacking.Arguments = strings.TrimSpace(lacking.Says+" "+row.Says), row.Arguments
+		return lacking
+	}}
+}
+
+var needsCommand = app.Work("To fetch files, a task on Swarm must replace the entrypoint of its image.",
+	app.Advise("Write command as a line, or set entrypoint in the swarm block to that of the image."))
+
 func takeFiles(s app.Setting, sets func(string) bool) app.Equal {
 	row := differs("Each task puts the files into $MESOS_SANDBOX, without a cache. A file of the agent " +
-		"must be on every node. Unless the image runs as root, set user in the swarm block; the files then count " +
-		"as memory.")
+		"must be on every node.")
+	if !sets("user") {
+		row.Advice = app.Advise("Unless the image runs as root, set user in the swarm block. The fetched files then " +
+			"count as memory.")
+	}
 	switch why := s.Value.(app.Files).Problem(schemes...); {
 	case sets("fetch"):
 	case why != "":
-		return impossible(why)
+		return app.Work(why, app.CorrectFetch)
 	case s.Key == app.ImageCommand:
-		return impossible("To fetch files, a task on Swarm must replace the entrypoint of its image, which also drops " +
-			"its CMD. Write both as a line in command, such as \"exec ENTRYPOINT CMD\".")
+		return app.Work("To fetch files, a task on Swarm must replace the entrypoint of its image, which also drops "+
+			"its CMD.", app.Advise(`Write what the image starts as a line in command, such as "exec ENTRYPOINT CMD".`))
 	case s.Key == app.ImageEntrypoint && !sets("entrypoint"):
-		return impossible(needsCommand)
+		return needsCommand
 	default:
 		row.Argument = "fetch"
 	}
@@ -64,8 +99,8 @@ func takeLogin(_ app.Setting, sets func(string) bool) app.Equal {
 	if sets("login") {
 		return app.Equal{}
 	}
-	return impossible("Swarm sends the login to the nodes itself. Copy the account from this file into a " +
-		"login block of the swarm block.")
+	return app.Work("Swarm sends the login to the nodes itself.",
+		app.Advise("Copy the account from the fetched file into a login block of the swarm block."))
 }
 
 func takeHostNetwork(_ app.Setting, sets func(string) bool) app.Equal {
@@ -78,67 +113,84 @@ func takeHostNetwork(_ app.Setting, sets func(string) bool) app.Equal {
 	}}
 }
 
-func takeNetwork(s app.Setting, _ func(string) bool) app.Equal {
+func takeNetwork(s app.Setting, sets func(string) bool) app.Equal {
 	if s.Value == "" {
-		return impossible("The network has no name. Set name in it, and declare that network in the swarm block.")
+		return app.Work("The network has no name.", app.Advise("Set name in the network of the definition."))
 	}
-	return carried("Declare the network in the swarm block. It doesn't reach the tasks of other platforms, and the "+
-		"app's ports are also published on the nodes.", "networks", listOf("%[2]s"))
+	row := carried("The network doesn't reach the tasks of other platforms, and the app's ports are also published "+
+		"on the nodes.", "networks", listOf("%[2]s"))
+	if !sets(fmt.Sprint(networkArgument, s.Value)) {
+		row.Advice = app.Advise("Declare the network %s in the block of the swarm.", s.Value)
+	}
+	return row
+}
+
+func takeHostname(s app.Setting, sets func(string) bool) app.Equal {
+	row := app.Equal{Argument: "hostname"}
+	if strings.Contains(fmt.Sprint(s.Value), ".") && !sets("network_aliases") {
+		row.Fit, row.Says = app.Differs, "Its host name has a domain, which a name server such as Weave's may "+
+			"answer now. Callers don't find the task by it there."
+		row.Advice = app.Advise("If callers use the host name, add it to network_aliases in the swarm block, on a " +
+			"network that they join too.")
+	}
+	return row
 }
 
 const usual = "On Swarm, a failed task is replaced after 5 s, and one on an unreachable node at once. Unless an app " +
 	"says otherwise, an update replaces one task at a time, a task has 10 s to stop, and the HEALTHCHECK of its " +
 	"image applies. Only the first process gets SIGTERM. A task isn't told a port that Docker picks on the node: " +
-	"PORT0 is the port in the container. MARATHON_APP_VERSION isn't set. " + app.NewerImages
-
-const needsLabels = "Give the nodes this label, with labels in the swarm block."
+	"PORT0 is the port in the container, and localhost is the task. MARATHON_APP_VERSION isn't set. " +
+	app.NewerImages
 
 // takes says what becomes of each feature on Swarm. Sources: ServiceSpec in Docker's api/swagger.yaml, and
 // manager/scheduler and manager/orchestrator of SwarmKit.
 var takes = map[app.Feature]app.Equal{
-	app.NoImage: impossible("Swarm runs only containers. Name an image with the programs that it uses: in image, " +
-		"in base_image of the swarm's block, or with -base-image."),
-	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Argument: "directory"},
-	app.Containers: impossible("A task on Swarm is one container. Declare an app for each container, or put " +
-		"the programs into one image."),
-	app.CPUShare:    {},
-	app.NoMemory:    differs("Swarm has no default for memory, so it neither reserves nor limits any. Set memory."),
+	app.NoImage:   app.Work("Swarm runs only containers.", app.NameImage),
+	app.BaseImage: {Fit: app.Differs, Says: app.NoImageEffects, Advice: app.CheckBaseImage, Argument: "directory"},
+	app.Containers: app.Work("A task on Swarm is one container.",
+		app.Advise("Declare an app for each container, or put the programs into one image.")),
+	app.CPUShare: {},
+	app.NoMemory: advised(differs("Swarm has no default for memory, so it neither reserves nor limits any."),
+		app.SetMemory),
 	app.Disk:        differs("Swarm neither reserves nor limits disk space."),
 	app.SecretValue: {},
-	app.ChosenPort: differs("The task has its own network, and PORT_NAME is a port in it. Others can't reach " +
-		"it at $HOST:$PORT_NAME, and localhost is no longer the host. If it listens on ports of its own choice, " +
-		"declare each with host."),
+	app.ChosenPort: advised(differs("The task has its own network, and PORT_NAME is a port in it. Others can't reach "+
+		"it at $HOST:$PORT_NAME, and localhost is no longer the host."), app.DeclarePorts),
 	app.HostPort: differs("With a fixed port, an update stops each task before its successor starts. On a " +
 		"host of both platforms, only one of them can have the port."),
-	app.NetworkCheck:  {},
-	app.HarmlessCheck: impossible("Swarm replaces every task that fails its check. Set failures to a large number."),
-	app.HostVolume:    differs("The directory must exist on every node: Swarm doesn't create it."),
-	app.Persistent:    differs("It is a local volume of its node, without a limit of its size."),
-	app.Copied:        differs(app.CopyEffects),
-	app.Disposable:    differs(app.DisposalEffects),
+	app.HarmlessCheck: app.Work("Swarm replaces every task that fails its check.",
+		app.Advise("Set the failures of the health check to a large number.")),
+	app.HostVolume: differs("The directory must exist on every node: Swarm doesn't create it."),
+	app.Persistent: differs("It is a local volume of its node, without a limit of its size."),
+	app.Copied:     differs(app.CopyEffects),
+	app.Disposable: differs(app.DisposalEffects),
 
 	app.User:        {Fit: app.Differs, Says: "The user must exist in the image, or be a number.", Argument: "user"},
 	app.Terminal:    {Argument: "tty"},
 	app.CPULimit:    {Argument: "cpu_limit"},
 	app.MemoryLimit: carried("", "memory_limit", app.Megabytes),
-	app.GPUs: impossible("Swarm knows GPUs only as generic resources. Declare them in the engines, and " +
-		"reserve them with spec."),
+	app.GPUs: app.Work("Swarm knows GPUs only as generic resources.",
+		app.Advise("Declare the GPUs in the engines. When the app moves, replace gpus by a reservation in spec.")),
 	app.Fetch:         {For: takeFiles},
 	app.RegistryLogin: {For: takeLogin},
 	app.Directory:     {Argument: "directory"},
 	app.HostNetwork:   {For: takeHostNetwork},
-	app.OwnAddress: impossible("It uses HOST, which is the node on Swarm. The task can't listen on that address, and " +
-		"others don't reach it at $HOST:$PORT0. Listen on 0.0.0.0, or give its ports a fixed number with host."),
-	app.StoredSecret: impossible("Swarm has its own secrets, and only as files. Declare them in the swarm " +
-		"block, or use sensitive values in env."),
-	app.ExternalVolume: impossible("Install the volume's driver on the nodes, and mount it with spec. " +
-		"Only one platform can attach it at a time, so set overlap = false."),
-	app.Privileged:     impossible("Swarm has no privileged containers. List what the app needs in cap_add."),
+	app.LocalCheck:    {},
+	app.CheckOfHost:   {}, // see reachingTask
+	app.OwnAddress: app.Work("It uses HOST, which is the node on Swarm. The task can't listen on that address, and "+
+		"others don't reach it at $HOST:$PORT0.",
+		app.Advise("Listen on 0.0.0.0 instead of HOST, or give the ports a fixed number with host.")),
+	app.StoredSecret: app.Work("Swarm has its own secrets, and only as files, which the swarm block names.",
+		app.ReplaceSecret),
+	app.ExternalVolume: app.Work("The nodes need the volume's driver, and only one platform can attach it at a time.",
+		app.Advise("When the app moves, replace the external volume by a mount in spec. Set overlap = false.")),
+	app.Privileged: app.Work("Swarm has no privileged containers.",
+		app.Advise("Replace privileged by the capabilities that the app needs, in the parameter cap-add.")),
 	app.Capability:     carried("", "cap_add", capability),
 	app.NoCapability:   carried("", "cap_drop", capability),
 	app.ReadOnlyRoot:   {Argument: "read_only"},
 	app.Init:           {Argument: "init"},
-	app.Hostname:       {Argument: "hostname"},
+	app.Hostname:       {For: takeHostname},
 	app.StopSignal:     {Argument: "stop_signal"},
 	app.LogDriver:      {Argument: "log_driver"},
 	app.LogOption:      carried("", "log_options", entry),
@@ -157,10 +209,12 @@ var takes = map[app.Feature]app.Equal{
 	app.SharedMemory: carried("", inContainer+"Mounts", func(s app.Setting) any {
 		return []object{{"Type": "tmpfs", "Target": "/dev/shm", "TmpfsOptions": object{"SizeBytes": s.Value}}}
 	}),
-	app.EngineOption: impossible("This option of docker run isn't translated. Most have an argument in the swarm " +
-		"block of the app, or a field in its spec."),
-	app.NetworkAlias: carried("Only tasks of the swarm resolve this name. Move its callers in the same apply.",
-		"network_aliases", listOf("%[2]s")),
+	app.EngineOption: {For: func(s app.Setting, _ func(string) bool) app.Equal {
+		return app.Work("This option of docker run isn't translated.", app.Advise("When the app moves, replace the "+
+			"parameter %s by an argument of the swarm block or a field in its spec.", s.Key))
+	}},
+	app.NetworkAlias: advised(carried("Only tasks of the swarm resolve this name.", "network_aliases", listOf("%[2]s")),
+		app.Remind("Move the callers of an alias in the same apply.")),
 	app.AlwaysPull:   {},
 	app.Network:      {For: takeNetwork},
 	app.StopGrace:    {Argument: "stop_grace"},
@@ -168,23 +222,24 @@ var takes = map[app.Feature]app.Equal{
 	app.Unreachable:  differs("Swarm replaces a task as soon as its node is down."),
 	app.StopOrder:    differs("Swarm chooses the tasks that end when an app shrinks."),
 	app.Role:         differs("Swarm has no roles or reserved resources: tasks may run on every node."),
-	app.Dependencies: differs("Swarm starts services in any order. Use after for the order of deployments."),
-	app.Readiness: impossible("Swarm has one check, and a task gets traffic once it passes. Let the health " +
-		"check fail until the app is ready."),
-	app.ServicePort: differs("Swarm has no service ports. If clients use this one, give the port a route with listen."),
+	app.Dependencies: advised(differs("Swarm starts services in any order."), app.UseAfter),
+	app.Readiness: app.Work("Swarm has one check, and a task gets traffic once it passes.",
+		app.Advise("Let the health check fail until the app is ready, and remove the readiness check.")),
+	app.ServicePort: advised(differs("Swarm has no service ports."), app.KeepPort),
 	app.StopFirst: carried("An update replaces one task at a time, or update_parallelism.", "update_order",
 		func(app.Setting) any { return "stop-first" }),
 	app.StartFirst: {},
 	app.PerHost: {Fit: app.Differs, Says: "The limit also counts tasks of the old version, so an update stops " +
 		"each task before its successor starts.", Argument: "max_per_node"},
-	app.PerAttribute:   impossible("Swarm limits tasks only per node. spread comes closest."),
-	app.OnHost:         carried("A node must have this name.", "constraints", listOf("node.hostname==%[2]s")),
-	app.NotOnHost:      carried(app.ExcludesByName, "constraints", listOf("node.hostname!=%[2]s")),
-	app.AttributeIs:    carried(needsLabels, "constraints", listOf("node.labels.%s==%s")),
-	app.AttributeIsNot: carried(needsLabels, "constraints", listOf("node.labels.%s!=%s")),
-	app.HostPattern: impossible("Swarm's constraints have no patterns. Give the matching nodes one label, " +
-		"and require that in constraints."),
-	app.Together:    impossible("Swarm can't keep tasks together. Choose one value of the label in constraints."),
-	app.SpreadHosts: {},
-	app.Spread:      carried("Spreading is only a preference. "+needsLabels, "spread", listOf("node.labels.%[1]s")),
+	app.PerAttribute: app.Work("Swarm limits tasks only per node.",
+		app.Advise("Replace the constraint by one that only spreads the tasks.")),
+	app.OnHost: carried("A node must have this name.", "constraints", listOf("node.hostname==%[2]s")),
+	app.NotOnHost: advised(carried(app.ExcludesByName, "constraints", listOf("node.hostname!=%[2]s")),
+		app.CheckNodeName),
+	app.AttributeIs:    labelled(carried("", "constraints", listOf("node.labels.%s==%s"))),
+	app.AttributeIsNot: labelled(carried("", "constraints", listOf("node.labels.%s!=%s"))),
+	app.HostPattern:    app.Work("Swarm's constraints have no patterns.", app.LabelNodes),
+	app.Together:       app.Work("Swarm can't keep tasks together.", app.ChooseValue),
+	app.SpreadHosts:    {},
+	app.Spread:         labelled(carried("Spreading is only a preference.", "spread", listOf("node.labels.%[1]s"))),
 }

@@ -41,7 +41,7 @@ func (w *writer) fetch() {
 	if why := files.Problem(schemes...); why != "" {
 		w.errorf(w.b.Fetch.At, "Invalid URL", "%s", why)
 	} else if command == nil && !w.onBase() {
-		w.errorf(w.b.Fetch.At, "Files without a command", "%s", needsCommand)
+		w.errorf(w.b.Fetch.At, "Files without a command", "%s", needsCommand.Text())
 	}
 	set(w.out, container+"Command", append([]string{probeInside, "fetch", app.Sandbox, encoded(files)}, command...))
 	w.bind(probePath, probeInside)
@@ -72,9 +72,6 @@ func (w *writer) awaitFiles() {
 func onlyAwaitsFiles(spec object) bool {
 	return slices.Equal(as[[]string](get(spec, health+"Test")), fetchedTest)
 }
-
-const needsCommand = "To fetch files, a task on Swarm must replace the entrypoint of its image. Write command as a " +
-	"line, or set entrypoint in the swarm block to that of the image."
 
 // onBase reports whether a list in command begins with the program, as in an app that runs in a base image.
 func (w *writer) onBase() bool { return w.s.Command.Set && w.b.Directory.V == app.Sandbox }

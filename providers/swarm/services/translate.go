@@ -279,13 +279,15 @@ func (w *writer) health() {
 	}
 }
 
-var hostAndPort = regexp.MustCompile(`\$\{?HOST\}?"?[: ]"?\$\{?PORT`)
-
-// reachingTask corrects a check of $HOST:$PORT. Without a fixed port, that is the node with a port in the container.
+// reachingTask corrects a check that asks $HOST for a port of the container. HOST is the node, which has only the
+// fixed ports.
 func (w *writer) reachingTask(line string) string {
 	_, declared := w.s.Env.V.Values["HOST"]
 	picked := slices.ContainsFunc(w.ports, func(p relay.Port) bool { return p.PublishedPort == 0 })
-	if declared || !picked || !w.b.Variables.Or(true) || !hostAndPort.MatchString(line) {
+	inTask := func(port int) bool {
+		return app.OnlyInTask(port, w.s.Ports) || picked && slices.Contains(app.PortNumbers(w.s.Ports), port)
+	}
+	if declared || !w.b.Variables.Or(true) || !slices.ContainsFunc(app.PortsAtHost(line, w.s.Ports), inTask) {
 		return line
 	}
 	return "HOST=127.0.0.1; " + line
