@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
@@ -134,7 +135,7 @@ func (w workload) preview() kube.Preview {
 
 // Queries implements app.Workload.
 func (w workload) Queries() []plan.Query {
-	return slices.Concat(queries(w.lists(w.owned)...), w.counterparts(), []plan.Query{w.preview()})
+	return slices.Concat(queries(w.lists(w.owned)...), w.counterparts(), []plan.Query{w.preview(), w.firstHistory()})
 }
 
 // compare fills in what apps and jobs have in common. The view also has the main object if it isn't ours yet.
@@ -155,6 +156,9 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		s.Impossible = fmt.Sprintf("The app is a %s, and a change of its persistent volumes would make it a %s. "+
 			"Declare the new app in another block, with another name.", v.main["kind"], v.wantMain["kind"])
 	}
+	if why := foreignHistory(w.firstHistory().In(in.Facts)[w.historyRef()].Live); why != "" {
+		s.Impossible = diag.Capitalize(why) + ". Use another name or namespace."
+	}
 	var transitions kubernetes.Transitions
 	s.Consequences, transitions = w.pruning(v)
 	if !s.Exists && in.Owned == nil {
@@ -169,7 +173,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 			d.Live = v.live(want)
 		}
 		problem, notes := kubernetes.Refused(want.Ref(), d, in)
-		s.Impossible = cmp.Or(s.Impossible, problem)
+		s.Impossible = cmp.Or(s.Impossible, w.inTheWay(d), problem)
 		if s.Notes == nil || d.Refusal == "" { // the objects of a workload usually wait for the same change
 			s.Notes = append(s.Notes, notes...)
 		}

@@ -207,7 +207,9 @@ func (r *recorded) record(real plan.Reading) {
 		}
 		runs, _ := fact.(map[kube.Ref]kube.DryRun)
 		for ref, d := range runs {
-			if d.Merged == nil {
+			if d.Merged == nil && d.Refusal == "" { // only the live object was asked for
+				continue
+			} else if d.Merged == nil {
 				r.t.Errorf("%s: %s", ref, d.Refusal)
 			}
 			delete(d.Merged.Part("metadata"), "managedFields")
@@ -246,7 +248,7 @@ func (r *recorded) preview(q kube.Preview) map[kube.Ref]kube.DryRun {
 	}
 	for _, o := range q.Choose(f) {
 		d := kube.DryRun{Live: r.answers[o.Title()], Merged: r.answers[r.name+": "+o.Title()]}
-		if d.Merged == nil {
+		if d.Merged == nil && !q.OnlyLive {
 			r.t.Errorf("no dry run of %s is captured", o.Title())
 		}
 		runs[o.Ref()] = d

@@ -36,12 +36,49 @@ func (w workload) isPart(o object) bool {
 	return named && o.Annotation(partAnnotation) == w.kind && o.Label(kubernetes.OwnerLabel) != ""
 }
 
-// takeover returns the effect of applying over an object. One with the workload's labels comes from its export.
+// isExported reports whether an object has the workload's labels, as one from its export has.
+func (w workload) isExported(live object) bool {
+	return live.Label(kube.NameLabel) == w.name && live.Label(componentLabel) == w.kind
+}
+
+// takeover returns the effect of applying over an object.
 func (w workload) takeover(live object) []plan.Effect {
-	if live.Label(kube.NameLabel) == w.name && live.Label(componentLabel) == w.kind {
+	if w.isExported(live) {
 		return kubernetes.Takeover(live, "")
 	}
 	return kubernetes.Takeover(live, "somebody else has made it")
+}
+
+// inTheWay says why somebody else's object can't be taken over, "" if it can or if it is the workload's.
+func (w workload) inTheWay(d kube.DryRun) string {
+	if d.Immutable == nil || d.Live == nil || d.Live.Label(kubernetes.OwnerLabel) != "" || w.isExported(d.Live) {
+		return ""
+	}
+	return fmt.Sprintf("Somebody else has made %s, and Kubernetes can't change its %s. Use another name or namespace.",
+		d.Live.Title(), strings.Join(d.Immutable, ", "))
+}
+
+// firstHistory asks for the Secret with the versions of an app, but only before its first deployment.
+func (w workload) firstHistory() kube.Preview {
+	return kube.Preview{ID: "history of " + w.kind + " " + w.claim, Lists: w.lists(w.owned), OnlyLive: true,
+		Choose: func(f plan.Facts) []object {
+			deployed := slices.ContainsFunc(w.lists(w.owned), func(q kube.List) bool {
+				found, _ := q.In(f)
+				return len(found.ByLabel[w.name]) > 0
+			})
+			if deployed || w.kind != app.Apps {
+				return nil
+			}
+			return []object{w.historyRef().New()}
+		}}
+}
+
+// foreignHistory says why an app can't store its versions in a Secret, "" if it can.
+func foreignHistory(live object) string {
+	if live == nil || live.Label(kubernetes.HistoryLabel) != "" {
+		return ""
+	}
+	return "somebody else has made " + live.Title() + ", where the app stores its versions"
 }
 
 // lookup asks by name for the wanted objects that the lists of a change don't have.
@@ -80,8 +117,8 @@ func (w workload) guarded(shown []plan.Effect, deploy next) next {
 			}
 		}
 		found, _ := w.history().In(f)
-		if o := found.ByName[w.history().Name]; o != nil && o.Label(kubernetes.HistoryLabel) == "" {
-			return steps.Move{Fail: "somebody else has made " + o.Title() + ", where the app stores its versions"}
+		if why := foreignHistory(found.ByName[w.history().Name]); why != "" {
+			return steps.Move{Fail: why}
 		}
 		return deploy(f, t, v)
 	}

@@ -2,6 +2,7 @@ package workloads
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -41,6 +42,33 @@ func TestForeignService(t *testing.T) {
 		if c, _ := w.Removal(f); len(c.Effects) != 1 || c.Effects[0].Kind != want {
 			t.Errorf("the removal has the effects %v, want one that %s", c.Effects, want)
 		}
+	}
+}
+
+func TestPlanNamesWhoseObjectIsInTheWay(t *testing.T) {
+	w := workload{clusters: new(kubernetes.Clusters), kind: app.Apps, namespace: "shop", name: "web", owner: "us"}
+	main := w.ref(deployment).New()
+	main.Make("spec.template")
+	text, _ := json.Marshal(definition{Objects: []object{main, w.ref(service).New()}})
+	w.text = secret.New(string(text))
+	fixed := kube.DryRun{Live: w.ref(service).New(), Refusal: "is immutable", Immutable: []string{"spec"}}
+	history, ours := w.historyRef().New(), w.historyRef().New()
+	ours.Make("metadata.labels")[kubernetes.HistoryLabel] = "web"
+	for want, f := range map[string]plan.Facts{
+		"Somebody else has made the Service shop/web,": {
+			w.preview().Key(): map[kube.Ref]kube.DryRun{w.ref(service): fixed}},
+		"Somebody else has made the Secret shop/web.versions,": {
+			w.firstHistory().Key(): map[kube.Ref]kube.DryRun{w.historyRef(): {Live: history}}},
+		"": {w.firstHistory().Key(): map[kube.Ref]kube.DryRun{w.historyRef(): {Live: ours}}},
+	} {
+		if s, _ := w.compare(plan.Input{Facts: f}); !strings.HasPrefix(s.Impossible, want) ||
+			want == "" && s.Impossible != "" {
+			t.Errorf("the plan says %q, want %q", s.Impossible, want)
+		}
+	}
+	deployed := plan.Facts{w.owned(deployment).Key(): kube.Objects{ByLabel: map[string][]object{"web": {main}}}}
+	if len(w.firstHistory().Choose(plan.Facts{})) != 1 || w.firstHistory().Choose(deployed) != nil {
+		t.Error("only the plan of a new app may ask for its history")
 	}
 }
 

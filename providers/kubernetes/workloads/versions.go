@@ -59,6 +59,10 @@ type stored struct {
 
 func (w workload) history() kube.List { return kubernetes.History(w.namespace, w.name) }
 
+func (w workload) historyRef() kube.Ref {
+	return kube.Ref{Kind: secretKind, Namespace: w.namespace, Name: w.history().Name}
+}
+
 // ownsHistory reports whether the stored versions name this configuration. Those of early releases name none.
 func (w workload) ownsHistory(f plan.Facts) bool {
 	found, _ := w.history().In(f)
@@ -75,7 +79,7 @@ func (w workload) versions(f plan.Facts) (all []stored) {
 
 func (w workload) store(f plan.Facts, all []stored) *steps.Ask {
 	found, _ := w.history().In(f)
-	o := kube.Ref{Kind: secretKind, Namespace: w.namespace, Name: w.history().Name}.New()
+	o := w.historyRef().New()
 	text, _ := json.Marshal(all) // it has only texts
 	o["data"], o.Make("metadata.labels")[kubernetes.HistoryLabel] = object{historyKey: text}, w.name
 	o.Make("metadata.annotations")[kubernetes.HistoryOwner] = w.owner
