@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -188,12 +189,19 @@ var contentsAreUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss
 	When: "The login can't list a kind that goes with a deleted Namespace or definition, or the claims that a " +
 		"deleted object may own."}
 
+// storesNothing matches the kinds of the APIs for metrics, which compute their answers. Their servers are pods, and
+// often down.
+var storesNothing = regexp.MustCompile(`^((custom|external)\.)?metrics\.k8s\.io/`)
+
 // unknown stands for the objects that couldn't be listed. A login for one namespace can't list all kinds, so of the
 // dependents only claims count.
 func (d deletion) unknown(s surroundings) []plan.Effect {
 	var kinds []string
 	why := ""
 	for _, kind := range slices.Sorted(maps.Keys(s.Unread)) {
+		if storesNothing.MatchString(kind) {
+			continue
+		}
 		if d.contains(kind) || kind == "/" || kind == claimKind && d.mayOwnClaims() {
 			kinds = append(kinds, cmp.Or(strings.Trim(kind, "/"), "any kind"))
 			why = cmp.Or(why, s.Unread[kind])

@@ -66,6 +66,8 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 			want: "deletes the claim data-db-0 (in-use), deletes the Store orders (in-use)"},
 		"an unreadable namespace": {live: namespace, unread: map[string]string{"/Secret": "forbidden"},
 			want: "deletes unknown objects of the Namespace shop (data-loss)"},
+		"a namespace while metrics are down": {live: namespace,
+			unread: map[string]string{"metrics.k8s.io/": "503", "custom.metrics.k8s.io/": "503"}},
 		"a definition": {around: objects{store, claim, owned},
 			live: stored(t, definitionKind, "a", "",
 				"group: example.com, names: {kind: Store}, versions: [{served: true}]"),
