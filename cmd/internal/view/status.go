@@ -149,11 +149,16 @@ func (s *Stream) overview(list []plan.Report) string {
 	return b.String()
 }
 
-// tally says how many things are well, and how many are on hosts that can't be read.
+// leadsNowhere reports whether a fact is the empty target of an address. Nobody has to act, but it doesn't work.
+func leadsNowhere(f plan.ReportField) bool { return f.Name == "target" && f.Value == "" }
+
+// tally says how many things are well, how many are on hosts that can't be read, and how many lead to nothing.
 func tally(list []plan.Report) string {
-	well, unknown := 0, 0
+	well, unknown, nowhere := 0, 0, 0
 	for _, r := range list {
-		if r.Well() {
+		if slices.ContainsFunc(r.Facts, leadsNowhere) {
+			nowhere++
+		} else if r.Well() {
 			well++
 		}
 		if r.Unknown && r.Kind != "host" {
@@ -163,6 +168,9 @@ func tally(list []plan.Report) string {
 	text := fmt.Sprintf("%d of %d well", well, len(list))
 	if unknown > 0 {
 		text += fmt.Sprintf(", %d unknown", unknown)
+	}
+	if nowhere > 0 {
+		text += fmt.Sprintf(", %d to nothing", nowhere)
 	}
 	return text
 }
