@@ -89,6 +89,8 @@ type Feed struct {
 	Writes bool
 	// ServicePorts says that it chooses a service port for each port that has none.
 	ServicePorts bool
+	// HostNames has the IP addresses of its declared hosts, by their names in DNS without the domain.
+	HostNames map[string][]string
 	// Resources and Groups are added to the proxy's block, and come before its routes.
 	Resources []*plan.Resource
 	Groups    []*plan.Group

@@ -1,6 +1,9 @@
 package mesos
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // DeclaredAgents is what the masters don't know about agents: how many there should be, and which
 // images any of them can run.
@@ -17,6 +20,22 @@ func (h *Handle) DeclaredAgents() (out DeclaredAgents) {
 		out.Count += len(g.Nodes)
 		out.Docker = out.Docker || strings.Contains(g.Flags["containerizers"].Value, "docker")
 		out.Images = out.Images || g.Flags["image_providers"].Value != ""
+	}
+	return out
+}
+
+// HostNames returns the addresses of the masters and the agents, by their names in Mesos-DNS without the domain.
+func (h *Handle) HostNames() map[string][]string {
+	out := map[string][]string{}
+	for i, n := range h.cluster.Masters.Nodes {
+		ip, _ := n.Reached(h.cluster.Masters.Flags)
+		out["master"], out[fmt.Sprint("master", i)] = append(out["master"], ip), []string{ip}
+	}
+	for _, g := range h.cluster.Groups {
+		for _, n := range g.Nodes {
+			ip, _ := n.Reached(g.Flags)
+			out["slave"] = append(out["slave"], ip)
+		}
 	}
 	return out
 }

@@ -104,6 +104,7 @@ func (p *proxy) newDirectory(all []app.Callee, declared []app.Routed) *directory
 	for _, name := range slices.Sorted(maps.Keys(vips)) {
 		d.addVIP(p.dns.OfVIP(name), vips[name])
 	}
+	d.addHosts()
 	maps.Copy(d.names, p.dns.records)
 	list := providers.Map(slices.Sorted(maps.Keys(d.names)), func(name string) table.Name { return d.names[name] })
 	for i := range p.dns.tables {
@@ -111,6 +112,17 @@ func (p *proxy) newDirectory(all []app.Callee, declared []app.Routed) *directory
 		p.dns.tables[i].Spec = names{proxy: p, list: list, file: namesFile(namesPath, list)}
 	}
 	return d
+}
+
+// addHosts names the declared masters and agents, unless a fallback knows all of them.
+func (d *directory) addHosts() {
+	if len(d.dns.Fallback) > 0 {
+		return
+	}
+	for label, addresses := range d.proxy.hostNames {
+		name := label + "." + d.dns.Domain
+		d.names[name] = table.Name{Name: name, Addresses: providers.Filter(addresses, isOneAddress)}
+	}
 }
 
 // follows reports whether the proxy follows the platforms of an app. It must follow both sides of a move, or none.

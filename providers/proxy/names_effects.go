@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -62,6 +63,8 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 		declared = slices.Collect(maps.Values(d.names))
 	}
 	before, after := byName(present), byName(planned(f, namesPath, present, declared))
+	maps.DeleteFunc(before, func(name string, _ table.Name) bool { return ofHosts(f.before.settings.DNS, name) })
+	maps.DeleteFunc(after, func(name string, _ table.Name) bool { return ofHosts(f.after.settings.DNS, name) })
 	out = f.closingNames(before, after)
 	implied := f.after.impliedNames()
 	for _, name := range slices.Sorted(maps.Keys(after)) {
@@ -80,6 +83,13 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 		out = append(out, e)
 	}
 	return out
+}
+
+var hostsLabel = regexp.MustCompile(`^(master\d*|slave)$`)
+
+// ofHosts reports whether a name is that of masters or agents. Like leader.mesos, it comes and goes with them.
+func ofHosts(d *table.DNS, name string) bool {
+	return d != nil && hostsLabel.MatchString(strings.TrimSuffix(name, "."+d.Domain))
 }
 
 var vipRerouted = plan.Rule{Kind: plan.Closes,

@@ -96,6 +96,8 @@ type proxy struct {
 	needs       []string // keys of the platforms' resources
 	writable    []string // platforms whose own login can change apps
 	numbering   []string // platforms that choose service ports
+	// hostNames are those of all app.Feed.
+	hostNames map[string][]string
 	// dns and directory are nil without a dns block.
 	dns       *nameServer
 	directory *directory
@@ -142,7 +144,7 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 	if len(p.platforms) == 0 || len(b.Platforms.V.Paths) > 0 {
 		return all, diag.Errorf(b.Platforms.At, "No platform", "platforms needs references, such as [marathon.main].")
 	}
-	p.followed = map[string]app.AppPlatform{}
+	p.followed, p.hostNames = map[string]app.AppPlatform{}, map[string][]string{}
 	for _, id := range p.platforms {
 		var platform app.AppPlatform
 		for _, k := range kinds {
@@ -157,6 +159,9 @@ func (p *proxy) follow(in *providers.Instance, b *Block, kinds []app.Kind) (all 
 		p.followed[id] = platform
 		f, more := platform.Feed(in)
 		all.Resources, all.Groups = append(all.Resources, f.Resources...), append(all.Groups, f.Groups...)
+		for name, addresses := range f.HostNames {
+			p.hostNames[name] = providers.SortedSet(slices.Concat(p.hostNames[name], addresses))
+		}
 		a := accessTo(id, f)
 		if f.Writes {
 			p.writable = append(p.writable, id)

@@ -144,7 +144,11 @@ func (p Platform) Feed(in *providers.Instance) (f app.Feed, ds diag.List) {
 		ds = diag.Warnf(in.Range, "Tasks stop without being drained", "%s announces the end of a task only after it "+
 			"has ended, so requests may be cut off. Add task_killing to its flag enable_features.", p.Name)
 	}
-	return app.Feed{Kind: feed.Marathon, API: p.API, Writes: true, ServicePorts: true}, ds
+	f = app.Feed{Kind: feed.Marathon, API: p.API, Writes: true, ServicePorts: true}
+	if p.Mesos != nil {
+		f.HostNames = p.Mesos.HostNames()
+	}
+	return f, ds
 }
 
 // role returns the role of apps that don't set one.
