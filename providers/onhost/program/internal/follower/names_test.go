@@ -110,6 +110,10 @@ func TestFormsOfNames(t *testing.T) {
 		"SRV _db-shop._udp.marathon.mesos":        "NOERROR",
 		"SRV _none._tcp.marathon.mesos":           "NOERROR",
 		"A none.marathon.mesos":                   "NXDOMAIN",
+		"SOA mesos":                               "ns1.mesos. root.mesos. 1 0 0 0 1",
+		"NS mesos":                                "ns1.mesos.",
+		"A mesos":                                 "NOERROR",
+		"A ns1.mesos":                             strings.Split(r.settings.DNS.Servers[0], ":")[0],
 		"A example.test":                          "REFUSED",
 		"AXFR mesos":                              "REFUSED",
 	} {

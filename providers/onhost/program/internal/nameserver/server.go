@@ -126,6 +126,10 @@ func (s *Server) reply(q *dns.Msg, client netip.Addr, transport string) *dns.Msg
 		reply.Answer = s.addresses(q.Question[0], address)
 		return s.completed(reply, name)
 	}
+	if records, is := s.ofZone(q.Question[0], name); is {
+		reply.Answer = records
+		return s.completed(reply, name)
+	}
 	asked := s.settings.Parse(name)
 	entry, known := zone.Entries[asked.Name]
 	switch {
@@ -137,7 +141,7 @@ func (s *Server) reply(q *dns.Msg, client netip.Addr, transport string) *dns.Msg
 		return s.forward(q, s.settings.Fallback, transport)
 	case zone.Partial:
 		return new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)
-	case name != s.settings.ZoneOf(name):
+	default:
 		s.log.Add(name, "", client, time.Now())
 		if q.Question[0].Qtype != dns.TypeSRV { // as in Mesos-DNS
 			reply.Rcode = dns.RcodeNameError
@@ -154,9 +158,7 @@ func isLookup(q *dns.Msg) bool {
 // completed lets caches keep an empty answer for only a second (RFC 2308), so that a task that starts is found soon.
 func (s *Server) completed(reply *dns.Msg, name string) *dns.Msg {
 	if len(reply.Answer) == 0 {
-		zone := s.settings.ZoneOf(name) + "."
-		header := dns.RR_Header{Name: zone, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 1}
-		reply.Ns = []dns.RR{&dns.SOA{Hdr: header, Ns: "ns1." + zone, Mbox: "root." + zone, Serial: 1, Minttl: 1}}
+		reply.Ns = []dns.RR{startOf(s.settings.ZoneOf(name))}
 	}
 	return reply
 }

@@ -89,6 +89,33 @@ func (s *Server) header(name string, kind uint16) dns.RR_Header {
 	return dns.RR_Header{Name: name, Rrtype: kind, Class: dns.ClassINET, Ttl: uint32(s.settings.TTL)}
 }
 
+// serverLabel begins the name of a zone's servers, as in Mesos-DNS.
+const serverLabel = "ns1."
+
+func startOf(zone string) dns.RR {
+	header := dns.RR_Header{Name: zone + ".", Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 1}
+	return &dns.SOA{Hdr: header, Ns: serverLabel + zone + ".", Mbox: "root." + zone + ".", Serial: 1, Minttl: 1}
+}
+
+// ofZone answers for the name of a zone, and for that of its servers unless a record has it.
+func (s *Server) ofZone(q dns.Question, name string) (records []dns.RR, is bool) {
+	zone := s.settings.ZoneOf(name)
+	_, declared := s.zone.Load().Entries[name]
+	switch {
+	case name == zone && q.Qtype == dns.TypeSOA:
+		return []dns.RR{startOf(zone)}, true
+	case name == zone && q.Qtype == dns.TypeNS:
+		return []dns.RR{&dns.NS{Hdr: s.header(q.Name, dns.TypeNS), Ns: serverLabel + zone + "."}}, true
+	case name == serverLabel+zone && !declared:
+		for _, server := range s.settings.Servers {
+			at, _ := netip.ParseAddrPort(server) // the block has checked it
+			records = append(records, s.addresses(q, at.Addr())...)
+		}
+		return records, true
+	}
+	return nil, name == zone && !declared
+}
+
 // taskName is the target of an SRV record. It contains the address, so every host of the proxy can resolve it, also
 // after its task has left the record.
 func (s *Server) taskName(a netip.Addr) string {
