@@ -60,7 +60,7 @@ func (d *Describer) Sandbox(list string, r Runtime) {
 		}
 		d.Add(list, app.Fetch, starts, files)
 	}
-	setsDirectory := func(n providers.NestedBlock) bool { return app.Sets(n.Body, "directory") }
+	setsDirectory := func(n providers.NestedBlock) bool { return app.Sets(n.Body, "workdir") }
 	if r != InMesos || slices.ContainsFunc(d.In.Body.Blocks, setsDirectory) {
 		return
 	}
