@@ -56,7 +56,7 @@ func (c *checker) take(st *Step) {
 	}
 }
 
-// take reads another stage, and adds the files that the step selects there as one layer.
+// take reads another stage, and adds the files that the step selects there, a layer for each origin.
 func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	if g.Open == nil {
 		return errors.New("only a builder can read the stage of a take step")
@@ -73,8 +73,7 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 		return err
 	}
 	target := take.Target{User: cmp.Or(r.Config.User, config.User)}
-	empty := b.state.Output() == nil
-	if !empty {
+	if b.state.Output() != nil {
 		if target.Files, err = g.Open(b.state, b.platform); err != nil {
 			return err
 		}
@@ -92,19 +91,27 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	config.Env = withDirs(config.Env, "PATH", layer.Path)
 	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)
 
-	// The files are collected apart from the stage, so that removing a part of a copied directory
-	// can't remove a file of the stage.
-	opts := g.options(st.At, name)
-	files, size := llb.Scratch().Platform(b.platform), g.actionsPerStep(len(layer.Actions))
-	for part := range slices.Chunk(layer.Actions, size) {
-		files = files.File(fileActions(from.state, part), opts...)
-	}
-	if empty && size >= len(layer.Actions) {
-		b.state = files
-	} else {
-		b.state = b.state.File(llb.Copy(files, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true}), opts...)
+	b.config.History = b.config.History[:len(b.config.History)-1] // each layer gets a line
+	for _, part := range layer.Parts {
+		origin := " (" + part.Origin + ")"
+		b.history(st.Describe()+origin, false)
+		g.addPart(b, from.state, part, g.options(st.At, name+origin))
 	}
 	return nil
+}
+
+// addPart adds files of another stage as one layer. They are collected apart from the stage, so that
+// removing a part of a copied directory can't remove a file of the stage.
+func (g *Graph) addPart(b *built, from llb.State, part take.Part, opts []llb.ConstraintsOpt) {
+	files := llb.Scratch().Platform(b.platform)
+	for actions := range slices.Chunk(part.Actions, g.actionsPerStep(len(part.Actions))) {
+		files = files.File(fileActions(from, actions), opts...)
+	}
+	all := &llb.CopyInfo{CopyDirContentsOnly: true}
+	if !part.KeepsTimes {
+		all.CreatedTime = &fileTime
+	}
+	b.state = b.state.File(llb.Copy(files, "/", "/", all), opts...)
 }
 
 // actionsPerStep divides file actions among steps. Each step is a layer on the builder, and Docker

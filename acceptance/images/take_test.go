@@ -56,6 +56,24 @@ func wantOutput(t *testing.T, layout, pattern string, args ...string) {
 	}
 }
 
+// TestTakeCachedLibrary: the image gets the library that ldconfig listed first, not the distribution's.
+func TestTakeCachedLibrary(t *testing.T) {
+	needBuildKit(t)
+	d, layout := imageWith(t, `
+  stage "build" {
+    from = "BASES/debian:12"
+    run { command = "mkdir /usr/local/lib64; cp /lib/*/libtinfo.so.6 /usr/local/lib64; ldconfig /usr/local/lib64" }
+  }
+  from = "scratch"
+  take {
+    from     = "build"
+    programs = ["bash"]
+  }
+  allow = ["untested"]`)
+	must(t, d, 0, "image", "build")
+	wantOutput(t, layout, "/usr/local/lib64/libtinfo", "bash", "-c", `mapfile </proc/$$/maps; echo "${MAPFILE[@]}"`)
+}
+
 // TestTake takes from an image without a stage, in two steps, and uses every extra.
 func TestTake(t *testing.T) {
 	needBuildKit(t)

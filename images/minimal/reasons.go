@@ -2,12 +2,29 @@ package minimal
 
 import (
 	"archive/tar"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"path"
+	"strconv"
+	"strings"
 )
 
 // ReasonsDir has one file for each take step of an image, with its Reasons as JSON.
 const ReasonsDir = "/.clusterform/taken"
+
+// ReasonsFile is the path of the reasons of a step that makes this many layers. It is in the last one.
+func ReasonsFile(text []byte, layers int) string {
+	sum := sha256.Sum256(text)
+	return fmt.Sprintf("%s/%x-%d.json", ReasonsDir, sum[:6], layers)
+}
+
+// layersOf returns the number of layers in the name of such a file; without a number, it is one.
+func layersOf(name string) int {
+	_, count, _ := strings.Cut(strings.TrimSuffix(name, ".json"), "-")
+	n, _ := strconv.Atoi(count)
+	return max(n, 1)
+}
 
 // Reasons say why a step took files, by path. A path without an entry has the reason of the
 // closest directory above it.
@@ -41,7 +58,9 @@ func (t *tree) files() []File {
 			var r Reasons
 			if n.content != nil && json.Unmarshal(n.content.text, &r) == nil && r != nil {
 				r[n.path()] = "the reasons in this list"
-				byLayer[n.layer] = r
+				for below := range min(layersOf(n.name), n.layer) {
+					byLayer[n.layer-below] = r
+				}
 			}
 		}
 	}

@@ -76,6 +76,16 @@ func TestFilesHaveReasons(t *testing.T) {
 	}
 }
 
+func TestReasonsCoverTheLayersOfTheirStep(t *testing.T) {
+	const text = `{"/srv": "path /srv"}`
+	img := image(t, v1.Config{}, []f{{name: "/srv/before", text: "a"}}, []f{{name: "/srv/lib", text: "a"}},
+		[]f{{name: ReasonsFile([]byte(text), 2), text: text}})
+	files := check(t, img, Options{Files: true}).Files
+	if before, lib := files[1], files[2]; before.Why != "step 1" || lib.Why != "path /srv" {
+		t.Error(files)
+	}
+}
+
 // libltdl opens plugins, such as ImageMagick's coders, through these files.
 func TestLibtoolArchivesAreNeeded(t *testing.T) {
 	img := image(t, v1.Config{}, []f{{name: "usr/lib/coders/png.la", text: "dlname='png.so'"}})

@@ -20,7 +20,7 @@ func (s *selection) listLibraries(p pending) {
 	}
 	c := p.cause.because(data, "lists libraries for ctypes.util.find_library of Python")
 	if s.add(lister, c) != nil {
-		s.add(loaderCache, c)
+		s.add(loaderCache, c.of(dependencies)) // each installed library changes it
 	}
 }
 
@@ -70,6 +70,7 @@ const (
 	// Sizes, and offsets in the header and in an entry.
 	cacheHeader, cacheEntry           = 48, 24
 	cacheCount, cacheFlags, cacheFile = 20, 28, 8
+	cacheName, cacheHardware          = 4, 16
 	cacheBigEndian                    = 3
 )
 
@@ -87,6 +88,19 @@ func readCacheTable(text string) (cacheTable, bool) {
 }
 
 func (t cacheTable) number(at int) int64 { return int64(t.order.Uint32([]byte(t.text[at : at+4]))) }
+
+// files returns the listed files by the names of their libraries, in the loader's order. It skips the
+// variants for certain processors: the image may run on any.
+func (t cacheTable) files() map[string][]string {
+	out, pointed := map[string][]string{}, []byte(t.text[t.header:])
+	for at := t.header + cacheHeader; at < t.strings; at += cacheEntry {
+		if t.number(at+cacheHardware)|t.number(at+cacheHardware+4) == 0 {
+			name := cString(pointed, t.number(at+cacheName))
+			out[name] = append(out[name], cString(pointed, t.number(at+cacheFile)))
+		}
+	}
+	return out
+}
 
 // only returns the cache with the entries of some files. The strings keep their places.
 func (t cacheTable) only(keep func(file string) bool) string {

@@ -13,6 +13,8 @@ func cacheOf(files ...string) string {
 	binary.LittleEndian.PutUint32(head[cacheCount:], uint32(len(files)))
 	for i, file := range files {
 		binary.LittleEndian.PutUint32(head[cacheHeader+i*cacheEntry+cacheFile:], uint32(len(head)+len(names)))
+		name := len(head) + len(names) + strings.LastIndex(file, "/") + 1
+		binary.LittleEndian.PutUint32(head[cacheHeader+i*cacheEntry+cacheName:], uint32(name))
 		names += file + "\x00"
 	}
 	return string(head) + names
@@ -61,5 +63,30 @@ func TestFindLibrary(t *testing.T) {
 	}
 	for size := range len(from[loaderCache]) - 1 {
 		step(from.plus(memory{loaderCache: from[loaderCache][:size+1]}), memory{}, takePython)
+	}
+}
+
+func TestLibrariesAreFoundAsTheLoaderDoes(t *testing.T) {
+	const built = "/usr/local/lib64/libz.so.1"
+	for name, c := range map[string]struct {
+		stage memory
+		want  string
+	}{
+		"only the cache knows the directory": {memory{"/usr/bin/app": program("liba.so"), "/opt/x/liba.so": library(""),
+			loaderCache: cacheOf("/opt/x/liba.so")}, "/opt/x/liba.so " + loaderCache},
+		"the distribution has the same name": {memory{"/usr/bin/app": program("libz.so.1"), built: library(""),
+			loaderCache: cacheOf(built, lib+"libz.so.1")}, built + " " + loaderCache},
+		"Debian's loader doesn't search lib64": {memory{"/usr/bin/app": program("liba.so"),
+			"/usr/lib64/liba.so": library(""), loaderCache: cacheOf("/usr/lib64/liba.so")}, "/usr/lib64/liba.so " + loaderCache},
+		"a listed file is gone": {memory{"/usr/bin/app": program("libz.so.1"), loaderCache: cacheOf(built)},
+			lib + "libz.so.1 " + lib + "libz.so.1.2"},
+		"$LIB": {memory{"/usr/bin/app": so{interp: ld, needs: "liba.so libc.so.6", runpath: "/opt/$LIB"}.file(),
+			"/opt/lib/x86_64-linux-gnu/liba.so": library("")}, "/opt/lib/x86_64-linux-gnu/liba.so"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			from := debian.plus(c.stage)
+			got, _ := made(t, from, mustSelect(t, Request{Programs: list("app")}, stage(from), Target{}))
+			wantFiles(t, got, "/usr/bin/app "+c.want+glibc)
+		})
 	}
 }

@@ -1,28 +1,34 @@
 package take
 
 import (
-	"crypto/sha256"
-	"encoding/json"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // Layer is the result of a step.
 type Layer struct {
-	// Actions make its files, beginning with an empty file system.
-	Actions []Action
+	// Parts are its files by origin, from the bottom. Each becomes a layer of the image.
+	Parts []Part
 	// Path and LibraryPath are directories that the target needs in PATH and LD_LIBRARY_PATH.
 	Path, LibraryPath []string
 	// User is for an image that has none; "" leaves it.
 	User     string
 	Warnings diag.List
+}
+
+// Part is the files of one origin.
+type Part struct {
+	Origin string // such as "runtime"
+	// Actions make its files, beginning with an empty file system.
+	Actions []Action
+	// KeepsTimes is set for files of the app, from whose times web servers derive ETags. All other
+	// parts get one fixed time, so that equal files give equal digests.
+	KeepsTimes bool
 }
 
 // Kind says what an action does.
@@ -113,58 +119,6 @@ func (s *selection) conflict(n, there *node) {
 		"step that creates it, or begin both stages with the same image.", n.path, kind(n), s.stage.Name, kind(there))
 }
 
-// finish turns the selection into actions.
-func (s *selection) finish() {
-	needed := map[*node]bool{}
-	for n := range s.taken {
-		for ; n != nil; n = n.parent {
-			needed[n] = true
-		}
-	}
-	for _, n := range s.root.children() {
-		s.emit(n, needed, false)
-	}
-	if s.tmp && s.target.find("/tmp") == nil {
-		s.layer.Actions = append(s.layer.Actions, Action{Kind: MakeTemp, Path: "/tmp"})
-	}
-	reasons := minimal.Reasons{}
-	for _, n := range s.sorted() { // directories come before their content
-		if why := s.taken[n].why; reasons.Of(n.path) != why {
-			reasons[n.path] = why
-		}
-	}
-	for _, file := range slices.Sorted(maps.Keys(s.written)) {
-		reasons[file] = s.written[file].why
-		s.layer.Actions = append(s.layer.Actions, Action{Kind: Write, Path: file, Content: []byte(s.written[file].content)})
-	}
-	text, _ := json.Marshal(reasons) // strings always can be
-	sum := sha256.Sum256(text)
-	file := fmt.Sprintf("%s/%x.json", minimal.ReasonsDir, sum[:6])
-	s.layer.Actions = append(s.layer.Actions, Action{Kind: Write, Path: file, Content: text})
-}
-
-// emit adds the actions for a node and everything below it. present says that a directory above it
-// was copied.
-func (s *selection) emit(n *node, needed map[*node]bool, present bool) {
-	act := func(a Action) { s.layer.Actions = append(s.layer.Actions, a) }
-	switch {
-	case !needed[n]:
-		if present {
-			act(Action{Kind: Remove, Path: n.path})
-		}
-		return
-	case present:
-	case s.walked[n] || s.complete(n, needed):
-		act(Action{Kind: Copy, Path: n.path})
-		present = true
-	default:
-		act(Action{Kind: MakeDir, Path: n.path, Mode: chmodBits(n.Mode), UID: n.UID, GID: n.GID})
-	}
-	for _, child := range n.children() {
-		s.emit(child, needed, present)
-	}
-}
-
 // chmodBits returns the mode of a directory as a number for chmod.
 func chmodBits(mode fs.FileMode) fs.FileMode {
 	bits := mode.Perm()
@@ -175,9 +129,4 @@ func chmodBits(mode fs.FileMode) fs.FileMode {
 		bits |= 0o1000
 	}
 	return bits
-}
-
-// complete reports whether a node is needed with everything below it.
-func (s *selection) complete(n *node, needed map[*node]bool) bool {
-	return needed[n] && !slices.ContainsFunc(n.children(), func(child *node) bool { return !s.complete(child, needed) })
 }

@@ -17,8 +17,7 @@ type pending struct {
 
 // libraries is what a selection remembers about loaders.
 type libraries struct {
-	configured []string // the directories of /etc/ld.so.conf
-	read       bool     // configured is known
+	cached map[string][]string // the files in the loader's cache by name; nil until it is read
 	// provided are the names of all taken objects. A plugin may rely on its program to have loaded one,
 	// as Java's libraries do with libjvm.so.
 	provided map[string]bool
@@ -55,6 +54,7 @@ func (s *selection) link() {
 	for len(s.queue) > 0 {
 		next := s.queue[0]
 		s.queue = s.queue[1:]
+		next.cause.origin = needsOrigin(next)
 		// A library that was loaded for a program is complete: the program's search path counts.
 		if !loaded[next.node] {
 			gaps = append(gaps, s.load(next, loaded)...)
@@ -100,6 +100,10 @@ func (s *selection) load(p pending, loaded map[*node]bool) (gaps []gap) {
 				continue
 			}
 			have[name] = true
+			c := c
+			if name == "libc.so.6" {
+				c.origin = cLibrary
+			}
 			file := s.search(name, d, musl, c)
 			if file == "" {
 				gaps = append(gaps, gap{name, d.node, p.cause, root.interp == ""})
@@ -115,7 +119,7 @@ func (s *selection) load(p pending, loaded map[*node]bool) (gaps []gap) {
 func (s *selection) loader(p pending) {
 	interp := p.node.object().interp
 	if s.find(interp) != nil {
-		s.add(interp, p.cause.because(linked, "loader of %s", p.node.path))
+		s.add(interp, p.cause.because(linked, "loader of %s", p.node.path).of(cLibrary))
 	} else if !p.cause.optional {
 		s.errorf(p.cause.at, "Missing loader", "%s needs the loader %s, which isn't in %s: it was linked for another C library "+
 			"or architecture. Install that C library there (such as musl or libc6:arm64), or link the program statically. "+
@@ -160,17 +164,52 @@ func (d dependent) passedOn(musl bool) []string {
 	return d.inherited
 }
 
-// glibcDirs are searched without any setting, by Debian's build of glibc or by that of others.
-var glibcDirs = []string{"/lib/*-linux-gnu*", "/usr/lib/*-linux-gnu*", "/lib64", "/usr/lib64", "/lib", "/usr/lib"}
+// These directories are searched without any setting, by Debian's build of glibc or by that of others.
+// "ld.so --help" lists them.
+var (
+	debianDirs = []string{"/lib/*-linux-gnu*", "/usr/lib/*-linux-gnu*", "/lib", "/usr/lib"}
+	otherDirs  = []string{"/lib64", "/usr/lib64", "/lib", "/usr/lib"}
+)
+
+// standardDirs returns the directories that the stage's glibc searches after its cache.
+func (s *selection) standardDirs() (dirs []string) {
+	patterns := otherDirs
+	if len(s.glob("/{,usr/}lib/*-linux-gnu*/libc.so.6")) > 0 {
+		patterns = debianDirs
+	}
+	for _, pattern := range patterns {
+		dirs = append(dirs, s.glob(pattern)...)
+	}
+	return dirs
+}
+
+// expandLib replaces $LIB in a directory. glibc is built with its value: the directory of the C library,
+// such as lib64 or lib/x86_64-linux-gnu.
+func (s *selection) expandLib(dir string, o *object) string {
+	for _, standard := range s.standardDirs() {
+		libc := s.find(standard + "/libc.so.6")
+		if libc != nil && libc.object() != nil && libc.object().machine == o.machine {
+			lib := strings.TrimPrefix(withoutUsr(standard), "/")
+			return strings.NewReplacer("$LIB", lib, "${LIB}", lib).Replace(dir)
+		}
+	}
+	return dir
+}
 
 // search returns the path by which the loader opens a library, "" if it finds none. It also takes
 // the settings that the loader needs for that.
 func (s *selection) search(name string, d dependent, musl bool, c cause) string {
 	o := d.node.object()
+	fits := func(file string) bool {
+		n := s.find(file)
+		return n != nil && n.object() != nil && n.object().machine == o.machine && n.object().class == o.class
+	}
 	in := func(dirs []string) string {
 		for _, dir := range dirs {
-			n := s.find(dir + "/" + name)
-			if n != nil && n.object() != nil && n.object().machine == o.machine && n.object().class == o.class {
+			if !musl && strings.Contains(dir, "$") {
+				dir = s.expandLib(dir, o)
+			}
+			if fits(dir + "/" + name) {
 				return dir + "/" + name
 			}
 		}
@@ -199,7 +238,7 @@ func (s *selection) search(name string, d dependent, musl bool, c cause) string 
 	if file := in(late); file != "" {
 		return file
 	}
-	settings := c.because(linked, "tells the loader where %s is", name)
+	settings := c.because(linked, "tells the loader where %s is", name).of(dependencies)
 	if musl {
 		for _, list := range s.glob("/etc/ld-musl-*.path") {
 			if file := in(dirList(s.text(list))); file != "" {
@@ -209,51 +248,32 @@ func (s *selection) search(name string, d dependent, musl bool, c cause) string 
 		}
 		return in([]string{"/lib", "/usr/local/lib", "/usr/lib"})
 	}
-	standard := ""
-	for _, pattern := range glibcDirs {
-		if standard == "" {
-			standard = in(s.glob(pattern))
+	standard := in(s.standardDirs())
+	// The loader doesn't read ld.so.conf, but only the cache, which ldconfig may have made of other directories.
+	for _, file := range s.cachedLibraries()[name] {
+		if !fits(file) {
+			continue
 		}
+		if s.find(file) == s.find(standard) {
+			break
+		}
+		s.add(loaderCache, settings)
+		return file
 	}
-	// The loader reads only the cache that ldconfig makes of these directories.
-	file := in(s.configuredDirs())
-	if file == "" || s.find(file) == s.find(standard) || !strings.Contains(s.text(loaderCache), file+"\x00") {
-		return standard
-	}
-	s.add(loaderCache, settings)
-	return file
+	// Only a variable of the image leads Debian's loader to the directories of others.
+	return cmp.Or(standard, in(otherDirs))
 }
 
 const loaderCache = "/etc/ld.so.cache"
 
-func (s *selection) configuredDirs() []string {
-	if !s.libraries.read {
-		s.libraries.read = true
-		s.readLoaderConf("/etc/ld.so.conf", map[string]bool{})
-	}
-	return s.libraries.configured
-}
-
-func (s *selection) readLoaderConf(file string, seen map[string]bool) {
-	if seen[file] {
-		return
-	}
-	seen[file] = true
-	for line := range strings.Lines(s.text(file)) {
-		line, _, _ = strings.Cut(line, "#")
-		switch words := strings.Fields(line); {
-		case len(words) == 2 && words[0] == "include":
-			pattern := words[1]
-			if !path.IsAbs(pattern) {
-				pattern = path.Join(path.Dir(file), pattern)
-			}
-			for _, included := range s.glob(pattern) {
-				s.readLoaderConf(included, seen)
-			}
-		case len(words) == 1:
-			s.libraries.configured = append(s.libraries.configured, path.Clean(words[0]))
+func (s *selection) cachedLibraries() map[string][]string {
+	if s.libraries.cached == nil {
+		s.libraries.cached = map[string][]string{}
+		if table, ok := readCacheTable(s.text(loaderCache)); ok {
+			s.libraries.cached = table.files()
 		}
 	}
+	return s.libraries.cached
 }
 
 // functions are those of the C library that open a library or a file of their own (see their pages
@@ -279,6 +299,7 @@ func (s *selection) onDemand(p pending) {
 	}
 	if o.soname == "libc.so.6" {
 		const settings = "/etc/nsswitch.conf"
+		p.cause.origin = cLibrary
 		s.add(settings, p.cause.because(data, "tells glibc how to look up hosts and users"))
 		for _, service := range nameServices(s.text(settings)) {
 			library("libnss_"+service+".so.2", p.cause.because(linked, "name service %s of glibc", service))

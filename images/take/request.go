@@ -17,7 +17,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
-// Version changes whenever the same request selects other files, so that images are rebuilt.
+// Version is part of the input of every image with a take step. Changing it rebuilds them all and
+// redeploys their apps, so improvements leave it alone: an image gets them when it next changes.
 const Version = "take 7"
 
 // Request is a take step.

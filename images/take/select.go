@@ -37,9 +37,10 @@ const (
 
 // cause is why files are taken.
 type cause struct {
-	why  string
-	rank rank
-	at   diag.Range
+	why    string
+	rank   rank
+	origin origin
+	at     diag.Range
 	// omit are patterns of files that this cause doesn't take.
 	omit []string
 	// optional is set for the plugins of a runtime. If the stage lacks their libraries, they never
@@ -49,7 +50,7 @@ type cause struct {
 
 // because derives the cause of something that c leads to.
 func (c cause) because(r rank, format string, args ...any) cause {
-	return cause{why: fmt.Sprintf(format, args...), rank: r, at: c.at, optional: c.optional}
+	return cause{why: fmt.Sprintf(format, args...), rank: r, origin: c.origin, at: c.at, optional: c.optional}
 }
 
 type selection struct {
@@ -61,8 +62,9 @@ type selection struct {
 	layer   Layer
 
 	taken   map[*node]cause
-	walked  map[*node]bool // directories that were taken with their content
-	queue   []pending      // objects whose libraries aren't taken yet
+	origins map[*node]origin // the lowest of a taken file's causes
+	walked  map[*node]bool   // directories that were taken with their content
+	queue   []pending        // objects whose libraries aren't taken yet
 	queued  map[*node]bool
 	written map[string]generated
 	// credited are packages that get a record although none of their own files is taken.
@@ -78,13 +80,15 @@ type selection struct {
 
 	libraries libraries
 	packages  *database
+	listed    map[string]bool // the files of all packages, once they are needed
 }
 
-// Select returns the layer that adds the requested files of a stage to the target. If something
+// Select returns the layers that add the requested files of a stage to the target. If something
 // can't be found, the error is a diag.List.
 func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s := &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
-		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{}}
+		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{},
+		origins: map[*node]origin{}}
 	s.packages = s.readDatabase()
 	for _, name := range r.Programs.List {
 		s.program(name, cause{why: "program " + name, rank: named, at: r.Programs.At}, 0)
@@ -140,6 +144,9 @@ func (s *selection) excluded(file string) bool { return minimal.Covers(s.request
 
 // mark takes one file, link or directory, without its content.
 func (s *selection) mark(n *node, c cause) {
+	if old, ok := s.origins[n]; !ok || c.origin < old {
+		s.origins[n] = c.origin
+	}
 	if old, ok := s.taken[n]; !ok || old.rank < c.rank {
 		s.taken[n] = c
 	}
@@ -255,7 +262,7 @@ func (s *selection) follow(link *node, c cause) {
 }
 
 func (s *selection) paths(pattern string) {
-	c := cause{why: "path " + pattern, rank: named, at: s.request.Paths.At}
+	c := cause{why: "path " + pattern, rank: named, origin: appFiles, at: s.request.Paths.At}
 	if !s.addAll([]string{pattern}, c) {
 		s.errorf(c.at, "No such file in the stage", "Nothing in %s matches %q.%s Correct the path, or create it there.",
 			s.stage.Name, pattern, s.suggest(path.Base(pattern), path.Dir(pattern)))
@@ -293,6 +300,7 @@ func (s *selection) program(name string, c cause, depth int) {
 			name, where, s.stage.Name, s.suggest(path.Base(name), dirs...))
 		return
 	}
+	c = c.of(s.programOrigin(s.find(file)))
 	n := s.add(file, c)
 	if n == nil {
 		s.errorf(c.at, "Program is excluded", "exclude matches %s, the %s. Change the pattern.", file, c.why)

@@ -74,9 +74,9 @@ func TestSelect(t *testing.T) {
 			"/usr/bin/app /opt/lib/liba.so" + zlib + glibc},
 		{"library of another machine", app, debian.plus(memory{"/usr/bin/app": program("libz.so.1"),
 			"/usr/lib/aarch64-linux-gnu/libz.so.1": so{machine: elf.EM_AARCH64}.file()}), "/usr/bin/app" + zlib + glibc},
-		{"ld.so.conf", app, debian.plus(memory{"/usr/bin/app": program("liba.so"), "/usr/local/lib/liba.so": library(""),
-			"/etc/ld.so.conf": "include ld.so.conf.d/*.conf", "/etc/ld.so.conf.d/a.conf": "# local\n/usr/local/lib/\n",
-			loaderCache: "/usr/local/lib/liba.so\x00"}), "/usr/bin/app /usr/local/lib/liba.so /etc/ld.so.cache" + glibc},
+		{"ld.so.cache", app, debian.plus(memory{"/usr/bin/app": program("liba.so"),
+			"/usr/local/lib/liba.so": library(""), loaderCache: cacheOf("/usr/local/lib/liba.so")}),
+			"/usr/bin/app /usr/local/lib/liba.so /etc/ld.so.cache" + glibc},
 		{"name services and threads", app, debian.plus(memory{
 			"/usr/bin/app":       so{interp: ld, needs: "libc.so.6", symbols: "pthread_cancel"}.file(),
 			"/etc/nsswitch.conf": "hosts: mdns [NOTFOUND=return] absent # nis\n", lib + "libgcc_s.so.1": library(""),
@@ -277,7 +277,10 @@ func TestAgreesWithTheLoader(t *testing.T) {
 		t.Skip("ldd is not installed")
 	}
 	from := Stage{Name: "this machine", Files: machine{}, Architecture: runtime.GOARCH}
-	actions := mustSelect(t, Request{Programs: list("/bin/ls")}, from, Target{}).Actions
+	var actions []Action
+	for _, p := range mustSelect(t, Request{Programs: list("/bin/ls")}, from, Target{}).Parts {
+		actions = append(actions, p.Actions...)
+	}
 	for _, file := range regexp.MustCompile(`/\S+`).FindAllString(string(said), -1) {
 		real, err := filepath.EvalSymlinks(file)
 		if err != nil || !slices.ContainsFunc(actions, func(a Action) bool { return a.Kind == Copy && a.Path == real }) {

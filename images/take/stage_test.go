@@ -127,7 +127,17 @@ func stage(files Files) Stage {
 func made(t *testing.T, from memory, l *Layer) (memory, minimal.Reasons) {
 	t.Helper()
 	out, reasons := memory{}, minimal.Reasons{}
-	for _, a := range l.Actions {
+	for _, p := range l.Parts {
+		maps.Copy(out, madePart(t, from, p, reasons))
+	}
+	return out, reasons
+}
+
+// madePart returns the files of one part, and adds its reasons.
+func madePart(t *testing.T, from memory, p Part, reasons minimal.Reasons) memory {
+	t.Helper()
+	out := memory{}
+	for _, a := range p.Actions {
 		below := func(file, _ string) bool { return file == a.Path || strings.HasPrefix(file, a.Path+"/") }
 		switch {
 		case a.Kind == Copy:
@@ -148,7 +158,7 @@ func made(t *testing.T, from memory, l *Layer) (memory, minimal.Reasons) {
 			out[a.Path] = string(a.Content)
 		}
 	}
-	return out, reasons
+	return out
 }
 
 func mustSelect(t *testing.T, r Request, from Stage, to Target) *Layer {
