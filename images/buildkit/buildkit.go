@@ -122,6 +122,7 @@ func (b *Builders) lane(name string) (*lane, error) {
 		return nil, fmt.Errorf("there is no builder %s", name)
 	}
 	reg := registry.New(d.Registries, b.o.Version)
+	reg.Manifests = filepath.Join(CacheDir(b.o.Env), "manifests")
 	l := &lane{b: b, decl: d, reg: reg, results: map[string]string{}, facts: map[string]images.StatusFact{},
 		finder: &builder.Finder{Decl: d, Env: b.o.Env, Dial: b.o.Dial, Cache: CacheDir(b.o.Env)},
 		solver: &solve.Solver{Env: b.o.Env, Registries: d.Registries, Store: b.store, Secrets: b.o.Secrets, Warn: b.warn, Bases: filepath.Join(CacheDir(b.o.Env), "bases")},

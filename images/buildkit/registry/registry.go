@@ -29,6 +29,10 @@ import (
 
 // Client speaks to registries, for one run.
 type Client struct {
+	// Manifests is a directory for manifests that were seen, whose content may be removed at any time;
+	// "" keeps none.
+	Manifests string
+
 	decl    map[string]images.Registry
 	version string
 	mu      sync.Mutex
@@ -253,8 +257,18 @@ func (r *Client) Look(ctx context.Context, ref string) (images.OutputFact, error
 	if err != nil {
 		return images.OutputFact{}, err
 	}
+	// Docker Hub counts each GET of a manifest as a pull, but not a HEAD.
+	head, err := t.pull.Head(ctx, n)
+	if isAbsent(err) {
+		return images.OutputFact{}, nil
+	} else if err == nil {
+		if manifest, ok := r.recall(head.Digest); ok {
+			return images.OutputFactOf(head.Digest.String(), manifest), nil
+		}
+	}
 	switch g, err := t.pull.Get(ctx, n); {
 	case err == nil:
+		r.remember(g.Manifest)
 		return images.OutputFactOf(g.Digest.String(), g.Manifest), nil
 	case isAbsent(err):
 		return images.OutputFact{}, nil
@@ -332,6 +346,9 @@ func (r *Client) Push(ctx context.Context, ref string, item store.Item) error {
 		}
 		return fmt.Errorf("%w. The tag is unchanged. Run the same command again: "+
 			"it continues where the upload stopped", err)
+	}
+	if manifest, err := item.RawManifest(); err == nil {
+		r.remember(manifest)
 	}
 	return nil
 }
