@@ -35,6 +35,9 @@ var (
 	ReadApps = Row{Block: "app", Program: "Marathon", From: "1.1.0",
 		For: "adopting, scaling, restarting, moving away and removing"}
 	WriteApps = Row{Block: "app", Program: "Marathon", From: "1.5.0", For: "creating and changing"}
+	// Docker 17.09 and CentOS 7's 1.13 don't ask for OCI's manifests, and 18.06 does (moby/moby#39727).
+	OCIImages = Row{Block: "app", Program: "Docker", From: "18.06",
+		For: "an `image` block in OCI's format, on Marathon", Remedy: `Set format = "docker" in the image block.`}
 	// The follower adds and deletes servers through the runtime API.
 	Proxy = Row{Block: "proxy", Program: "HAProxy", From: "2.6", Remedy: "Use a newer host, or a package_source."}
 	// Docker 1.12 brought swarm mode.
@@ -57,7 +60,7 @@ const newerPackage = "Declare a newer version, from a package_source if the host
 
 // Rows returns the whole table.
 func Rows() []Row {
-	return []Row{ZooKeeper, Mesos, Marathon, Metronome, ReadApps, WriteApps, Proxy, DockerOptions,
+	return []Row{ZooKeeper, Mesos, Marathon, Metronome, ReadApps, WriteApps, OCIImages, Proxy, DockerOptions,
 		Swarm, SwarmWithSudo, Kubernetes}
 }
 

@@ -21,7 +21,9 @@ func TestDocument(t *testing.T) {
 	want := "\n| block | needs | for | checked by |\n|---|---|---|---|\n"
 	for _, r := range Rows() {
 		by := "`validate`"
-		if r.Remedy != "" || r == WriteApps {
+		if r == OCIImages {
+			by = "`plan`"
+		} else if r.Remedy != "" || r == WriteApps {
 			by = "`plan`, `doctor`"
 		}
 		want += fmt.Sprintf("| `%s` | %s %s | %s | %s |\n", r.Block, r.Program, r.From, r.For, by)

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hashicorp/go-version"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -90,6 +92,12 @@ func (p Pair) exceeds(version string) bool {
 func (p Pair) installed(f plan.Facts) string {
 	answer, _ := p.Version.In(f)
 	return string(bytes.TrimSpace(answer.Stdout))
+}
+
+// InstalledDocker returns the version of Docker on an agent that runs Docker tasks, nil if the plan hasn't read it.
+func InstalledDocker(f plan.Facts) *version.Version {
+	v, _ := version.NewVersion(DockerImages.installed(f))
+	return v
 }
 
 // Check reports a host that has an unfit version. It needs the answer to Version.

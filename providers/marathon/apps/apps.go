@@ -165,6 +165,7 @@ type App struct {
 	// hidden are the sensitive environment variables.
 	hidden  map[string]secret.Text
 	timeout time.Duration
+	oci     bool // its image is known to have OCI's format
 	left    bool // its block is gone
 	// abandoned says that the block of its Marathon is gone, too.
 	abandoned bool

@@ -412,6 +412,7 @@ func (a App) Compare(in plan.Input) app.State {
 		if why == "" && !out.Replacing {
 			out.Consequences.Finders = []plan.EffectFinder{strayTasks{a}}
 		}
+		out.Consequences.Finders = append(out.Consequences.Finders, a.pullFinders()...)
 		return out
 	}
 	out.Owner = s.owner()
@@ -438,6 +439,7 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Replaces = out.Redefines()
 	if out.Replaces {
 		out.OnlyLabels = onlyIn(out.Deltas, "labels")
+		out.Consequences.Finders = a.pullFinders()
 		out.Consequences.Effects = append(out.Consequences.Effects, a.withdrawnRouters(s.def)...)
 		out.Consequences.Effects = append(out.Consequences.Effects, a.leftByUpdate(in.Facts, s.def)...)
 	}
