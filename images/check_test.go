@@ -267,7 +267,7 @@ func TestCheckDockerfile(t *testing.T) {
 	} {
 		r := &Recipe{Context: &Context{Name: "."}, Secrets: []Secret{{Name: "npm"}, {Name: "pip"}}, Dockerfile: &Dockerfile{Path: "Dockerfile", Needs: ReadDockerfile([]byte(text), "", nil)}}
 		edit(r)
-		ds := Check(r, files)
+		ds := append(Check(r, files), CheckArguments([]*Recipe{r})...)
 		if want == "" {
 			if len(ds) > 0 {
 				t.Errorf("%v", ds)

@@ -51,8 +51,8 @@ type DockerfileSecret struct {
 
 // ReadDockerfile finds out what a target needs. The target is a stage, or the last one if it is
 // "". args are the values of global arguments. For a file with mistakes it returns nothing: the
-// frontend reports those.
-func ReadDockerfile(text []byte, target string, args map[string]string) DockerfileNeeds {
+// frontend reports those. contexts are the names that named contexts replace.
+func ReadDockerfile(text []byte, target string, args map[string]string, contexts ...string) DockerfileNeeds {
 	var out DockerfileNeeds
 	ast, err := parser.Parse(bytes.NewReader(text))
 	if err != nil {
@@ -63,6 +63,7 @@ func ReadDockerfile(text []byte, target string, args map[string]string) Dockerfi
 		return out
 	}
 	r := dockerfileReader{stages: stages, env: globalArgs(target, args), lex: shell.NewLex('\\'), seen: map[int]bool{}}
+	r.contexts = contexts
 	out.Args = []string{}
 	for _, m := range metas {
 		for _, a := range m.Args {
@@ -108,6 +109,14 @@ type dockerfileReader struct {
 	env    globals
 	lex    *shell.Lex
 	seen   map[int]bool
+
+	contexts []string
+}
+
+// replaced reports whether a named context takes the place of a stage or an image.
+func (r *dockerfileReader) replaced(name string) bool {
+	name, err := ContextName(name)
+	return err == nil && slices.Contains(r.contexts, name)
 }
 
 // need follows a name that the stage with the number before uses: an earlier stage, or else an
@@ -135,13 +144,13 @@ func (r *dockerfileReader) need(name string, before int, out *DockerfileNeeds) {
 		}
 		return
 	}
-	if n, err := reference.ParseNormalizedNamed(name); err == nil {
+	if n, err := reference.ParseNormalizedNamed(name); err == nil && !r.replaced(name) {
 		out.Bases = append(out.Bases, reference.FamiliarString(reference.TagNameOnly(n)))
 	}
 }
 
 func (r *dockerfileReader) visit(i int, out *DockerfileNeeds) {
-	if i < 0 || r.seen[i] {
+	if i < 0 || r.seen[i] || r.replaced(r.stages[i].Name) {
 		return
 	}
 	r.seen[i] = true
@@ -220,14 +229,14 @@ func (g globals) Keys() []string { return slices.Sorted(maps.Keys(g)) }
 func (c *checker) dockerfile() {
 	d := c.r.Dockerfile
 	p := Clean(d.Path)
-	if p == ".." || strings.HasPrefix(p, "../") {
-		c.errorf(d.At, "Path outside of the context", "%q is outside of %s, which must contain the Dockerfile.", d.Path, c.r.Context)
-		return
-	}
 	if c.files == nil {
 		return
 	}
-	if info, err := fs.Stat(c.files, p); err != nil {
+	if !fs.ValidPath(p) { // it is outside of the context
+		if d.Digest == "" {
+			c.errorf(d.At, "No such Dockerfile", "%q is unreadable. The path is relative to %s.", d.Path, c.r.Context)
+		}
+	} else if info, err := fs.Stat(c.files, p); err != nil {
 		c.errorf(d.At, "No such Dockerfile", "There is no %q in %s.%s", d.Path, c.r.Context, c.nearPath(p))
 	} else if info.IsDir() {
 		c.errorf(d.At, "No such Dockerfile", "%q is a directory.", d.Path)
@@ -242,11 +251,33 @@ func (c *checker) dockerfile() {
 			c.warnf(d.At, "Missing secret", "Line %d of %s mounts the secret %q, which the image doesn't declare: the command won't find the file.%s", s.Line, d.Path, s.ID, hint)
 		}
 	}
+}
+
+// CheckArguments warns of arguments that a Dockerfile doesn't declare. Images often share one map of
+// arguments, so it is enough that one of those that get an argument declares it.
+func CheckArguments(recipes []*Recipe) (ds diag.List) {
+	recipes = slices.DeleteFunc(slices.Clone(recipes), func(r *Recipe) bool { return r.Dockerfile == nil })
+	used := map[string]bool{}
+	for _, r := range recipes {
+		for name := range r.Dockerfile.Args {
+			used[name] = used[name] || slices.Contains(r.Dockerfile.Needs.Args, name)
+		}
+	}
+	for _, r := range recipes {
+		c := checker{r: r}
+		c.arguments(used)
+		ds = append(ds, c.ds...)
+	}
+	return ds
+}
+
+func (c *checker) arguments(used map[string]bool) {
+	d := c.r.Dockerfile
 	if d.Needs.Args == nil {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Args)) {
-		if slices.Contains(d.Needs.Args, name) || predefined.MatchString(name) {
+		if used[name] || predefined.MatchString(name) {
 			continue
 		}
 		hint := diag.DidYouMean(name, d.Needs.Args)

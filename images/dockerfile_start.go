@@ -8,7 +8,7 @@ import (
 
 // DockerfileStart is what a stage of a Dockerfile, with the stages that it begins with, says of its containers.
 type DockerfileStart struct {
-	// Base is the image at the bottom, or scratch.
+	// Base is the image at the bottom, or scratch; "" for a named context.
 	Base                        string
 	Env                         map[string]string
 	Expose, Entrypoint, Command []string
@@ -25,7 +25,9 @@ func (r *dockerfileReader) start(stage int, args map[string]string) DockerfileSt
 		return value
 	}
 	out := DockerfileStart{Base: expand(r.stages[stage].BaseName), Env: map[string]string{}}
-	if earlier, ok := instructions.HasStage(r.stages[:stage], out.Base); ok {
+	if r.replaced(out.Base) {
+		out.Base = "" // unknown
+	} else if earlier, ok := instructions.HasStage(r.stages[:stage], out.Base); ok {
 		out = r.start(earlier, args)
 		maps.Copy(scope, out.Env)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
@@ -75,6 +76,14 @@ var entrypointDigest = sync.OnceValue(func() string {
 func (r *Recipe) essence() *Recipe {
 	c := *r
 	c.Stages = nil
+	if r.Dockerfile != nil {
+		d := *r.Dockerfile
+		d.Contexts = maps.Clone(d.Contexts)
+		for name, o := range d.Contexts {
+			d.Contexts[name] = essential(o)
+		}
+		c.Dockerfile = &d
+	}
 	for _, s := range r.Used() {
 		x := *s
 		x.From = essential(x.From)
@@ -119,11 +128,28 @@ func (in Input) Fits(was Input) bool {
 		return false
 	}
 	for ref, d := range in.Bases {
-		if d != "" && was.Bases[ref] != d {
+		if !sameBase(d, was.Bases[ref]) {
 			return false
 		}
 	}
 	return true
+}
+
+// inDocker ends the digest of a base that no registry gave, but the builder's Docker.
+const inDocker = "@docker"
+
+// InDocker is the entry in Input.Bases for the image with this id in the builder's Docker.
+func InDocker(id string) string { return id + inDocker }
+
+// DockerID is the inverse of InDocker; ok is false for other entries.
+func DockerID(base string) (id string, ok bool) { return strings.CutSuffix(base, inDocker) }
+
+// sameBase compares two entries of Input.Bases. Docker's id only counts against another id: it says
+// nothing about the digest in a registry that is down, or about a build that recorded no digest.
+func sameBase(now, was string) bool {
+	_, isID := DockerID(now)
+	_, wasID := DockerID(was)
+	return now == "" || now == was || isID && !wasID
 }
 
 // movedFrom reports whether the builder's own platform has changed.
@@ -144,7 +170,7 @@ func (in Input) Changed(was Input) []string {
 		out = append(out, "it was built for "+was.Platform+", and this builder's own platform is "+in.Platform+" (set platforms to choose one)")
 	}
 	for _, ref := range slices.Sorted(maps.Keys(in.Bases)) {
-		if before, ok := was.Bases[ref]; ok && before != in.Bases[ref] {
+		if before, ok := was.Bases[ref]; ok && !sameBase(in.Bases[ref], before) {
 			out = append(out, ref+" is another image now")
 		} else if !ok && in.Recipe == was.Recipe {
 			out = append(out, ref+" is part of it now")

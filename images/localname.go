@@ -18,6 +18,9 @@ func (c *Context) SharedKey() string {
 // every checkout.
 func (c *Context) LocalName() string {
 	h := sha256.Sum256([]byte(c.Scope + "\n" + c.Name + "\n" + strings.Join(c.Ignored(), "\n")))
+	if c.Named { // its files have other modes
+		return "named-" + hex.EncodeToString(h[:6])
+	}
 	return "context-" + hex.EncodeToString(h[:6])
 }
 

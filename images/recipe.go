@@ -250,6 +250,8 @@ type Context struct {
 	// Made are paths that builds write to, and those that they read secrets from,
 	// sorted; they are ignored as well.
 	Made []string `json:"-"`
+	// Named says that this is a named context of a Dockerfile.
+	Named bool `json:",omitempty"`
 }
 
 // Secret is something that commands may read while they run.
@@ -275,6 +277,8 @@ type Dockerfile struct {
 	Path   string     // in the context
 	Target string     `json:",omitempty"`
 	Args   map[string]string
+	// Contexts replace the stages and images of these names, which are in the form of ContextName.
+	Contexts map[string]Origin `json:",omitempty"`
 	// Frontend is an image that reads it, "" for the one in the builder.
 	Frontend string `json:",omitempty"`
 	// Digest is of its text, which an ignore list may leave out of the context.

@@ -1,6 +1,7 @@
 package images
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -26,7 +27,8 @@ func (r *Recipe) Used() []*Stage {
 	return slices.DeleteFunc(slices.Clone(r.Stages), func(s *Stage) bool { return !used[s] })
 }
 
-// origins are everything a stage takes something from, for the final one with that of envsubst.
+// origins are everything a stage takes something from, for the final one with that of envsubst and
+// the named contexts of a Dockerfile.
 func (r *Recipe) origins(s *Stage) []Origin {
 	out := []Origin{s.From}
 	for _, st := range s.Steps {
@@ -42,6 +44,11 @@ func (r *Recipe) origins(s *Stage) []Origin {
 	}
 	if s == r.Final() && r.Envsubst != nil && r.Envsubst.From != nil {
 		out = append(out, *r.Envsubst.From)
+	}
+	if d := r.Dockerfile; d != nil {
+		for _, name := range slices.Sorted(maps.Keys(d.Contexts)) {
+			out = append(out, d.Contexts[name])
+		}
 	}
 	return out
 }

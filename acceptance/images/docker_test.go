@@ -3,7 +3,9 @@
 package images
 
 import (
+	"context"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,12 +19,21 @@ import (
 // dockerd is a Docker daemon for a test, and a way to call its program.
 func dockerd(t *testing.T) (*rig.Daemon, func(args ...string) (string, error)) {
 	t.Helper()
+	return dockerdOf(t, shared.StartDocker)
+}
+
+// dockerStarter starts one release of Docker.
+type dockerStarter func(ctx context.Context, name string) (*rig.Daemon, error)
+
+func dockerdOf(t *testing.T, start dockerStarter) (*rig.Daemon, func(args ...string) (string, error)) {
+	t.Helper()
 	for _, program := range []string{"dockerd", "docker"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Fatalf("%s is missing (in Debian the package docker.io)", program)
 		}
 	}
-	d, err := shared.StartDocker(t.Context(), "docker-"+strings.ToLower(t.Name()))
+	// The path of a socket must be short.
+	d, err := start(t.Context(), fmt.Sprintf("docker-%x", crc32.ChecksumIEEE([]byte(t.Name()))))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,6 +33,7 @@ import (
 func environ(t *testing.T, more map[string]string) func(string) string {
 	t.Helper()
 	env := map[string]string{"HOME": t.TempDir(), "XDG_CACHE_HOME": t.TempDir(), "PATH": t.TempDir()}
+	env["DOCKER_HOST"] = "unix://" + env["HOME"] + "/docker.sock" // never the daemon of this machine
 	for k, v := range more {
 		env[k] = v
 	}

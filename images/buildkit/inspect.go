@@ -83,7 +83,7 @@ func (l *lane) currentOrLast(ctx stdcontext.Context, p *images.Product) (digest 
 	return last.Digest.String(), true
 }
 
-// InspectAt examines an image in a registry, an OCI layout or an archive.
+// InspectAt examines an image in a registry, the builder's Docker, an OCI layout or an archive.
 func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where string, files bool) (*Inspection, error) {
 	l, err := b.lane(builder)
 	if err != nil {
@@ -119,7 +119,14 @@ func (l *lane) openImage(ctx stdcontext.Context, where, tmp string) (store.Item,
 	case strings.HasPrefix(where, ".") || strings.HasPrefix(where, "/"):
 		return nil, err
 	}
-	return l.reg.Image(ctx, where, "")
+	item, err := l.reg.Image(ctx, where, "")
+	if err == nil {
+		return item, nil
+	}
+	if daemon, id := l.inDocker(ctx, where); id != "" {
+		return daemon.Save(ctx, id, tmp)
+	}
+	return nil, err
 }
 
 // openLayout opens the one image of an OCI layout.

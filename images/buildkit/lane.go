@@ -18,6 +18,7 @@ import (
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
+	"github.com/clusterform/clusterform/images/buildkit/docker"
 	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
@@ -78,7 +79,7 @@ func (l *lane) connect(ctx stdcontext.Context, say func(string)) (*builder.Conn,
 	}
 	c, err := connect()
 	if none, ok := errors.AsType[*builder.NotFound](err); ok {
-		err = &plan.UnreachableError{Lane: l.decl.Name, Reason: none.Error(), Err: none}
+		err = &plan.UnreachableError{Lane: l.decl.Name, Reason: none.Explain(), Err: none}
 	}
 	if err != nil {
 		return nil, err
@@ -131,8 +132,8 @@ func (l *lane) native() string {
 	return l.finder.Native()
 }
 
-// Read implements plan.Lane. It needs no builder: files are read here, and
-// registries are asked from here.
+// Read implements plan.Lane. It needs no builder: files are read here, and registries are asked
+// from here. Only for a base that no registry gives, it asks a builder that is Docker.
 func (l *lane) Read(ctx stdcontext.Context, qs []plan.Query) (plan.Reading, error) {
 	out := plan.Reading{Facts: plan.Facts{}}
 	var products []*images.Product
@@ -209,7 +210,8 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 				continue
 			}
 			if _, gone := errors.AsType[*registry.AbsentError](why); gone {
-				f.Problem = cmp.Or(f.Problem, "Its base image doesn't exist: "+why.Error()+".")
+				f.Problem = cmp.Or(f.Problem, "Its base image doesn't exist: "+why.Error()+". "+
+					"An image that only Docker has needs that Docker as the builder: address = \"docker://\".")
 			}
 			if f.Unresolved == nil {
 				f.Unresolved = map[string]string{}
@@ -296,13 +298,42 @@ func (l *lane) base(ctx stdcontext.Context, ref string) (string, error) {
 	} else if d := l.b.o.Known[ref]; d != "" {
 		return d, nil
 	}
-	ctx, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
+	ask, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	d, err := l.reg.Digest(ctx, ref)
+	d, err := l.reg.Digest(ask, ref)
+	if err != nil {
+		d, err = l.dockerBase(ctx, ref, err)
+	}
 	if err == nil {
 		l.known.Store(ref, d)
 	}
 	return d, err
+}
+
+// dockerBase looks for a base in the builder's Docker. cause is why its registry doesn't give it.
+func (l *lane) dockerBase(ctx stdcontext.Context, ref string, cause error) (string, error) {
+	_, id := l.inDocker(ctx, ref)
+	switch {
+	case id == "":
+		return "", cause
+	case l.decl.Host != "":
+		// Other blocks get the digest of an image before any host can be reached, so the id must not count.
+		return "", fmt.Errorf("only the Docker of %s has it. If it changes there, build with -no-cache", l.decl.Host)
+	}
+	return images.InDocker(id), nil
+}
+
+// inDocker returns the id of an image in the Docker daemon that is the lane's builder, with that
+// daemon. The id is "" if there is no such daemon or image.
+func (l *lane) inDocker(ctx stdcontext.Context, ref string) (*docker.API, string) {
+	ctx, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	daemon := l.finder.Docker()
+	if daemon == nil {
+		return nil, ""
+	}
+	id, _ := daemon.ID(ctx, ref) // the registry's answer says what is missing
+	return daemon, id
 }
 
 // contextDigest describes the files that one recipe uses.
@@ -340,10 +371,10 @@ func (l *lane) contexts(ctx stdcontext.Context, ps []*images.Product, progress f
 				}
 			}
 			taken[r] = paths
-			key := fmt.Sprint(r.Context.Dir, "\n", r.Context.LocalName(), r.Dockerfile != nil)
+			key := fmt.Sprint(r.Context.Dir, "\n", r.Context.LocalName(), r.KeepsModes())
 			u := uses[key]
 			if u == nil {
-				u = &use{ctx: r.Context, modes: r.Dockerfile != nil}
+				u = &use{ctx: r.Context, modes: r.KeepsModes()}
 				uses[key] = u
 				order = append(order, key)
 			}

@@ -181,11 +181,12 @@ type directoryBlock struct {
 }
 
 type dockerfileBlock struct {
-	Range    diag.Range                        `cf:",range"`
-	Path     providers.Attr[string]            `cf:"path" doc:"in the context; default: Dockerfile"`
-	Target   providers.Attr[string]            `cf:"target" doc:"stage to build; default: the last one"`
-	Args     providers.Attr[map[string]string] `cf:"args" doc:"values of its ARG instructions"`
-	Frontend providers.Attr[string]            `cf:"frontend" doc:"frontend image, such as docker/dockerfile:1.9; default: the builder's own"`
+	Range    diag.Range                `cf:",range"`
+	Path     providers.Attr[string]    `cf:"path" doc:"relative to the context; default: Dockerfile"`
+	Target   providers.Attr[string]    `cf:"target" doc:"stage to build; default: the last one"`
+	Args     providers.Attr[Arguments] `cf:"args" doc:"values of its ARG instructions; null keeps the default"`
+	Contexts providers.Attr[Contexts]  `cf:"contexts" doc:"named contexts for FROM and --from: a directory, docker-image://NAME, or another image block"`
+	Frontend providers.Attr[string]    `cf:"frontend" doc:"frontend image, such as docker/dockerfile:1.9; default: the builder's own"`
 }
 
 type outputBlock struct {

@@ -1,16 +1,50 @@
 package image
 
 import (
+	"errors"
+	"maps"
 	"path/filepath"
+	"slices"
 
 	"github.com/opencontainers/go-digest"
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 
 	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
-// dockerfilePath is where an existing Dockerfile is in the context.
+// Arguments are the values of ARG instructions, without those that are null.
+type Arguments map[string]string
+
+func (a *Arguments) FromCty(v cty.Value) error {
+	all, err := convert.Convert(v, cty.Map(cty.String))
+	if err != nil {
+		return errors.New("expected a map of strings")
+	}
+	*a = Arguments{}
+	for name, value := range all.AsValueMap() {
+		if !value.IsNull() {
+			(*a)[name] = value.AsString()
+		}
+	}
+	return nil
+}
+
+// settle checks the arguments of all Dockerfiles together.
+func settle(all []*plan.Resource) diag.List {
+	var recipes []*images.Recipe
+	for _, r := range all {
+		if image, ok := r.Spec.(Image); ok {
+			recipes = append(recipes, image.Product.Recipe)
+		}
+	}
+	return images.CheckArguments(recipes)
+}
+
+// dockerfilePath is where an existing Dockerfile is, relative to the context.
 func (x *expander) dockerfilePath() string {
 	if x.b.Dockerfile == nil {
 		return ""
@@ -42,12 +76,13 @@ func (x *expander) dockerfile() {
 			x.errorf(at, "Dockerfile and steps", "%s is set by the Dockerfile. Change it there, or write from = image.%s in a separate image block.", name, x.in.Label)
 		}
 	}
-	args := d.Args.V
-	x.r.Dockerfile = &images.Dockerfile{At: d.Range, Path: x.dockerfilePath(), Target: d.Target.V, Args: args, Frontend: d.Frontend.V}
+	args, contexts := d.Args.V, x.namedContexts(d.Contexts)
+	x.r.Dockerfile = &images.Dockerfile{At: d.Range, Path: x.dockerfilePath(), Target: d.Target.V, Args: args,
+		Contexts: contexts, Frontend: d.Frontend.V}
 	if x.r.Context != nil {
 		if text, err := limits.ReadSmall(filepath.Join(x.r.Context.Dir, filepath.FromSlash(x.r.Dockerfile.Path))); err == nil {
 			x.r.Dockerfile.Digest = digest.FromBytes(text).String()
-			x.r.Dockerfile.Needs = images.ReadDockerfile(text, d.Target.V, args)
+			x.r.Dockerfile.Needs = images.ReadDockerfile(text, d.Target.V, args, slices.Collect(maps.Keys(contexts))...)
 		}
 	}
 	x.r.Stages = []*images.Stage{{At: x.in.Range, From: images.Origin{Kind: images.FromScratch}}}

@@ -134,14 +134,15 @@ func (x *expander) context() fs.FS {
 		return nil
 	}
 	files := os.DirFS(dir)
-	list := b.IgnoreFile.Or(context.IgnoreFile)
+	lists, list := files, b.IgnoreFile.Or(context.IgnoreFile)
 	if own := x.dockerfilePath() + context.IgnoreFile; b.Dockerfile != nil && !b.IgnoreFile.Set {
 		// A Dockerfile may have its own ignore list beside it, which replaces the general one.
-		if _, err := fs.Stat(files, own); err == nil {
-			list = own
+		file := filepath.Join(dir, own)
+		if _, err := os.Stat(file); err == nil {
+			lists, list = os.DirFS(filepath.Dir(file)), filepath.Base(file)
 		}
 	}
-	ignore, err := context.Ignore(files, list, b.IgnoreFile.Set)
+	ignore, err := context.Ignore(lists, list, b.IgnoreFile.Set)
 	if err != nil {
 		x.errorf(b.IgnoreFile.Place(x.in.Range), "Unsuitable ignore list", "The file %q in the context is unreadable: %v.", list, err)
 		return nil
@@ -193,6 +194,9 @@ func configuration(r *images.Recipe) []string {
 // ignoreMade excludes from the context of r the files that p reads secrets from, and those that
 // a build of p writes there.
 func ignoreMade(r *images.Recipe, p *images.Product) {
+	for _, dir := range namedDirectories(r) {
+		ignoreMade(dir, p)
+	}
 	if r.Context == nil {
 		return
 	}

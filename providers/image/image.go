@@ -13,7 +13,8 @@ import (
 // Provider returns the provider of images.
 func Provider() providers.Provider {
 	return providers.Provider{
-		Name: "image",
+		Name:   "image",
+		Settle: settle,
 		Blocks: []providers.Block{
 			providers.Define("image", "An image for containers, built in stages by BuildKit", false, expand).Exporting(map[string]string{
 				"name":   "the label",

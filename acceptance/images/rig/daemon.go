@@ -76,6 +76,19 @@ func (r *Rig) StartDocker(ctx context.Context, name string) (*Daemon, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w (in Debian the package docker.io)", err)
 	}
+	return r.startDocker(ctx, name, program)
+}
+
+// StartDocker26 is StartDocker with the Docker of Debian 13.
+func (r *Rig) StartDocker26(ctx context.Context, name string) (*Daemon, error) {
+	dir, err := docker26(ctx, r.note)
+	if err != nil {
+		return nil, err
+	}
+	return r.startDocker(ctx, name, "env", "PATH="+dir+":"+os.Getenv("PATH"), "dockerd")
+}
+
+func (r *Rig) startDocker(ctx context.Context, name string, command ...string) (*Daemon, error) {
 	dir := filepath.Join(r.Dir, name)
 	root, address := filepath.Join(dir, "root"), "unix://"+filepath.Join(dir, "docker.sock")
 	if err := os.MkdirAll(root, 0o700); err != nil {
@@ -85,8 +98,10 @@ func (r *Rig) StartDocker(ctx context.Context, name string) (*Daemon, error) {
 	if err := os.WriteFile(config, []byte("{}"), 0o600); err != nil {
 		return nil, err
 	}
-	d, err := start(ctx, root, address, program, "--host", address, "--data-root", root, "--exec-root", filepath.Join(dir, "exec"), "--pidfile", filepath.Join(dir, "docker.pid"),
-		"--config-file", config, "--bridge=none", "--iptables=false", "--ip-forward=false", "--ip-masq=false")
+	command = append(command, "--host", address, "--data-root", root, "--exec-root", filepath.Join(dir, "exec"),
+		"--pidfile", filepath.Join(dir, "docker.pid"), "--config-file", config,
+		"--bridge=none", "--iptables=false", "--ip-forward=false", "--ip-masq=false")
+	d, err := start(ctx, root, address, command[0], command[1:]...)
 	if err != nil {
 		return nil, err
 	}

@@ -58,3 +58,37 @@ func BuildTools(ctx context.Context, note func(string)) (Tools, error) {
 	}
 	return t, os.Rename(out, dir)
 }
+
+// unpackDocker keeps the daemon of Debian 13 and its containerd. Its runc needs a newer C library
+// than Debian 12 has, so the machine's own is used.
+const unpackDocker = `archive=$(apt-get indextargets --format '$(REPO_URI)' | grep -m 1 '/debian/*$')
+mmdebstrap --quiet --variant=extract --include=docker.io trixie root "$archive"
+mkdir out
+mv root/usr/sbin/dockerd root/usr/bin/containerd root/usr/bin/containerd-shim-runc-v2 out`
+
+// docker26 returns a directory of the cache with the programs of Docker 26.
+func docker26(ctx context.Context, note func(string)) (string, error) {
+	cache, err := cacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "docker-26")
+	lock := flock.New(dir + ".lock")
+	if _, err := lock.TryLockContext(ctx, time.Second); err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
+	}
+	note("unpacking Docker 26 from Debian 13, once")
+	tmp, err := os.MkdirTemp(cache, ".build-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(tmp)
+	if _, err := run(ctx, tmp, nil, "sh", "-ec", unpackDocker); err != nil {
+		return "", err
+	}
+	return dir, os.Rename(filepath.Join(tmp, "out"), dir)
+}

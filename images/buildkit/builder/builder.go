@@ -17,8 +17,10 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +32,7 @@ import (
 	_ "github.com/moby/buildkit/client/connhelper/podmancontainer"
 	_ "github.com/moby/buildkit/client/connhelper/ssh"
 	"github.com/moby/buildkit/session"
+	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
@@ -89,6 +92,7 @@ func (c *Conn) Close() {
 // attempt is an address that was tried, with its answer.
 type attempt struct {
 	address, answer string
+	closed          string // the socket that this user isn't allowed to open, or ""
 }
 
 // NotFound says what was tried.
@@ -103,17 +107,35 @@ func (e *NotFound) Error() string {
 	for _, a := range e.tried {
 		fmt.Fprintf(&b, "\n  %s: %s", a.address, a.answer)
 	}
-	if e.host != "" {
-		fmt.Fprintf(&b, "\n\nStart buildkitd on %s, or use its Docker with socket = %q in the builder block. "+
-			"The user of the SSH login must be able to open the socket.", e.host, "/var/run/docker.sock")
-		return b.String()
-	}
-	b.WriteString("\n\nInstall BuildKit (buildkitd, with runc or crun), which clusterform then starts for the run; or set the address of a running one in BUILDKIT_HOST or a builder block; or install Docker 23 or later. \"clusterform image doctor\" checks this machine.")
 	return b.String()
 }
 
-// Refine implements diag.Refiner.
-func (e *NotFound) Refine(d *diag.Diagnostic) { d.Kind = diag.Unreachable }
+// Explain is Error with the remedy.
+func (e *NotFound) Explain() string { return e.Error() + "\n\n" + e.remedy() }
+
+// remedy has no full stop at its end, like an error.
+func (e *NotFound) remedy() string {
+	if e.host != "" {
+		return fmt.Sprintf("Start buildkitd on %s, or use its Docker with socket = %q in the builder block. "+
+			"The user of the SSH login must be able to open the socket", e.host, "/var/run/docker.sock")
+	}
+	for _, a := range slices.Backward(e.tried) { // Docker comes last, and its socket has a group
+		if a.closed != "" {
+			return joinGroup(a.closed)
+		}
+	}
+	return "Install BuildKit (buildkitd, with runc or crun), which clusterform then starts for the run; or set the " +
+		"address of a running one in BUILDKIT_HOST or a builder block; or install Docker 20.10 or later. " +
+		"\"clusterform image doctor\" checks this machine"
+}
+
+// Refine implements diag.Refiner. Only a diagnostic gets the remedy: lines of progress repeat the error.
+func (e *NotFound) Refine(d *diag.Diagnostic) {
+	d.Kind = diag.Unreachable
+	if !strings.Contains(d.Detail, e.remedy()) {
+		d.Detail = strings.Replace(d.Detail, e.Error(), e.Explain(), 1)
+	}
+}
 
 // Finder finds the builder of a lane or starts one.
 type Finder struct {
@@ -169,7 +191,7 @@ func (f *Finder) find(ctx context.Context, say func(string)) (*Conn, []attempt) 
 		}
 		c, err := via(ctx)
 		if err != nil {
-			tried = append(tried, attempt{address, answer(err)})
+			tried = append(tried, attempt{address, answer(err), closedSocket(err)})
 			return nil
 		}
 		c.Address = address
@@ -220,6 +242,29 @@ func (f *Finder) usual() []string {
 	return out
 }
 
+// closedSocket returns the socket to which an error denies access, or "".
+func closedSocket(err error) string {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Net == "unix" && errors.Is(err, os.ErrPermission) {
+		return dial.Addr.String()
+	}
+	return ""
+}
+
+// joinGroup tells a user how to get access to a socket.
+func joinGroup(socket string) string {
+	var stat unix.Stat_t
+	if unix.Stat(socket, &stat) != nil || stat.Gid == 0 || stat.Mode&0o020 == 0 {
+		return "This user isn't allowed to open " + socket + ". Run the command as the owner of the socket, " +
+			"or give the socket a group that the user is in"
+	}
+	group := strconv.Itoa(int(stat.Gid))
+	if g, err := user.LookupGroupId(group); err == nil {
+		group = g.Name
+	}
+	return fmt.Sprintf("Only the group %[1]s is allowed to open %[2]s. Add this user to it with "+
+		"\"sudo usermod -aG %[1]s $USER\", and log in again", group, socket)
+}
+
 // answer is what went wrong, in one line.
 func answer(err error) string {
 	var pe *os.PathError
@@ -256,11 +301,8 @@ func answer(err error) string {
 // dialer makes a connection to an address.
 func (f *Finder) dialer(address string) func(context.Context) (*Conn, error) {
 	return func(ctx context.Context) (*Conn, error) {
-		if a, ok := strings.CutPrefix(address, "docker+"); ok {
-			return f.dockerd(ctx, f.engineAt(a))
-		}
-		if address == "docker://" || address == "docker" {
-			return f.dockerd(ctx, f.engines()[0])
+		if e, ok := f.engineIn(address); ok {
+			return f.dockerd(ctx, e)
 		}
 		if name, ok := strings.CutPrefix(address, "buildx://"); ok {
 			return f.buildx(name)(ctx)
@@ -320,7 +362,7 @@ func (f *Finder) overSSH(ctx context.Context) (*Conn, error) {
 	if f.Dial == nil {
 		return nil, errors.New("hosts are unreachable from here")
 	}
-	if strings.HasSuffix(f.Decl.Socket, "/docker.sock") {
+	if isDockerSocket(f.Decl.Socket) {
 		return inDocker(ctx, f.Decl.Socket, func(ctx context.Context) (net.Conn, error) {
 			return f.Dial(ctx, f.Decl.Host, "unix", f.Decl.Socket)
 		})

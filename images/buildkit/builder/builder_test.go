@@ -70,8 +70,8 @@ func TestNoBuilder(t *testing.T) {
 				remedies = []string{"Start buildkitd on b1", "docker.sock"}
 			}
 			for _, w := range append(c.want, remedies...) {
-				if !strings.Contains(lost.Error(), w) {
-					t.Errorf("%s\nlacks %s", lost.Error(), w)
+				if !strings.Contains(lost.Explain(), w) {
+					t.Errorf("%s\nlacks %s", lost.Explain(), w)
 				}
 			}
 		})
@@ -232,7 +232,7 @@ func TestDockerOnAHost(t *testing.T) {
 	}
 	_, err := f.Connect(t.Context(), nil)
 	for _, want := range []string{"the Docker daemon has no BuildKit", "Start buildkitd on b1"} {
-		if !strings.Contains(fmt.Sprint(err), want) {
+		if none, _ := errors.AsType[*NotFound](err); none == nil || !strings.Contains(none.Explain(), want) {
 			t.Errorf("%q is missing in: %v", want, err)
 		}
 	}

@@ -2,6 +2,7 @@ package builder
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,7 +12,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/cli/cli/connhelper"
@@ -25,12 +29,76 @@ import (
 // over after an upgrade, at /grpc for requests and at /session for what the builder
 // asks back (Docker Engine API 1.39 and newer).
 func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
+	target, dial, err := e.dialer()
+	if err != nil {
+		return nil, err
+	}
+	return inDocker(ctx, target, dial)
+}
+
+// Docker returns the API of the Docker daemon that Connect would choose, nil if it would choose
+// another builder. Unlike Connect, it starts nothing.
+func (f *Finder) Docker() *docker.API {
+	if d := f.Decl; d.Host != "" {
+		if f.Dial == nil || !isDockerSocket(d.Socket) {
+			return nil
+		}
+		return docker.New(func(ctx context.Context) (net.Conn, error) { return f.Dial(ctx, d.Host, "unix", d.Socket) })
+	}
+	for _, e := range f.builderEngines() {
+		if _, dial, err := e.dialer(); err == nil && !missingSocket(e.host) {
+			return docker.New(dial)
+		}
+	}
+	return nil
+}
+
+// builderEngines are the Docker daemons that Connect would try first, none if another builder comes before them.
+func (f *Finder) builderEngines() []engine {
+	if address := cmp.Or(f.Decl.Address, f.Env("BUILDKIT_HOST")); address != "" {
+		if e, ok := f.engineIn(address); ok {
+			return []engine{e}
+		}
+		return nil
+	}
+	_, err := f.look("buildkitd")
+	running := slices.ContainsFunc(f.usual(), func(address string) bool { return !missingSocket(address) })
+	if buildx := cmp.Or(f.Env("BUILDX_BUILDER"), f.chosen(), "default"); err == nil || running || buildx != "default" {
+		return nil
+	}
+	return f.engines()
+}
+
+// engineIn returns the Docker daemon that the address of a builder names, if it names one.
+func (f *Finder) engineIn(address string) (_ engine, ok bool) {
+	if endpoint, ok := strings.CutPrefix(address, "docker+"); ok {
+		return f.engineAt(endpoint), true
+	}
+	if address == "docker://" || address == "docker" {
+		return f.engines()[0], true
+	}
+	return engine{}, false
+}
+
+func isDockerSocket(path string) bool { return strings.HasSuffix(path, "/docker.sock") }
+
+// missingSocket reports whether an address names a unix socket that doesn't exist.
+func missingSocket(address string) bool {
+	path, isSocket := strings.CutPrefix(address, "unix://")
+	_, err := os.Stat(path)
+	return isSocket && err != nil
+}
+
+type dialFunc = func(context.Context) (net.Conn, error)
+
+// dialer returns where the daemon listens, and how to connect to it.
+func (e engine) dialer() (string, dialFunc, error) {
 	if e.err != nil {
-		return nil, e.err
+		return "", nil, e.err
 	}
 	u, err := url.Parse(e.host)
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	network, target := u.Scheme, u.Host
 	if u.Scheme == "unix" {
@@ -43,28 +111,28 @@ func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
 	case network == "ssh":
 		helper, err := connhelper.GetConnectionHelper(e.host)
 		if err != nil {
-			return nil, err
+			return "", nil, err
 		}
 		dial = func(ctx context.Context) (net.Conn, error) {
 			// The connection outlives the call that makes it.
 			return helper.Dialer(context.WithoutCancel(ctx), "", "")
 		}
 	case network != "unix" && network != "tcp":
-		return nil, fmt.Errorf("the address of a Docker daemon must begin with unix://, tcp:// or ssh://")
+		return "", nil, fmt.Errorf("the address of a Docker daemon must begin with unix://, tcp:// or ssh://")
 	case network == "tcp" && e.certs != "":
 		cfg, err := dockerTLS(u.Hostname(), e)
 		if err != nil {
-			return nil, err
+			return "", nil, err
 		}
 		dial = func(ctx context.Context) (net.Conn, error) {
 			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: patience}, Config: cfg}).DialContext(ctx, network, target)
 		}
 	}
-	return inDocker(ctx, target, dial)
+	return target, dial, nil
 }
 
 // inDocker connects to the BuildKit of the Docker daemon that dial reaches.
-func inDocker(ctx context.Context, target string, dial func(context.Context) (net.Conn, error)) (*Conn, error) {
+func inDocker(ctx context.Context, target string, dial dialFunc) (*Conn, error) {
 	// Dial once first, because gRPC hides why it can't connect.
 	probe, err := dial(ctx)
 	if err != nil {

@@ -36,7 +36,8 @@ type API struct {
 
 // New speaks to the daemon that dial connects to.
 func New(dial func(context.Context) (net.Conn, error)) *API {
-	return &API{http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }}}}
+	connect := func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }
+	return &API{http.Client{Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true}}}
 }
 
 func (a *API) do(ctx context.Context, method, path string) (*http.Response, error) {
@@ -71,6 +72,36 @@ func (a *API) Containerd(ctx context.Context) (bool, error) {
 	return slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}), nil
 }
 
+// ID returns the id of an image that the daemon has.
+func (a *API) ID(ctx context.Context, name string) (string, error) {
+	res, err := a.do(ctx, http.MethodGet, "/images/"+url.PathEscape(name)+"/json")
+	if err != nil {
+		return "", err
+	}
+	defer res.Body.Close()
+	var image struct{ ID string }
+	err = json.NewDecoder(io.LimitReader(res.Body, 16<<20)).Decode(&image)
+	return image.ID, err
+}
+
+// Save returns an image that the daemon has. Its layers are read from a file that it writes to dir.
+func (a *API) Save(ctx context.Context, name, dir string) (v1.Image, error) {
+	res, err := a.do(ctx, http.MethodGet, "/images/"+url.PathEscape(name)+"/get")
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	file, err := os.CreateTemp(dir, "image-*.tar")
+	if err != nil {
+		return nil, err
+	}
+	_, err = io.Copy(file, res.Body)
+	if err = cmp.Or(err, file.Close()); err != nil {
+		return nil, err
+	}
+	return tarball.ImageFromPath(file.Name(), nil)
+}
+
 // Image describes the changes to make to an image that Docker built.
 type Image struct {
 	Base        []byte // configuration of the image it begins with, whose layers stay as they are
@@ -89,21 +120,12 @@ func (a *API) Fetch(ctx context.Context, name string, as Image, to *store.Store)
 			_ = res.Body.Close()
 		}
 	}()
-	res, err := a.do(ctx, http.MethodGet, "/images/"+url.PathEscape(name)+"/get")
+	dir, err := os.MkdirTemp("", "clusterform-image-")
 	if err != nil {
 		return none, err
 	}
-	defer res.Body.Close()
-	file, err := os.CreateTemp("", "clusterform-image-*")
-	if err != nil {
-		return none, err
-	}
-	defer func() { _ = os.Remove(file.Name()) }()
-	_, err = io.Copy(file, res.Body)
-	if err = cmp.Or(err, file.Close()); err != nil {
-		return none, err
-	}
-	img, err := tarball.ImageFromPath(file.Name(), nil)
+	defer os.RemoveAll(dir)
+	img, err := a.Save(ctx, name, dir)
 	if err != nil {
 		return none, err
 	}
@@ -154,7 +176,8 @@ func (f Image) change(img v1.Image) (v1.Image, error) {
 	}
 	config.Created = v1.Time{Time: f.Epoch}
 	for i := range config.History {
-		if i >= len(base.History) {
+		// The steps of an image block that is a named context have no time yet.
+		if i >= len(base.History) || base.History[i].Created == nil {
 			config.History[i].Created = v1.Time{Time: f.Epoch}
 		}
 	}

@@ -3,6 +3,7 @@ package solve
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,8 +31,9 @@ type bases struct {
 }
 
 // pin is a reference with the digest that the plan saw.
+// Docker finds its own images only by name.
 func pin(ref, digest string) string {
-	if digest == "" || strings.Contains(ref, "@") {
+	if _, inDocker := images.DockerID(digest); inDocker || digest == "" || strings.Contains(ref, "@") {
 		return ref
 	}
 	return ref + "@" + digest
@@ -49,7 +51,22 @@ func resolve(ctx context.Context, gw gateway.Client, ref, pinned string, p ocisp
 	return dgst, config, err
 }
 
-func (b *bases) get(ctx context.Context, gw gateway.Client, ref, pinned string, p ocispecs.Platform) (images.Base, error) {
+var errBaseChanged = errors.New("has changed in Docker since the plan. Run the same command again")
+
+// stillInDocker fails if a base that the plan found in Docker is another image now. Depending on the
+// image store, an id is the digest of the manifest or of the configuration.
+func stillInDocker(ref, planned string, got images.Base) error {
+	id, inDocker := images.DockerID(planned)
+	if !inDocker || id == got.Digest.String() || id == digest.FromBytes(got.Config).String() {
+		return nil
+	}
+	return fmt.Errorf("%s %w", ref, errBaseChanged)
+}
+
+// get resolves a base. planned is its entry in Input.Bases.
+func (b *bases) get(ctx context.Context, gw gateway.Client, ref, planned string,
+	p ocispecs.Platform) (images.Base, error) {
+	pinned := pin(ref, planned)
 	key := pinned + " " + platforms.FormatAll(p)
 	if known, ok := b.known.Load(key); ok {
 		return known.(images.Base), nil
@@ -62,6 +79,9 @@ func (b *bases) get(ctx context.Context, gw gateway.Client, ref, pinned string, 
 				return images.Base{}, err
 			}
 			got = images.Base{Digest: dgst, Config: config}
+			if err := stillInDocker(ref, planned, got); err != nil {
+				return images.Base{}, err
+			}
 			b.keep(key, got)
 		}
 		b.known.Store(key, got)

@@ -2,6 +2,7 @@ package solve
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,6 +12,8 @@ import (
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"github.com/clusterform/clusterform/images"
 )
 
 // resolver counts what it is asked. It takes the names that a builder takes.
@@ -31,23 +34,23 @@ func (r *resolver) ResolveImageConfig(_ context.Context, ref string, _ sourceres
 func TestBasesAreKept(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "bases")
 	r := &resolver{}
-	get := func(pinned, arch string, asked int) {
+	get := func(planned, arch string, asked int) {
 		t.Helper()
 		b := bases{dir: dir} // of another run
-		got, err := b.get(t.Context(), r, "debian:12", pinned, ocispecs.Platform{OS: "linux", Architecture: arch})
+		got, err := b.get(t.Context(), r, "debian:12", planned, ocispecs.Platform{OS: "linux", Architecture: arch})
 		if err != nil || got.Digest != digest.FromString("index") || string(got.Config) != `{"os":"linux"}` {
 			t.Errorf("%+v, %v", got, err)
 		}
 		if r.asked != asked {
-			t.Errorf("%s for %s: asked %d times, want %d", pinned, arch, r.asked, asked)
+			t.Errorf("%s for %s: asked %d times, want %d", planned, arch, r.asked, asked)
 		}
 	}
-	pinned := "debian:12@" + digest.FromString("index").String()
+	pinned := digest.FromString("index").String()
 	get(pinned, "amd64", 1)
 	get(pinned, "amd64", 1)
 	get(pinned, "arm64", 2)
-	get("debian:12", "amd64", 3) // may be another one
-	get("debian:12", "amd64", 4)
+	get("", "amd64", 3) // may be another one
+	get("", "amd64", 4)
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(files) != 2 {
 		t.Fatalf("%v, %v", files, err)
@@ -59,4 +62,18 @@ func TestBasesAreKept(t *testing.T) {
 	}
 	get(pinned, "amd64", 5)
 	get(pinned, "amd64", 5)
+}
+
+// TestBaseInDocker: Docker finds its own images only by name, so their ids are checked afterwards.
+func TestBaseInDocker(t *testing.T) {
+	for text, want := range map[string]error{`{"os":"linux"}`: nil, "index": nil, "another": errBaseChanged} {
+		planned := images.InDocker(digest.FromString(text).String())
+		if got := pin("mine:dev", planned); got != "mine:dev" {
+			t.Errorf("the builder is asked for %s", got)
+		}
+		_, err := new(bases).get(t.Context(), &resolver{}, "mine:dev", planned, ocispecs.Platform{})
+		if !errors.Is(err, want) {
+			t.Errorf("with the id of %s: %v", text, err)
+		}
+	}
 }

@@ -2,8 +2,11 @@ package solve
 
 import (
 	stdcontext "context"
+	"fmt"
 	"io"
 	"io/fs"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -21,15 +24,40 @@ const (
 	frontendFile    = "dockerfile"
 )
 
-// dockerfileDirs are the context of a Dockerfile and the file itself, which an ignore
-// list may leave out of the context.
+// dockerfileSuffixes returns what the Dockerfiles of a session append to these names. The last one
+// appends nothing, so that its frontend fetches the files itself.
+func dockerfileSuffixes(recipes []*images.Recipe) map[*images.Recipe]string {
+	out := map[*images.Recipe]string{}
+	for _, r := range slices.Backward(recipes) {
+		switch {
+		case r.Dockerfile == nil:
+		case len(out) == 0:
+			out[r] = ""
+		default:
+			out[r] = fmt.Sprintf("-%s-%d", r.Context.SharedKey(), len(out))
+		}
+	}
+	return out
+}
+
+// dockerfileAt returns the directory that a frontend gets the Dockerfile from, and its path there.
+func dockerfileAt(r *images.Recipe) (dir, file string) {
+	file = images.Clean(r.Dockerfile.Path)
+	if fs.ValidPath(file) {
+		return r.Context.Dir, file
+	}
+	return filepath.Join(r.Context.Dir, path.Dir(file)), path.Base(file)
+}
+
+// dockerfileDirs are the context of a Dockerfile and the file itself, which may be ignored in the
+// context, or be outside of it.
 func dockerfileDirs(r *images.Recipe, since int64) (filesync.StaticDirSource, error) {
 	all, err := files(r.Context.Dir, r.Context.Ignored(), nil, true, since)
 	if err != nil {
 		return nil, err
 	}
-	p := images.Clean(r.Dockerfile.Path)
-	own, err := files(r.Context.Dir, nil, []string{p}, true, since)
+	dir, p := dockerfileAt(r)
+	own, err := files(dir, nil, []string{p}, true, since)
 	return filesync.StaticDirSource{frontendContext: all, frontendFile: listed{own, p}}, err
 }
 

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -31,13 +30,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	r, input := m.Product.Recipe, m.Input
 	input.Bases = map[string]string{}
 	maps.Copy(input.Bases, m.Input.Bases)
-	resolve := func(ref string, p ocispecs.Platform) (images.Base, error) {
-		b, err := g.bases.get(ctx, gw, ref, pin(ref, m.Input.Bases[ref]), p)
-		if err == nil && m.Input.Bases[ref] == "" {
-			input.Bases[ref] = b.Digest.String()
-		}
-		return b, err
-	}
+	resolve := g.resolver(ctx, gw, m.Input.Bases, input.Bases)
 	if len(want) == 1 && platforms.FormatAll(want[0]) == platforms.FormatAll(c.Native()) {
 		// Resolve all bases at the same time. For other platforms, only the graph knows which are
 		// needed.
@@ -45,7 +38,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		for _, x := range r.All() {
 			if x.Dockerfile == nil {
 				for _, ref := range x.Bases() {
-					ask.Go(func() { _, _ = g.bases.get(ctx, gw, ref, pin(ref, m.Input.Bases[ref]), want[0]) })
+					ask.Go(func() { _, _ = g.bases.get(ctx, gw, ref, m.Input.Bases[ref], want[0]) })
 				}
 			}
 		}
@@ -59,41 +52,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	list := exptypes.Platforms{}
 	var all []*images.Image
 	g.mu.Lock()
-	if g.graph == nil {
-		g.graph = images.NewGraph(c.Native(), resolve)
-		g.graph.Run = s.ID()
-		g.graph.NoCache, g.graph.Proxies = g.fresh, s.proxies
-	}
-	g.graph.Resolve, g.graph.Warn = resolve, l.Warn
-	g.graph.Look = func(files llb.State, p ocispecs.Platform, to string) ([]*fsutil.Stat, error) {
-		ref, err := evaluate(ctx, gw, files, p, imports)
-		if err != nil || ref == nil {
-			return nil, err
-		}
-		return look(ctx, ref, to)
-	}
-	g.graph.Read = func(files llb.State, p ocispecs.Platform, file string) ([]byte, error) {
-		ref, err := evaluate(ctx, gw, files, p, imports)
-		if err != nil || ref == nil {
-			return nil, err
-		}
-		if way, err := look(ctx, ref, file); err != nil || len(way) < strings.Count(file, "/") {
-			return nil, err
-		}
-		return ref.ReadFile(ctx, gateway.ReadRequest{Filename: file})
-	}
-	caps := gw.BuildOpts().LLBCaps
-	g.graph.SmallSteps = caps.Supports(pb.CapFileCopyIncludeExcludePatterns) != nil // before BuildKit 0.9
-	g.graph.Open = func(files llb.State, p ocispecs.Platform) (take.Files, error) {
-		ref, err := evaluate(ctx, gw, files, p, imports)
-		if err != nil || ref == nil {
-			return nil, err
-		}
-		return stageFiles{ctx, ref}, nil
-	}
-	g.graph.Dockerfile = func(x *images.Recipe, p ocispecs.Platform) (llb.State, []byte, []byte, error) {
-		return l.foreign(ctx, gw, s, x, p, input.Bases, g.fresh)
-	}
+	l.connectGraph(ctx, gw, g, c, s, m.Input.Bases, input.Bases, imports)
 	for _, p := range want {
 		var img *images.Image
 		if img, err = g.graph.Image(r, p); err != nil {
@@ -165,6 +124,63 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	return res, input, err
 }
 
+// resolver resolves bases as the plan saw them. It adds the digests that the plan didn't know to found.
+func (g *shared) resolver(ctx stdcontext.Context, gw gateway.Client, planned, found map[string]string) images.Resolve {
+	return func(ref string, p ocispecs.Platform) (images.Base, error) {
+		b, err := g.bases.get(ctx, gw, ref, planned[ref], p)
+		if err == nil && planned[ref] == "" {
+			found[ref] = b.Digest.String()
+		}
+		return b, err
+	}
+}
+
+// connectGraph lets the graph of a session ask the builder, through the gateway of one image. The
+// caller holds g.mu for as long as it uses the graph.
+func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shared, c *builder.Conn, s *buildSession,
+	planned, found map[string]string, imports []gateway.CacheOptionsEntry) {
+	resolve := g.resolver(ctx, gw, planned, found)
+	g.planned = planned
+	if g.graph == nil {
+		g.graph = images.NewGraph(c.Native(), resolve)
+		g.graph.Run = s.ID()
+		g.graph.NoCache, g.graph.Proxies = g.fresh, s.proxies
+	}
+	g.graph.Resolve, g.graph.Warn = resolve, l.Warn
+	g.graph.Look = func(files llb.State, p ocispecs.Platform, to string) ([]*fsutil.Stat, error) {
+		ref, err := evaluate(ctx, gw, files, p, imports)
+		if err != nil || ref == nil {
+			return nil, err
+		}
+		return look(ctx, ref, to)
+	}
+	g.graph.Read = func(files llb.State, p ocispecs.Platform, file string) ([]byte, error) {
+		ref, err := evaluate(ctx, gw, files, p, imports)
+		if err != nil || ref == nil {
+			return nil, err
+		}
+		if way, err := look(ctx, ref, file); err != nil || len(way) < strings.Count(file, "/") {
+			return nil, err
+		}
+		return ref.ReadFile(ctx, gateway.ReadRequest{Filename: file})
+	}
+	caps := gw.BuildOpts().LLBCaps
+	g.graph.SmallSteps = caps.Supports(pb.CapFileCopyIncludeExcludePatterns) != nil // before BuildKit 0.9
+	g.graph.Open = func(files llb.State, p ocispecs.Platform) (take.Files, error) {
+		ref, err := evaluate(ctx, gw, files, p, imports)
+		if err != nil || ref == nil {
+			return nil, err
+		}
+		if g.graph.SmallSteps {
+			return &serialFiles{files: stageFiles{ctx, ref}}, nil
+		}
+		return stageFiles{ctx, ref}, nil
+	}
+	g.graph.Dockerfile = func(x *images.Recipe, p ocispecs.Platform) (llb.State, []byte, []byte, error) {
+		return l.foreign(ctx, gw, g, s, x, p)
+	}
+}
+
 // evaluate has the builder make the files of a state; nil is an empty file system.
 func evaluate(ctx stdcontext.Context, gw gateway.Client, files llb.State, p ocispecs.Platform, imports []gateway.CacheOptionsEntry) (gateway.Reference, error) {
 	def, err := files.Marshal(ctx, llb.Platform(p))
@@ -198,79 +214,4 @@ func look(ctx stdcontext.Context, ref gateway.Reference, to string) ([]*fsutil.S
 		dir = path.Join(dir, name)
 	}
 	return way, nil
-}
-
-// foreign is the image of a Dockerfile that another image begins with, as a state.
-func (l *Solver) foreign(ctx stdcontext.Context, gw gateway.Client, s *buildSession, r *images.Recipe, p ocispecs.Platform, bases map[string]string, fresh bool) (llb.State, []byte, []byte, error) {
-	res, err := l.dockerfile(ctx, gw, s, r, []ocispecs.Platform{p}, bases, fresh)
-	if err != nil {
-		return llb.State{}, nil, nil, err
-	}
-	ref, err := refOf(res, p)
-	if err != nil {
-		return llb.State{}, nil, nil, err
-	}
-	state, err := ref.ToState()
-	return state, metaOf(res, exptypes.ExporterImageConfigKey, p), metaOf(res, exptypes.ExporterImageBaseConfigKey, p), err
-}
-
-// dockerfile hands an existing Dockerfile to BuildKit's own frontend. Its base images are pinned
-// to the digests that the plan saw. Digests that the plan didn't know are resolved now, and added
-// to bases.
-func (l *Solver) dockerfile(ctx stdcontext.Context, gw gateway.Client, s *buildSession, r *images.Recipe, want []ocispecs.Platform, bases map[string]string, fresh bool) (*gateway.Result, error) {
-	epoch, err := l.epoch(r)
-	if err != nil {
-		return nil, err
-	}
-	d := r.Dockerfile
-	files := s.files[r].ID()
-	opt := map[string]string{"filename": d.Path,
-		"local-sessionid:" + frontendContext: files, "local-sessionid:" + frontendFile: files}
-	if c := gw.BuildOpts().Opts["cache-imports"]; c != "" {
-		opt["cache-imports"] = c
-	}
-	if d.Target != "" {
-		opt["target"] = d.Target
-	}
-	for k, v := range s.proxies {
-		if d.Args[strings.ToUpper(k)] == "" && d.Args[strings.ToLower(k)] == "" {
-			opt["build-arg:"+k] = v
-		}
-	}
-	for k, v := range d.Args {
-		opt["build-arg:"+k] = v
-	}
-	var names []string
-	for _, p := range want {
-		names = append(names, platforms.FormatAll(p))
-	}
-	opt["platform"] = strings.Join(names, ",")
-	opt["build-arg:SOURCE_DATE_EPOCH"] = strconv.FormatInt(epoch, 10)
-	for k, v := range r.Config.Labels {
-		opt["label:"+k] = v
-	}
-	for _, ref := range d.Needs.Bases {
-		if strings.Contains(ref, "@") {
-			continue
-		}
-		if bases[ref] == "" {
-			dgst, _, err := resolve(ctx, gw, ref, ref, want[0])
-			if err != nil {
-				continue // the frontend also fails, and names the line
-			}
-			bases[ref] = dgst.String()
-		}
-		if name, ok := given(d, ref); ok {
-			opt["context:"+name] = "docker-image://" + ref + "@" + bases[ref]
-		}
-	}
-	if fresh {
-		opt["no-cache"] = ""
-	}
-	req := gateway.SolveRequest{Frontend: "dockerfile.v0", FrontendOpt: opt}
-	if d.Frontend != "" {
-		req.Frontend = "gateway.v0"
-		opt["source"] = d.Frontend
-	}
-	return gw.Solve(ctx, req)
 }

@@ -31,18 +31,14 @@ import (
 // buildSession is the session through which the builder asks for files, secrets and credentials.
 type buildSession struct {
 	*session.Session
-	// files hand out the contexts of Dockerfiles, each through a session of its own:
-	// their frontend asks for all of them by the same two names.
-	files map[*images.Recipe]*session.Session
-	ended sync.WaitGroup
+	// suffixes tell apart the names by which frontends ask for the files of Dockerfiles.
+	suffixes map[*images.Recipe]string
+	ended    sync.WaitGroup
 
 	proxies images.Proxies
 }
 
 func (s *buildSession) end() {
-	for _, f := range s.files {
-		_ = f.Close()
-	}
 	_ = s.Close()
 	s.ended.Wait()
 }
@@ -50,10 +46,6 @@ func (s *buildSession) end() {
 // session opens the session for a group of images: files, secrets, agents, credentials, and the
 // store that the result is written to.
 func (l *Solver) session(ctx stdcontext.Context, c *builder.Conn, makes map[int]images.Make, keys []int) (*buildSession, error) {
-	s, err := session.NewSession(ctx, "clusterform")
-	if err != nil {
-		return nil, err
-	}
 	var ps []*images.Product
 	var recipes []*images.Recipe
 	for _, k := range keys {
@@ -75,6 +67,23 @@ func (l *Solver) session(ctx stdcontext.Context, c *builder.Conn, makes map[int]
 		since = max(since, epoch)
 	}
 	dirs, err := localDirs(recipes, since)
+	if err != nil {
+		return nil, err
+	}
+	key, suffixes := "clusterform", dockerfileSuffixes(recipes)
+	for r, suffix := range suffixes {
+		own, err := dockerfileDirs(r, since)
+		if err != nil {
+			return nil, err
+		}
+		for name, dir := range own {
+			dirs[name+suffix] = dir
+		}
+		if suffix == "" {
+			key = r.Context.SharedKey() // without a suffix, only this tells directories apart
+		}
+	}
+	s, err := session.NewSession(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -102,30 +111,11 @@ func (l *Solver) session(ctx stdcontext.Context, c *builder.Conn, makes map[int]
 	}
 	stores["export"] = content.Store(cs)
 	s.Allow(sessioncontent.NewAttachable(stores))
-	out := &buildSession{Session: s, files: map[*images.Recipe]*session.Session{}}
-	for _, r := range recipes {
-		if r.Dockerfile == nil {
-			continue
-		}
-		dirs, err := dockerfileDirs(r, since)
-		if err != nil {
-			return nil, err
-		}
-		// Their frontend leaves it to the session to tell directories apart.
-		f, err := session.NewSession(ctx, r.Context.SharedKey())
-		if err != nil {
-			return nil, err
-		}
-		f.Allow(filesync.NewFSSyncProvider(dirs))
-		out.files[r] = f
-	}
+	out := &buildSession{Session: s, suffixes: suffixes}
 	// The session outlives a cancelled build for as long as the builder needs to
 	// let go of it.
 	run := stdcontext.WithoutCancel(ctx)
 	out.ended.Go(func() { _ = s.Run(run, c.DialSession()) })
-	for _, f := range out.files {
-		out.ended.Go(func() { _ = f.Run(run, c.DialSession()) })
-	}
 	return out, nil
 }
 
@@ -159,7 +149,7 @@ func localDirs(recipes []*images.Recipe, since int64) (filesync.StaticDirSource,
 				return nil, err
 			}
 		}
-		if out[name], err = files(u.ctx.Dir, u.ctx.Ignored(), include, false, since); err != nil {
+		if out[name], err = files(u.ctx.Dir, u.ctx.Ignored(), include, u.ctx.Named, since); err != nil {
 			return nil, err
 		}
 	}

@@ -149,6 +149,8 @@ type shared struct {
 	bases bases
 	mu    sync.Mutex
 	graph *images.Graph
+	// planned are the digests of the bases of the image that holds mu, as far as the plan knew them.
+	planned map[string]string
 }
 
 // solve builds one image for all its platforms and takes it into the store.
@@ -216,8 +218,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		var res *gateway.Result
 		var err error
 		if r.Dockerfile != nil {
-			input.Bases = maps.Clone(m.Input.Bases)
-			res, err = l.dockerfile(ctx, gw, s, r, want, input.Bases, g.fresh)
+			res, input, err = l.dockerfile(ctx, gw, g, c, s, m, want)
 		} else {
 			res, input, err = l.recipe(ctx, gw, g, c, s, m, want)
 		}
@@ -311,7 +312,8 @@ var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 // Annotations are those of an image: its own, and what it was made from.
 func Annotations(r *images.Recipe, input images.Input, parts string) map[string]string {
 	out := map[string]string{}
-	if base, err := reference.ParseNormalizedNamed(r.Base()); err == nil && input.Bases[r.Base()] != "" {
+	_, inDocker := images.DockerID(input.Bases[r.Base()])
+	if base, err := reference.ParseNormalizedNamed(r.Base()); err == nil && input.Bases[r.Base()] != "" && !inDocker {
 		out[ocispecs.AnnotationBaseImageName] = base.String()
 		out[ocispecs.AnnotationBaseImageDigest] = input.Bases[r.Base()]
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"path"
+	"sync"
 
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
 
@@ -14,6 +15,25 @@ import (
 type stageFiles struct {
 	ctx context.Context
 	ref gateway.Reference
+}
+
+// serialFiles sends one request at a time. In Docker 20.10, requests for one stage compete as the copies
+// of a step do (see images.Graph.SmallSteps).
+type serialFiles struct {
+	mu    sync.Mutex
+	files take.Files
+}
+
+func (s *serialFiles) List(dir string) ([]take.Entry, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.files.List(dir)
+}
+
+func (s *serialFiles) Read(file string, offset, length int64) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.files.Read(file, offset, length)
 }
 
 func (s stageFiles) List(dir string) ([]take.Entry, error) {
