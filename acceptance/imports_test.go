@@ -18,6 +18,7 @@ var layers = []struct {
 	{"cmd", 100},
 	{"acceptance", 110}, // tests may see everything
 	{"hcl/adopt", 82},
+	{"hcl/bake", 82},
 	{"hcl/eval", 80},
 	{"hcl/lsp", 85},
 	{"hcl/fetch", 78},

@@ -193,8 +193,23 @@ func and(words []string) string {
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
+// dockerFile returns the bake or Compose file of a directory, "" if it has none.
+func dockerFile(src Source) string {
+	for _, name := range []string{"docker-bake.hcl", "docker-bake.json", "compose.yaml", "compose.yml",
+		"docker-compose.yaml", "docker-compose.yml"} {
+		if _, err := fs.Stat(src.FS, name); err == nil {
+			return src.Prefix + name
+		}
+	}
+	return ""
+}
+
 func noFiles(src Source, l listing) diag.List {
 	d := "The directory " + directory(src) + " contains no *.cf.hcl or *.cf.json files, so there is nothing to do."
+	if file := dockerFile(src); file != "" && configurationsBelow(src) == nil {
+		d += " To write image blocks for the builds in " + file + ", run: clusterform init -from=" + file
+		return diag.List{{Summary: "No configuration files", Detail: strings.TrimSpace(d + " " + src.Prefix)}}
+	}
 	if len(l.other) > 0 {
 		d += " It holds " + strings.Join(l.other, ", ") + ", which clusterform ignores: rename the ones that belong to the configuration, for example to main.cf.hcl."
 	}

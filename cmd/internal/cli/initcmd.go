@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/examples"
+	"github.com/clusterform/clusterform/hcl/bake"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -28,16 +29,27 @@ state to set up, and no need to run init again.
 
 With -from, it first writes one of the shipped examples to an empty directory. If
 the example has variables without a default, it also writes my.auto.cfvars.hcl for
-you to fill in, and a .gitignore that keeps this file out of version control.`,
+you to fill in, and a .gitignore that keeps this file out of version control.
+
+If -from names a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
+with an image block for each target or build section. It names the settings that it
+can't carry over.`,
 		Example: `  clusterform init -from=quickstart try     a new directory with an example
+  clusterform init -from=compose.yaml       image blocks for its build sections
   clusterform init`}
 	f.register(c.Flags())
-	c.Flags().StringVar(&from, "from", "", "begin with the example `NAME`: "+strings.Join(examples.Names(), ", "))
+	c.Flags().StringVar(&from, "from", "", "begin with the example `NAME`: "+strings.Join(examples.Names(), ", ")+
+		"; or with the images of a bake or Compose file")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		dir, gap := dirOf(args), ""
+		converts := bake.Reads(from)
 		if from != "" {
 			gap = "\n" // after the list of written files
-			if ds := a.writeExample(from, dir); ds != nil {
+			write := a.writeExample
+			if converts {
+				write = a.writeImages
+			}
+			if ds := write(from, dir); ds != nil {
 				return a.fail(ds)
 			}
 		}
@@ -54,7 +66,7 @@ you to fill in, and a .gitignore that keeps this file out of version control.`,
 		}
 		// A configuration is fine if its only errors are variables without a value.
 		if n := strings.Count(missing, "\n"); n > 0 && errorsIn(ds) == n {
-			if from != "" {
+			if from != "" && !converts { // a project may have a .gitignore already
 				if ds := a.writeVariablesForm(dir, form); ds != nil {
 					return a.fail(ds)
 				}
