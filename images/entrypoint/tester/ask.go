@@ -44,7 +44,24 @@ func (t test) ask(deadline time.Time) error {
 		}
 		return notYet{fmt.Errorf("port %d closes connections without an answer", t.port)}
 	}
-	return t.judge(string(answer))
+	if err := t.judge(string(answer)); err != nil {
+		return err
+	}
+	_, err = io.WriteString(t.answer, essence(string(answer)))
+	return err
+}
+
+// essence leaves out the headers that differ between two equal servers, such as dates and cookies.
+func essence(answer string) string {
+	head, body, _ := strings.Cut(answer, "\r\n\r\n")
+	var kept []string
+	for i, line := range strings.Split(head, "\r\n") {
+		name, _, _ := strings.Cut(strings.ToLower(line), ":")
+		if i == 0 || name == "content-type" || name == "location" {
+			kept = append(kept, line)
+		}
+	}
+	return strings.Join(append(kept, "", body), "\n")
 }
 
 func (t test) dial(host string, deadline time.Time) (net.Conn, error) {

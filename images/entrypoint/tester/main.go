@@ -3,14 +3,16 @@
 // Command tester runs one test of an image, inside the image. A builder mounts it for that time, so
 // the image needs neither a shell nor a client.
 //
-//	tester [-user USER [-home DIRECTORY]] [-port PORT [-host HOST -path PATH]] [-contains TEXT] -timeout TIME -- APP [ARGUMENT...]
+//	tester [-user USER [-home DIRECTORY]] [-port PORT [-host HOST -path PATH]] [-contains TEXT] [-trace] -timeout TIME -- APP [ARGUMENT...]
 //
 // It starts as root in a network of its own, and starts the app as a container engine would. Without
 // a port, the app must exit with status 0. If the test fails, the last line of the output says why.
-// If it passes, the file "output" beside the tester has the beginning of the app's output.
+// If it passes, files beside the tester have the beginning of the app's "output", that of its "answer"
+// to the request, and with -trace the "trace" of the paths that it used. The exit status of a failed
+// test is 1, or 2 if tracing may have caused the failure.
 // With -report FILE, it only records what the app does; see watch.go.
 //
-// Start reading at test.run; start.go starts the app, and ask.go is its client.
+// Start reading at test.run; start.go starts the app, ask.go is its client, and tracer.go follows it.
 package main
 
 import (
@@ -29,10 +31,16 @@ type test struct {
 	port                             int
 	timeout, idle                    time.Duration
 	args                             []string
+	trace                            *trace // nil doesn't trace
+	answer                           *head
 }
 
 func main() {
-	var t test
+	if os.Args[0] == launcher {
+		launch(os.Args[1], os.Args[2:])
+	}
+	t := test{answer: &head{}}
+	traced := flag.Bool("trace", false, "record the paths that the app uses")
 	flag.StringVar(&t.user, "user", "", "user or user:group of the app")
 	flag.StringVar(&t.home, "home", "", "value of HOME; default: the home directory of the user")
 	flag.IntVar(&t.port, "port", 0, "port that must accept a connection")
@@ -44,16 +52,32 @@ func main() {
 	flag.DurationVar(&t.idle, "idle", time.Second, "with -report, idle time after which the app counts as started")
 	flag.Parse()
 	t.args = flag.Args()
+	if *traced {
+		t.trace = &trace{}
+	}
 	var output head
 	err := t.run(io.MultiWriter(os.Stdout, &output))
+	results := map[string][]byte{"output": output, "answer": *t.answer}
+	if *traced {
+		results["trace"] = t.trace.encode()
+	}
+	for name, content := range results {
+		if err == nil {
+			err = os.WriteFile(filepath.Join(filepath.Dir(os.Args[0]), name), content, 0o644)
+		}
+	}
 	if err == nil {
-		err = os.WriteFile(filepath.Join(filepath.Dir(os.Args[0]), "output"), output, 0o644)
+		return
 	}
-	if err != nil {
-		fmt.Printf("\nfailed: %v\n", err)
-		os.Exit(1)
+	fmt.Printf("\nfailed: %v\n", err)
+	if t.disturbed() {
+		os.Exit(2)
 	}
+	os.Exit(1)
 }
+
+// disturbed reports whether the app may behave differently without a tracer.
+func (t test) disturbed() bool { return t.trace != nil && t.trace.disturbed.Load() }
 
 // run returns why the test failed. The app's output goes to out.
 func (t test) run(out io.Writer) error {
@@ -73,7 +97,7 @@ func (t test) run(out io.Writer) error {
 	case <-time.After(t.timeout):
 		return fmt.Errorf("the program still runs after %v. To test a server, set port or url", t.timeout)
 	}
-	if !a.state.Success() {
+	if a.state.status() != 0 {
 		return fmt.Errorf("the program ended with %v", a.state)
 	}
 	a.stop()

@@ -22,7 +22,7 @@ import (
 type app struct {
 	pid    int
 	ended  chan struct{}
-	state  *os.ProcessState // set when ended is closed
+	state  exit // set when ended is closed
 	pipe   *os.File
 	copied chan struct{}
 	output bytes.Buffer // complete when copied is closed
@@ -57,10 +57,10 @@ func (t test) start(out io.Writer) (*app, error) {
 		cmd.SysProcAttr.AmbientCaps = []uintptr{capNetBindService}
 		cmd.Env = append(os.Environ(), "HOME="+cmp.Or(t.home, who.home))
 	}
-	if err := cmd.Start(); err != nil {
+	a := &app{pipe: r, copied: make(chan struct{})}
+	if err := a.start(cmd, t.trace); err != nil {
 		return nil, notStarted(cmd.Path, err)
 	}
-	a := &app{pid: cmd.Process.Pid, ended: make(chan struct{}), pipe: r, copied: make(chan struct{})}
 	if t.contains != "" {
 		out = io.MultiWriter(out, &a.output)
 	}
@@ -68,12 +68,46 @@ func (t test) start(out io.Writer) (*app, error) {
 		_, _ = io.Copy(out, r) // stop ends it
 		close(a.copied)
 	}()
+	return a, nil
+}
+
+// start runs a command, with a tracer if there is a trace and the builder allows it.
+func (a *app) start(cmd *exec.Cmd, to *trace) error {
+	if to != nil && cmd.Err == nil {
+		err := a.startTraced(cmd, to)
+		if _, refused := errors.AsType[untraceable](err); !refused {
+			return err
+		}
+		to.gap = err.Error()
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	a.pid, a.ended = cmd.Process.Pid, make(chan struct{})
 	go func() {
 		_ = cmd.Wait() // the state says the same
-		a.state = cmd.ProcessState
+		a.state = exit(cmd.ProcessState.Sys().(syscall.WaitStatus))
 		close(a.ended)
 	}()
-	return a, nil
+	return nil
+}
+
+// exit is how a process ended.
+type exit syscall.WaitStatus
+
+// status reports signals as shells do.
+func (e exit) status() int {
+	if w := syscall.WaitStatus(e); w.Signaled() {
+		return 128 + int(w.Signal())
+	}
+	return syscall.WaitStatus(e).ExitStatus()
+}
+
+func (e exit) String() string {
+	if w := syscall.WaitStatus(e); w.Signaled() {
+		return "signal: " + w.Signal().String()
+	}
+	return "exit status " + strconv.Itoa(e.status())
 }
 
 func notStarted(program string, err error) error {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -23,6 +22,9 @@ func (t test) watch() error {
 		status = t.settle(a, othersWork)
 		a.stop()
 	}
+	if status != 0 && t.disturbed() {
+		return fmt.Errorf("the program ended with exit status %d", status)
+	}
 	return os.WriteFile(t.report, fmt.Appendf(nil, "%d\n%s", status, output), 0o644)
 }
 
@@ -33,7 +35,7 @@ func (t test) settle(a *app, busy func() bool) int {
 	for idle := time.Duration(0); idle < t.idle && time.Now().Before(deadline); {
 		select {
 		case <-a.ended:
-			return statusOf(a.state)
+			return a.state.status()
 		case <-time.After(pause):
 		}
 		if !busy() {
@@ -43,15 +45,7 @@ func (t test) settle(a *app, busy func() bool) int {
 	return 0
 }
 
-// statusOf reports signals as shells do.
-func statusOf(state *os.ProcessState) int {
-	if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		return 128 + int(status.Signal())
-	}
-	return state.ExitCode()
-}
-
-// othersWork reports whether another process of the container is runnable or waits for a disk.
+// othersWork reports whether another process of the container is runnable, or waits for a disk or the tracer.
 // Source: proc_pid_stat(5).
 func othersWork() bool {
 	own := fmt.Sprintf("/proc/%d/", os.Getpid())
@@ -62,7 +56,7 @@ func othersWork() bool {
 		}
 		stat, _ := os.ReadFile(file) // the thread may be gone
 		state := stat[bytes.LastIndexByte(stat, ')')+1:]
-		if bytes.HasPrefix(state, []byte(" R")) || bytes.HasPrefix(state, []byte(" D")) {
+		if len(state) > 1 && strings.IndexByte("RDt", state[1]) >= 0 {
 			return true
 		}
 	}
