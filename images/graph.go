@@ -396,16 +396,7 @@ func (g *Graph) finish(r *Recipe, b *built) error {
 	c := &b.config.Config
 	own := r.Config
 	filled := len(c.Entrypoint) > 0 && c.Entrypoint[0] == entrypoint.ProgramPath
-	if own.Entrypoint != nil {
-		c.Entrypoint = own.Entrypoint
-		if own.Command == nil {
-			// The command of the base doesn't fit another entrypoint.
-			c.Cmd = nil
-		}
-	}
-	if own.Command != nil {
-		c.Cmd = own.Command
-	}
+	c.Entrypoint, c.Cmd = own.process(c.Entrypoint, c.Cmd)
 	c.User, c.StopSignal = cmp.Or(own.User, c.User), cmp.Or(own.StopSignal, c.StopSignal)
 	c.ExposedPorts, c.Volumes = union(c.ExposedPorts, own.Expose), union(c.Volumes, own.Volumes)
 	if len(own.Labels) > 0 {

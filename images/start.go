@@ -2,6 +2,7 @@ package images
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -9,7 +10,10 @@ import (
 	"time"
 
 	"github.com/moby/buildkit/client/llb"
+	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
+	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -26,15 +30,25 @@ func (p *Product) NeedsStartCheck() bool {
 
 // Source is a stage that an image has taken files from.
 type Source struct {
-	Name  string
-	At    diag.Range // of the take step
-	files llb.State
-	env   []string
+	take.Stage // without its Files, which only one build can read
+	State      llb.State
+	Platform   ocispecs.Platform
+	Request    *take.Request
+	At         diag.Range // of the take step
+
+	kind   OriginKind
+	config dockerspec.DockerOCIImageConfig
+}
+
+func sourceOf(st *Step, stage take.Stage, from *built) Source {
+	stage.Files = nil
+	return Source{Stage: stage, State: from.state, Platform: from.platform, Request: st.Copy.Take, At: st.At,
+		kind: st.Copy.From.Kind, config: from.config.Config}
 }
 
 // LeftVariables returns the names of the stage's variables that an image's environment lacks.
 func (s Source) LeftVariables(env []string) (names []string) {
-	for _, variable := range s.env {
+	for _, variable := range s.config.Env {
 		if name, value, _ := strings.Cut(variable, "="); value != "" && lookup(env, name) == "" {
 			names = append(names, name)
 		}
@@ -42,18 +56,13 @@ func (s Source) LeftVariables(env []string) (names []string) {
 	return names
 }
 
-// Under returns the whole stage with the files of an image on top: once with the accounts of the
-// image, and once with those of the stage, since an app may need either.
-func (s Source) Under(image llb.State) []llb.State {
-	optional := llb.WithAllowNotFound(true)
-	withoutAccounts := image.File(llb.Rm("/etc/passwd", optional).Rm("/etc/group", optional),
-		llb.WithCustomName("keep the accounts of "+s.Name))
-	return []llb.State{s.with(image), s.with(withoutAccounts)}
-}
-
-func (s Source) with(image llb.State) llb.State {
-	return s.files.File(llb.Copy(image, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true}),
-		llb.WithCustomName("add the image to "+s.Name))
+// Under returns the whole stage with the files of an image on top. accounts replace files of the image.
+func (s Source) Under(image llb.State, accounts map[string][]byte) llb.State {
+	action := llb.Copy(image, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true})
+	for _, file := range slices.Sorted(maps.Keys(accounts)) {
+		action = action.Mkfile(file, 0o644, accounts[file], llb.WithCreatedTime(fileTime))
+	}
+	return s.State.File(action, llb.WithCustomName("add the image to "+s.Name))
 }
 
 // StartReport is the file that the state of a watched test has; see ParseStart.
@@ -70,6 +79,9 @@ func (t Test) Watched(idle time.Duration) Test {
 	t.idle, t.Timeout = idle, 10*idle
 	return t
 }
+
+// IsWatched reports whether the test's state has a StartReport.
+func (t Test) IsWatched() bool { return t.idle > 0 }
 
 // Start is what an app did after its start.
 type Start struct {

@@ -27,6 +27,10 @@ func (g *Graph) step(r *Recipe, s *Stage, st *Step, b *built) error {
 		return g.run(r, s, st, b, name)
 	}
 	if st.Copy.Take != nil {
+		st, err := g.completeTake(r, s, *st, b)
+		if err != nil {
+			return err
+		}
 		return g.take(r, st, b, name)
 	}
 	return g.copy(r, st, b, name)

@@ -38,7 +38,7 @@ func (s *Stage) preemptsTmp() bool {
 		case st.Copy == nil:
 		case st.Copy.Take == nil:
 			made = made || inTmp(st.Copy.To)
-		case slices.Contains(st.Copy.Take.With.List, "tmp"):
+		case st.Copy.Take.MakesTmp():
 			return made
 		}
 	}
@@ -86,8 +86,7 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	if g.Warn != nil && len(layer.Warnings) > 0 {
 		g.Warn(layer.Warnings)
 	}
-	taken := Source{Name: source.Name, At: st.At, files: from.state, env: from.config.Config.Env}
-	b.taken = append(slices.Clip(b.taken), taken)
+	b.taken = append(slices.Clip(b.taken), sourceOf(st, source, from))
 	config.User = cmp.Or(config.User, layer.User)
 	config.Env = withDirs(config.Env, "PATH", layer.Path)
 	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)

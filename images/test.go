@@ -37,6 +37,8 @@ type Test struct {
 	Tmpfs    []string `json:",omitempty"`
 	// Timeout isn't part of the input: a slower builder needs no new image.
 	Timeout time.Duration `json:"-"`
+	// Traced records the paths that the app uses. That changes no image.
+	Traced bool `json:"-"`
 
 	idle      time.Duration // set by Watched
 	noVolumes bool
@@ -82,14 +84,24 @@ func (t Test) volumes(c ocispecs.ImageConfig) (dirs []string) {
 // testerDir is where the tester is mounted.
 const testerDir = "/.clusterform-test"
 
-// TestOutput is the file in the state of a passed test that has the beginning of the app's output.
-const TestOutput = "/output"
+// Files in the state of a passed test.
+const (
+	TestOutput = "/output" // the beginning of the app's output
+	TestAnswer = "/answer" // the status, type and beginning of the answer to URL
+	TestTrace  = "/trace"  // if it is Traced; see take.ParseTrace
+)
+
+// Disturbed is the exit status of a failed test that may pass without tracing.
+const Disturbed = "2"
 
 // arguments are those of the tester.
 func (t Test) arguments(c ocispecs.ImageConfig) ([]string, error) {
 	args := []string{testerDir + "/tester", "-user", cmp.Or(t.User, c.User, "0"), "-timeout", t.Timeout.String(),
 		"-port", strconv.Itoa(t.Port), "-contains", t.Contains, "-home", cmp.Or(t.Env["HOME"], lookup(c.Env, "HOME"))}
-	if t.idle > 0 {
+	if t.Traced {
+		args = append(args, "-trace")
+	}
+	if t.IsWatched() {
 		args = append(args, "-idle", t.idle.String(), "-report", testerDir+StartReport)
 	}
 	if t.URL != "" {

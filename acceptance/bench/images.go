@@ -55,7 +55,7 @@ func imagesCommand(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	for _, part := range []func(context.Context) error{b.builds, b.unchanged, b.sharing} {
+	for _, part := range []func(context.Context) error{b.builds, b.unchanged, b.sharing, b.tracing} {
 		if err := part(ctx); err != nil {
 			return err
 		}

@@ -17,16 +17,21 @@ type extra struct {
 	// files are patterns of which one must match. pkg is the package that provides them.
 	files, omit []string
 	pkg         string
+	// opened are further patterns of paths that an app can use with it.
+	opened []string
 	// more adds what isn't a copy of these files; it may be nil.
 	more func(*selection, cause)
 }
 
 var extras = []extra{
-	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates", more: (*selection).authorities},
+	{name: Config, more: (*selection).config},
+	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates", more: (*selection).authorities,
+		opened: []string{"/**/ssl/{certs,cert.pem}", "/usr/share/ca-certificates"}},
 	{name: "timezones", files: []string{"/usr/share/zoneinfo"}, pkg: "tzdata",
-		omit: []string{"/**/share/zoneinfo/{right,posix,localtime}"}, more: (*selection).zones},
+		omit: []string{"/**/share/zoneinfo/{right,posix,localtime}"}, more: (*selection).zones,
+		opened: []string{"/**/share/zoneinfo"}},
 	{name: "user", more: (*selection).imageUser},
-	{name: "tmp", more: func(s *selection, _ cause) { s.tmp = true }},
+	{name: "tmp", opened: []string{"/tmp"}, more: func(s *selection, _ cause) { s.tmp = true }},
 	{name: "locale", files: []string{"/usr/lib/locale/C.{utf8,UTF-8}"}, pkg: "libc-bin"},
 	{name: "charsets", files: []string{"/usr/{lib/*-linux-gnu*,lib64,lib}/gconv"}, pkg: "libc6"},
 }
@@ -40,19 +45,23 @@ func extraNames() (names []string) {
 
 func (s *selection) extras() {
 	for _, e := range extras {
-		if !slices.Contains(s.request.With.List, e.name) {
-			continue
-		}
-		c := cause{why: "with " + e.name, rank: data, at: s.request.With.At, omit: e.omit, optional: true}
-		if e.files != nil && !s.addAll(e.files, c) {
-			s.errorf(c.at, "Missing files of an extra", "%q needs %s, which isn't in %s. Install the package %s there, "+
-				"or take the extra from another stage.", e.name, e.files[0], s.stage.Name, e.pkg)
-			continue
-		}
-		if e.more != nil {
-			e.more(s, c)
+		if slices.Contains(s.request.With.List, e.name) {
+			s.extra(e)
 		}
 	}
+}
+
+func (s *selection) extra(e extra) {
+	c := cause{why: "with " + e.name, rank: data, at: s.request.With.At, omit: e.omit, optional: true}
+	if e.files != nil && !s.addAll(e.files, c) {
+		s.errorf(c.at, "Missing files of an extra", "%q needs %s, which isn't in %s. Install the package %s there, "+
+			"or take the extra from another stage.", e.name, e.files[0], s.stage.Name, e.pkg)
+		return
+	}
+	if e.more != nil {
+		e.more(s, c)
+	}
+	s.link() // the later extras serve the libraries that this one brings
 }
 
 // authorities puts the certificate authorities where each taken OpenSSL reads them.
@@ -106,20 +115,26 @@ func (s *selection) zones(c cause) {
 		if !s.queued[n] {
 			continue
 		}
-		if dir := path.Join(n.parent.path, "../share/zoneinfo"); !s.walked[s.find(dir)] {
+		if dir := ownZones(n); !s.walked[s.find(dir)] {
 			s.add(dir, c)
 		}
 	}
-	const local = "/etc/localtime"
-	if _, taken := s.taken[s.entry(local)]; taken || s.excluded(local) || s.target.find(local) != nil {
+	if _, taken := s.taken[s.entry(localTime)]; taken || s.excluded(localTime) || s.target.find(localTime) != nil {
 		return
 	}
-	// A zone's file ends with its rule in the form of TZ.
-	if zone := s.text(local); zone != "" && !strings.HasSuffix(zone, "\nUTC0\n") {
+	if zone := s.text(localTime); zone != "" && !isUTC(zone) {
 		s.warnf(c.at, "Local time zone isn't taken", "%s sets a time zone in %s, but the image uses UTC unless "+
-			"TZ is set. Add the file to paths, or to exclude.", local, s.stage.Name)
+			"TZ is set. Add the file to paths, or to exclude.", localTime, s.stage.Name)
 	}
 }
+
+// ownZones returns where the installation of a program or library may have time zones.
+func ownZones(object *node) string { return path.Join(object.parent.path, "../share/zoneinfo") }
+
+const localTime = "/etc/localtime"
+
+// isUTC reads the end of a zone's file, which has its rule in the form of TZ.
+func isUTC(zone string) bool { return strings.HasSuffix(zone, "\nUTC0\n") }
 
 // defaultID is the user and group of images that name no number.
 const defaultID = "65532"
@@ -174,7 +189,11 @@ func (s *selection) account(who, why string) {
 		team = []string{name, "x", id, ""}
 	}
 	add := func(file, root, key, line string) {
-		have := cmp.Or(strings.TrimSpace(cmp.Or(s.written[file].content, s.target.text(file))), root) + "\n"
+		kept := ""
+		if s.request.KeepsConfig() {
+			kept = s.text(file)
+		}
+		have := cmp.Or(strings.TrimSpace(cmp.Or(s.written[file].content, s.target.text(file), kept)), root) + "\n"
 		if record(have, key) == nil {
 			have += line + "\n"
 		}

@@ -32,9 +32,14 @@ func (p *pkg) source() string {
 }
 
 // dependencies returns the installed packages that a package names as its dependencies.
-func (d *database) dependencies(p *pkg) (out []*pkg) {
-	separates := func(r rune) bool { return strings.ContainsRune(" ,|:=<>", r) }
-	words := strings.FieldsFunc(field(p.paragraph, "Depends")+field(p.paragraph, "D"), separates)
+func (d *database) dependencies(p *pkg) []*pkg {
+	return d.named(field(p.paragraph, "Depends") + field(p.paragraph, "D"))
+}
+
+// named returns the installed packages in a list of relations.
+func (d *database) named(relations string) (out []*pkg) {
+	separates := func(r rune) bool { return strings.ContainsRune(" \n,|:=<>~@", r) }
+	words := strings.FieldsFunc(relations, separates)
 	for _, other := range d.packages {
 		if slices.Contains(words, other.name) {
 			out = append(out, other)
@@ -137,6 +142,7 @@ func (s *selection) lacks(file string) bool {
 
 // warnOfLeftFiles names the settings, plugins and data that are packaged with a program and stay behind.
 func (s *selection) warnOfLeftFiles() {
+	s.warnOfHelpers()
 	used, _ := s.usedPackages()
 	for _, p := range used {
 		i := slices.IndexFunc(s.programs, func(n *node) bool {
@@ -149,6 +155,34 @@ func (s *selection) warnOfLeftFiles() {
 			s.warnf(s.request.Programs.At, "Program may lack files", "%s is packaged with files that aren't taken:\n    %s\n\n"+
 				"Add those that it needs to paths, and the others to exclude.", s.programs[i].path, strings.Join(left, "\n    "))
 		}
+	}
+}
+
+// helpers are programs that a runtime starts for some of its features only, so that few tests show
+// their lack. Sources: git-clone(1), git-push(1), githooks(5), and git(1) on GIT_SSH_COMMAND.
+var helpers = []struct{ of, program, feature string }{
+	{"git", "git-upload-pack", "cloning and fetching from a path"},
+	{"git", "git-receive-pack", "pushing to a path"},
+	{"git", "sh", "local remotes, hooks, aliases and GIT_SSH_COMMAND"},
+}
+
+// warnOfHelpers names the helpers of the named programs that stay behind.
+func (s *selection) warnOfHelpers() {
+	var lines []string
+	for _, h := range helpers {
+		isNamed := slices.ContainsFunc(s.request.Programs.List, func(name string) bool { return path.Base(name) == h.of })
+		for _, dir := range dirList(s.stage.Path) {
+			if file := path.Join(dir, h.program); isNamed && s.find(file) != nil {
+				if !s.willHave(file) && !s.excluded(file) {
+					lines = append(lines, file+": "+h.of+" needs it for "+h.feature)
+				}
+				break
+			}
+		}
+	}
+	if lines != nil {
+		s.warnf(s.request.Programs.At, "Program may lack helpers", "These programs aren't taken:\n    %s\n\n"+
+			"Add those that the app needs to programs, and the others to exclude.", strings.Join(lines, "\n    "))
 	}
 }
 

@@ -28,6 +28,8 @@ type Request struct {
 	With     Names      `json:",omitzero"`
 	Exclude  Names      `json:",omitzero"`
 	At       diag.Range `json:"-"`
+
+	start Start // set by Completed
 }
 
 // Names are the value of one argument.

@@ -80,11 +80,15 @@ type selection struct {
 	packages  *database
 }
 
+func newSelection(r *Request, from Stage, to Target) *selection {
+	return &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
+		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{}}
+}
+
 // Select returns the layer that adds the requested files of a stage to the target. If something
 // can't be found, the error is a diag.List.
 func Select(r *Request, from Stage, to Target) (*Layer, error) {
-	s := &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
-		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{}}
+	s := newSelection(r, from, to)
 	s.packages = s.readDatabase()
 	for _, name := range r.Programs.List {
 		s.program(name, cause{why: "program " + name, rank: named, at: r.Programs.At}, 0)

@@ -33,7 +33,7 @@ func mayAddShell(step images.Step) bool {
 	// A script brings its interpreter.
 	bringsShell := func(program string) bool { return path.Base(program) == "sh" || path.Ext(program) == ".sh" }
 	hasShell := func(name string) bool { return slices.Contains(shellPackages, name) }
-	return slices.ContainsFunc(taken.Programs.List, bringsShell) ||
+	return taken.KeepsConfig() || slices.ContainsFunc(taken.Programs.List, bringsShell) ||
 		slices.ContainsFunc(taken.Packages.List, hasShell) ||
 		minimal.Covers(taken.Paths.List, "/bin/sh")
 }

@@ -23,25 +23,36 @@ type start struct {
 	templates []images.Template
 }
 
-// startOf includes the stages and images that a stage begins with.
+// startOf includes the stages and images that a stage begins with, or keeps the configuration of.
 func startOf(r *images.Recipe, s *images.Stage) start {
-	out := start{ImageStart: app.ImageStart{Env: map[string]string{}}}
-	switch s.From.Kind {
-	case images.FromScratch:
-		out.LacksShell = true
-	case images.FromRegistry:
-		out.LacksShell = isDistroless(s.From.Name)
-	case images.FromStage:
-		out = startOf(r, r.Stage(s.From.Name))
-	case images.FromImage:
-		out = imageStart(s.From.Image)
-	}
-	maps.Copy(out.Env, s.Env)
+	out := originStart(r, s.From)
 	for _, step := range s.Steps {
 		out.LacksShell = out.LacksShell && !mayAddShell(step)
 		if step.Copy != nil {
 			out.Files = append(out.Files, string(step.Copy.Content))
 		}
+		if step.Copy != nil && step.Copy.Take != nil && step.Copy.Take.KeepsConfig() {
+			kept := originStart(r, step.Copy.From)
+			out.Entrypoint, out.Command, out.templates = kept.Entrypoint, kept.Command, kept.templates
+			out.Exposed, out.Volumes = append(out.Exposed, kept.Exposed...), append(out.Volumes, kept.Volumes...)
+			maps.Copy(out.Env, kept.Env)
+		}
+	}
+	maps.Copy(out.Env, s.Env)
+	return out
+}
+
+func originStart(r *images.Recipe, o images.Origin) start {
+	out := start{ImageStart: app.ImageStart{Env: map[string]string{}}}
+	switch o.Kind {
+	case images.FromScratch:
+		out.LacksShell = true
+	case images.FromRegistry:
+		out.LacksShell = isDistroless(o.Name)
+	case images.FromStage:
+		out = startOf(r, r.Stage(o.Name))
+	case images.FromImage:
+		out = imageStart(o.Image)
 	}
 	return out
 }

@@ -222,9 +222,10 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 			res, input, err = l.recipe(ctx, gw, g, c, s, m, want)
 		}
 		if err == nil {
-			err = l.test(ctx, gw, c, r, res, want, g.fresh)
+			err = l.test(ctx, gw, c, g, p, res, want)
 		}
-		if err != nil && !errors.As(err, &failed) {
+		// A rejected image is only exported to look for the cause.
+		if err != nil && (!errors.As(err, &failed) || failed.cure != "") {
 			errors.As(err, &placed)
 			return nil, err
 		}
@@ -251,6 +252,9 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	watch.Wait()
 	if placed != nil {
 		return "", placed
+	}
+	if err != nil && failed != nil {
+		return "", failed
 	}
 	if err != nil {
 		return "", err

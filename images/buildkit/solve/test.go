@@ -1,6 +1,7 @@
 package solve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,10 +12,12 @@ import (
 	"github.com/moby/buildkit/client/llb"
 	"github.com/moby/buildkit/exporter/containerimage/exptypes"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
+	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
+	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -28,6 +31,8 @@ type failedTest struct {
 	cause error // from the builder
 	// reason and output are set if there is no cause.
 	reason, output string
+	// cure says what the image lacks. Without one, hint may say what else is known.
+	cure, hint string
 }
 
 func (f *failedTest) Error() string { return f.name + " failed" }
@@ -41,64 +46,115 @@ func splitVerdict(output string) (rest, reason string) {
 	return output, "it was killed"
 }
 
-func (f *failedTest) failure(t *trace) *Failure {
-	output, reason := f.output, f.reason
-	if f.cause != nil {
-		output, reason = splitVerdict(t.last(t.failedStep(f.cause)))
+// verdict needs the whole trace, so the build must have ended.
+func (f *failedTest) verdict(t *trace) (output, reason string) {
+	if f.cause == nil {
+		return f.output, f.reason
 	}
+	return splitVerdict(t.last(t.failedStep(f.cause)))
+}
+
+func (f *failedTest) failure(t *trace) *Failure {
+	output, reason := f.verdict(t)
 	text := fmt.Sprintf("the image isn't delivered, because its %s failed: %s", f.name, reason)
+	output = strings.Trim(output+"\n\n"+cmp.Or(f.cure, f.hint), "\n")
 	return &Failure{Err: &RefusedError{StepError{At: f.at.Ptr(), Text: text}}, Output: output}
 }
 
 // test runs the tests of a result, for each platform that the builder can run.
-func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, r *images.Recipe,
-	res *gateway.Result, want []ocispecs.Platform, fresh bool) error {
-	if len(r.Tests) == 0 {
-		return nil
-	}
+func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, g *shared, product *images.Product,
+	res *gateway.Result, want []ocispecs.Platform) error {
+	r := product.Recipe
 	const remedy = "Install qemu-user-static on its machine, or add a node block with a builder of that platform"
-	at := r.Tests[0].At
-	if !slices.ContainsFunc(want, c.CanRun) {
-		return &StepError{At: at.Ptr(), Text: fmt.Sprintf("the image can't be tested: the builder can't run programs "+
-			"for %s. %s", platforms.FormatAll(want[0]), remedy)}
+	if len(r.Tests) > 0 && !slices.ContainsFunc(want, c.CanRun) {
+		return &StepError{At: r.Tests[0].At.Ptr(), Text: fmt.Sprintf("the image can't be tested: the builder can't run "+
+			"programs for %s. %s", platforms.FormatAll(want[0]), remedy)}
 	}
-	graph := images.NewGraph(c.Native(), nil)
-	graph.NoCache = fresh
 	for _, p := range want {
-		platform := platforms.FormatAll(p)
-		if !c.CanRun(p) {
-			l.warn(diag.Warnf(at, "Platform isn't tested", "%s isn't tested for %s: the builder can't run its programs. %s.",
-				r.Addr, platform, remedy))
-			continue
+		sources, err := g.sources(r, p)
+		if err == nil && !slices.Contains(product.Ignore, images.LostConfig) {
+			err = l.warnOfLostConfig(r, sources, metaOf(res, exptypes.ExporterImageConfigKey, p))
 		}
-		files, image, err := finished(ctx, res, p)
 		if err != nil {
 			return err
 		}
-		for _, t := range r.Tests {
-			name := t.Describe()
-			if len(want) > 1 {
-				name += " on " + platform
-			}
-			state, err := graph.Test(t, name, files, image)
-			if err != nil {
-				return err
-			}
-			output, err := runTest(ctx, gw, state, p, failedTest{name: name, at: t.At})
-			if err == nil && t.Port != 0 && t.URL == "" {
-				err = startCheck{gw: gw, graph: graph, files: files, image: image}.survives(ctx, t, name)
-			}
-			if err != nil {
-				return err
-			}
-			if missing := images.MissingCommands(output); missing != nil {
-				l.warn(diag.Warnf(t.At, "Script lacks programs", "%s passes its %s, but a script doesn't find these "+
-					"programs: %s. Add them to the image, or remove them from the script.",
-					r.Addr, name, strings.Join(missing, ", ")))
-			}
+		if len(r.Tests) == 0 {
+			continue
+		}
+		if !c.CanRun(p) {
+			l.warn(diag.Warnf(r.Tests[0].At, "Platform isn't tested",
+				"%s isn't tested for %s: the builder can't run its programs. %s.", r.Addr, platforms.FormatAll(p), remedy))
+			continue
+		}
+		x, err := newTrial(ctx, gw, c, res, p, g.fresh)
+		if err != nil {
+			return err
+		}
+		if x.sources = sources; len(want) > 1 {
+			x.on = " on " + platforms.FormatAll(p)
+		}
+		if err := l.runTests(ctx, x, r); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// sources returns the stages that an image of the graph has taken files from.
+func (g *shared) sources(r *images.Recipe, p ocispecs.Platform) ([]images.Source, error) {
+	if r.Dockerfile != nil {
+		return nil, nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	img, err := g.graph.Image(r, p)
+	if err != nil {
+		return nil, err
+	}
+	return img.Sources, nil
+}
+
+func (l *Solver) warnOfLostConfig(r *images.Recipe, sources []images.Source, config []byte) error {
+	if sources == nil {
+		return nil
+	}
+	var image dockerspec.DockerOCIImage
+	if err := json.Unmarshal(config, &image); err != nil {
+		return err
+	}
+	for _, s := range sources {
+		if lost := s.Lost(image.Config); lost != nil {
+			l.warn(diag.Warnf(s.At, "Configuration isn't taken", "%s starts the app of %s without these settings:%s\n\n"+
+				"To keep them, add %q to with. Otherwise set allow = [%q].",
+				r.Addr, s.Name, indented(lost), take.Config, images.LostConfig))
+		}
+	}
+	return nil
+}
+
+// runTests runs the tests of an image for one platform, and warns of what the app has missed in them.
+func (l *Solver) runTests(ctx context.Context, x *trial, r *images.Recipe) error {
+	var runs []run
+	for _, t := range r.Tests {
+		t.Traced = x.sources != nil
+		got, err := x.pass(ctx, t, t.Describe()+x.on)
+		if err != nil {
+			return err
+		}
+		if missing := images.MissingCommands(got.Output); missing != nil {
+			l.warn(diag.Warnf(t.At, "Script lacks programs", "%s passes its %s, but a script doesn't find these "+
+				"programs: %s. Add them to the image, or remove them from the script.",
+				r.Addr, got.name, strings.Join(missing, ", ")))
+		}
+		if got.trace.Gap != "" {
+			l.warn(diag.Warnf(t.At, "Test isn't traced", "%s passes its %s, but may lack files that the app looks "+
+				"for. They are unknown, because %s.", r.Addr, got.name, got.trace.Gap))
+		}
+		runs = append(runs, got)
+	}
+	missed, err := x.missed(ctx, r.Addr, runs)
+	l.warn(missed)
+	return err
 }
 
 // finished builds the image of a result for one platform, so that a failing step isn't taken for a
@@ -117,30 +173,6 @@ func finished(ctx context.Context, res *gateway.Result, p ocispecs.Platform) (ll
 	}
 	files, err := ref.ToState()
 	return files.Platform(p), image, err
-}
-
-// runTest returns the beginning of the app's output. If the test fails, the error is failed, with its cause.
-func runTest(ctx context.Context, gw gateway.Client, test llb.State, p ocispecs.Platform,
-	failed failedTest) (string, error) {
-	imports, err := cacheImports(gw)
-	if err != nil {
-		return "", err
-	}
-	def, err := test.Marshal(ctx, llb.Platform(p))
-	if err != nil {
-		return "", err
-	}
-	res, err := gw.Solve(ctx, gateway.SolveRequest{Definition: def.ToPB(), CacheImports: imports, Evaluate: true})
-	if exitStatus(err) != "" {
-		failed.cause = err
-		return "", &failed
-	}
-	if err != nil {
-		return "", err
-	}
-	// The test has passed even if a remote cache no longer has its files.
-	output, _ := res.Ref.ReadFile(ctx, gateway.ReadRequest{Filename: images.TestOutput})
-	return string(output), context.Cause(ctx)
 }
 
 // refOf returns the files of a result for a platform; nil is an empty file system.

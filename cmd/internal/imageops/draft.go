@@ -1,0 +1,169 @@
+package imageops
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/distribution/reference"
+	"github.com/google/shlex"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/images/take"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// Shrinking says which image to make small, and how to exercise it.
+type Shrinking struct {
+	// Original is an image block as image.NAME, a Dockerfile or its directory, or a reference.
+	Original string
+	Name     string // of the new block; default: derived from Original
+	Builder  string // the label of a builder block; may be ""
+	// Each of these is a probe. Commands and Args are written as for a shell.
+	Ports                []int
+	URLs, Commands, Args []string
+	Env                  []string // NAME=VALUE, for all probes
+	Timeout              time.Duration
+}
+
+// Draft is the file that shrink writes, except for the arguments of its take step.
+type Draft struct {
+	Name, File            string
+	before, from, builder string
+	tests                 []string
+}
+
+// Draft checks the request.
+func (s Shrinking) Draft() (*Draft, diag.List) {
+	d := &Draft{}
+	if ds := d.setOriginal(s.Original, s.Name); ds != nil {
+		return nil, ds
+	}
+	for flag, name := range map[string]string{"-name": d.Name, "-builder": s.Builder} {
+		if name != "" && !hclsyntax.ValidIdentifier(name) {
+			return nil, run.Problem("Invalid flag value", "%s: %q must begin with a letter, and have only letters, "+
+				"digits, hyphens and underscores.", flag, name)
+		}
+	}
+	d.File = d.Name + ".cf.hcl"
+	if s.Builder != "" {
+		d.builder = "builder = builder." + s.Builder + "\n"
+	}
+	return d, d.setTests(s)
+}
+
+var notInNames = regexp.MustCompile(`^[^A-Za-z]+|[^\w-]+`)
+
+func (d *Draft) setOriginal(original, name string) diag.List {
+	derived := func(text string) string { return cmp.Or(name, notInNames.ReplaceAllString(text, ""), "app") }
+	info, err := os.Stat(original)
+	switch label, isBlock := strings.CutPrefix(original, "image."); {
+	case err == nil:
+		dir, file := filepath.Split(original)
+		if info.IsDir() {
+			dir, file = original, "Dockerfile"
+		}
+		dir = filepath.Clean(dir)
+		abs, _ := filepath.Abs(dir) // it only gives a name
+		d.Name = derived(filepath.Base(abs))
+		d.from = "image." + d.Name + "_original"
+		d.before = fmt.Sprintf("image \"%s_original\" {\ncontext = %s\ndockerfile { path = %s }\n}\n\n",
+			d.Name, quoted(filepath.ToSlash(dir)), quoted(file))
+	case isBlock && hclsyntax.ValidIdentifier(label):
+		d.Name, d.from = derived(label+"_small"), original
+	default:
+		ref, err := reference.ParseNormalizedNamed(original)
+		if err != nil || reference.IsNameOnly(ref) {
+			return run.Problem("Unknown image", "%q is neither a Dockerfile nor an image with a tag or a digest. "+
+				"For a block of the configuration, write image.NAME.", original)
+		}
+		d.Name, d.from = derived(path.Base(ref.Name())), quoted(original)
+	}
+	return nil
+}
+
+func (d *Draft) setTests(s Shrinking) diag.List {
+	var probes, common []string
+	for _, port := range s.Ports {
+		probes = append(probes, fmt.Sprint("port = ", port))
+	}
+	for _, url := range s.URLs {
+		probes = append(probes, "url = "+quoted(url))
+	}
+	for i, line := range append(s.Args[:len(s.Args):len(s.Args)], s.Commands...) {
+		words, err := shlex.Split(line)
+		switch isArgs := i < len(s.Args); {
+		case err != nil:
+			return run.Problem("Invalid flag value", "%q has an unclosed quote, or ends with a backslash.", line)
+		case isArgs && len(words) == 0:
+			probes = append(probes, "")
+		case isArgs:
+			probes = append(probes, "args = "+list(words))
+		case needsShell(line):
+			probes = append(probes, "command = "+quoted(line))
+		default:
+			probes = append(probes, "command = "+list(words))
+		}
+	}
+	if env := map[string]cty.Value{}; s.Env != nil {
+		for _, variable := range s.Env {
+			name, value, ok := strings.Cut(variable, "=")
+			if !ok || name == "" {
+				return run.Problem("Invalid flag value", "-env: write %q as NAME=VALUE.", variable)
+			}
+			env[name] = cty.StringVal(value)
+		}
+		common = append(common, "env = "+literal(cty.ObjectVal(env)))
+	}
+	if s.Timeout > 0 {
+		common = append(common, "timeout = "+quoted(s.Timeout.String()))
+	}
+	if probes == nil {
+		probes = []string{""}
+	}
+	for _, probe := range probes {
+		switch body := strings.TrimSpace(probe + "\n" + strings.Join(common, "\n")); {
+		case body == "":
+			d.tests = append(d.tests, "test {}\n")
+		case strings.Contains(body, "\n"):
+			d.tests = append(d.tests, "test {\n"+body+"\n}\n")
+		default:
+			d.tests = append(d.tests, "test { "+body+" }\n")
+		}
+	}
+	return nil
+}
+
+var singleQuoted = regexp.MustCompile(`'[^']*'`)
+
+// needsShell reports whether a command line may be more than a program with its arguments.
+func needsShell(line string) bool {
+	program, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+	return strings.Contains(program, "=") || strings.ContainsAny(singleQuoted.ReplaceAllString(line, ""), "|&;<>()$`*?~#\n")
+}
+
+// Text returns the file. Without a step, the image only keeps the configuration.
+func (d *Draft) Text(step *take.Request) []byte {
+	step = cmp.Or(step, &take.Request{With: take.Names{List: []string{take.Config}}})
+	return hclwrite.Format(fmt.Appendf(nil, "%simage %q {\n%sfrom = \"scratch\"\ntake {\nfrom = %s\n%s\n}\n\n%s}\n",
+		d.before, d.Name, d.builder, d.from, strings.Join(step.Lines(), "\n"), strings.Join(d.tests, "")))
+}
+
+func literal(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
+func quoted(text string) string  { return literal(cty.StringVal(text)) }
+
+func list(words []string) string {
+	var parts []string
+	for _, word := range words {
+		parts = append(parts, quoted(word))
+	}
+	return "[" + strings.Join(parts, ", ") + "]"
+}

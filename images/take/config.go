@@ -1,0 +1,67 @@
+package take
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// Config is the word in with that keeps the configuration of the stage.
+const Config = "config"
+
+// Start is what a configuration refers to.
+type Start struct {
+	// Programs are those that start the app. Names that the stage lacks are skipped.
+	Programs []string
+	// Paths are taken whole if they exist, as Docker fills a new volume from its directory.
+	Paths   []string
+	Workdir string
+}
+
+// KeepsConfig reports whether the image gets the configuration of the stage.
+func (r *Request) KeepsConfig() bool { return slices.Contains(r.With.List, Config) }
+
+// MakesTmp reports whether the step adds /tmp. Most programs expect it.
+func (r *Request) MakesTmp() bool {
+	runs := len(r.Programs.List) > 0 || r.KeepsConfig()
+	return slices.Contains(r.With.List, "tmp") || runs && !matches(r.Exclude.List, "/tmp")
+}
+
+// Completed returns the request with its defaults, and with what the kept configuration needs.
+func (r *Request) Completed(start Start) *Request {
+	out := *r
+	out.start = start
+	if r.MakesTmp() {
+		out.With.List = appendOnce(slices.Clip(r.With.List), "tmp")
+	}
+	return &out
+}
+
+// config takes what the configuration of the stage refers to.
+func (s *selection) config(c cause) {
+	start := s.request.start
+	c.rank, c.optional = named, false
+	for _, name := range start.Programs {
+		if strings.Contains(name, "/") && !path.IsAbs(name) {
+			name = path.Join("/", start.Workdir, name)
+		}
+		if file := s.which(name); file != "" && s.find(file) != nil {
+			s.program(name, c, 0)
+		}
+	}
+	// The target's own accounts stay.
+	c.rank, c.optional = data, true
+	for _, file := range append([]string{"/etc/passwd", "/etc/group"}, start.Paths...) {
+		s.add(file, c)
+	}
+	dirs := []string{start.Workdir}
+	user, _, _ := strings.Cut(s.user, ":")
+	if account := record(s.text("/etc/passwd"), user); len(account) > 5 {
+		dirs = append(dirs, account[5])
+	}
+	for _, dir := range dirs {
+		if n := s.reach(dir, c); n != nil && n != s.root {
+			s.mark(n, c)
+		}
+	}
+}
