@@ -218,3 +218,19 @@ func TestShrinkServer(t *testing.T) {
 	want(t, r.Stdout, `image.nginx is in nginx.cf.hcl`, `MB instead of`, `without:.* apt `,
 		`same +test http://localhost/\n`)
 }
+
+// TestShrinkInDocker has Docker's own BuildKit, with Docker's seccomp profile.
+func TestShrinkInDocker(t *testing.T) {
+	daemon, _ := dockerd(t)
+	d := at(t, nil)
+	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address, "PATH=/nowhere")
+	write(t, d, "main.cf.hcl", `builder "docker" { address = "docker://" }`)
+	r := must(t, d, 0, "image", "shrink", "-builder=docker", "-command=echo a | gzip | zcat", shared.Bases()+"/debian:12")
+	want(t, r.Stdout, `same +test /bin/sh -ec echo a \| gzip \| zcat, read-only`)
+	text, err := os.ReadFile(filepath.Join(d.Path, "debian.cf.hcl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, d, "debian.cf.hcl", strings.Replace(string(text), `"zcat"`, `"ls"`, 1))
+	want(t, must(t, d, 7, "image", "build").Stderr, `Add them to take:\s+programs = \["zcat"\]`)
+}

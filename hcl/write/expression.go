@@ -152,7 +152,10 @@ func (w *writer) secret(value string, p place) string {
 	}
 }
 
-func quoted(s string) string { return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes()) }
+func quoted(s string) string { return Literal(cty.StringVal(s)) }
+
+// Literal returns the expression of a value without secrets.
+func Literal(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
 
 // endOfHeredoc is a line that ends one, wherever it stands in the text.
 var endOfHeredoc = regexp.MustCompile(`(?m)^\s*EOT\s*$`)

@@ -12,11 +12,11 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/google/shlex"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 )
@@ -48,7 +48,7 @@ func (s Shrinking) Draft() (*Draft, diag.List) {
 		return nil, ds
 	}
 	for flag, name := range map[string]string{"-name": d.Name, "-builder": s.Builder} {
-		if name != "" && !hclsyntax.ValidIdentifier(name) {
+		if name != "" && !identifier.MatchString(name) {
 			return nil, run.Problem("Invalid flag value", "%s: %q must begin with a letter, and have only letters, "+
 				"digits, hyphens and underscores.", flag, name)
 		}
@@ -60,7 +60,10 @@ func (s Shrinking) Draft() (*Draft, diag.List) {
 	return d, d.setTests(s)
 }
 
-var notInNames = regexp.MustCompile(`^[^A-Za-z]+|[^\w-]+`)
+var (
+	identifier = regexp.MustCompile(`^[\pL_][\pL\w-]*$`)
+	notInNames = regexp.MustCompile(`^[^A-Za-z]+|[^\w-]+`)
+)
 
 func (d *Draft) setOriginal(original, name string) diag.List {
 	derived := func(text string) string { return cmp.Or(name, notInNames.ReplaceAllString(text, ""), "app") }
@@ -77,7 +80,7 @@ func (d *Draft) setOriginal(original, name string) diag.List {
 		d.from = "image." + d.Name + "_original"
 		d.before = fmt.Sprintf("image \"%s_original\" {\ncontext = %s\ndockerfile { path = %s }\n}\n\n",
 			d.Name, quoted(filepath.ToSlash(dir)), quoted(file))
-	case isBlock && hclsyntax.ValidIdentifier(label):
+	case isBlock && identifier.MatchString(label):
 		d.Name, d.from = derived(label+"_small"), original
 	default:
 		ref, err := reference.ParseNormalizedNamed(original)
@@ -121,7 +124,7 @@ func (d *Draft) setTests(s Shrinking) diag.List {
 			}
 			env[name] = cty.StringVal(value)
 		}
-		common = append(common, "env = "+literal(cty.ObjectVal(env)))
+		common = append(common, "env = "+write.Literal(cty.ObjectVal(env)))
 	}
 	if s.Timeout > 0 {
 		common = append(common, "timeout = "+quoted(s.Timeout.String()))
@@ -153,12 +156,15 @@ func needsShell(line string) bool {
 // Text returns the file. Without a step, the image only keeps the configuration.
 func (d *Draft) Text(step *take.Request) []byte {
 	step = cmp.Or(step, &take.Request{With: take.Names{List: []string{take.Config}}})
-	return hclwrite.Format(fmt.Appendf(nil, "%simage %q {\n%sfrom = \"scratch\"\ntake {\nfrom = %s\n%s\n}\n\n%s}\n",
-		d.before, d.Name, d.builder, d.from, strings.Join(step.Lines(), "\n"), strings.Join(d.tests, "")))
+	text := fmt.Appendf(nil, "%simage %q {\n%sfrom = \"scratch\"\ntake {\nfrom = %s\n%s\n}\n\n%s}\n",
+		d.before, d.Name, d.builder, d.from, strings.Join(step.Lines(), "\n"), strings.Join(d.tests, ""))
+	if formatted, ds := config.Format(text, d.File); !ds.HasErrors() {
+		return formatted
+	}
+	return text // its evaluation shows the error
 }
 
-func literal(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
-func quoted(text string) string  { return literal(cty.StringVal(text)) }
+func quoted(text string) string { return write.Literal(cty.StringVal(text)) }
 
 func list(words []string) string {
 	var parts []string
