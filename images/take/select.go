@@ -83,12 +83,16 @@ type selection struct {
 	listed    map[string]bool // the files of all packages, once they are needed
 }
 
+func newSelection(r *Request, from Stage, to Target) *selection {
+	return &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
+		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{},
+		origins: map[*node]origin{}}
+}
+
 // Select returns the layers that add the requested files of a stage to the target. If something
 // can't be found, the error is a diag.List.
 func Select(r *Request, from Stage, to Target) (*Layer, error) {
-	s := &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
-		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{},
-		origins: map[*node]origin{}}
+	s := newSelection(r, from, to)
 	s.packages = s.readDatabase()
 	for _, name := range r.Programs.List {
 		s.program(name, cause{why: "program " + name, rank: named, at: r.Programs.At}, 0)
