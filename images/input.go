@@ -6,17 +6,16 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"sync"
 
-	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/images/take"
 )
 
 // recipeVersion changes whenever the same recipe makes another image.
 const recipeVersion = "5"
 
-// templatesVersion does the same for recipes with templates alone, so that others aren't rebuilt.
-const templatesVersion = "2"
+// templatesVersion does the same for recipes with templates alone, so that others aren't rebuilt. Only its
+// equality counts, and released images have this text. A new entrypoint that renders the same files keeps it.
+const templatesVersion = "sha256:9e0ed8068cf95c68c6841253761f421901a1ca1391dfab03217a95fefcad4659" + "2"
 
 // Annotations of what was built, in the registry or the OCI layout.
 const (
@@ -53,23 +52,13 @@ func hashJSON(v any) string {
 func (r *Recipe) Digest() string {
 	starter := ""
 	if slices.ContainsFunc(r.All(), func(o *Recipe) bool { return len(o.Templates) > 0 }) {
-		starter = entrypointDigest() + templatesVersion
+		starter = templatesVersion
 	}
 	if slices.ContainsFunc(r.All(), (*Recipe).takes) {
 		starter += take.Version
 	}
 	return hashJSON([]any{recipeVersion, r.essence(), starter})
 }
-
-// entrypointDigest stands for all platforms: the program is built for all of them
-// from one source.
-var entrypointDigest = sync.OnceValue(func() string {
-	b, err := entrypoint.Binary("linux/amd64")
-	if err != nil {
-		panic("images: " + err.Error())
-	}
-	return hashJSON(b)
-})
 
 // essence is the recipe without what does not matter to the image.
 func (r *Recipe) essence() *Recipe {

@@ -121,3 +121,19 @@ func TestTemplatesOfRegistry(t *testing.T) {
 		t.Errorf("a base of an older clusterform: %v", err)
 	}
 }
+
+// TestInputOfReleasedTemplates: an upgrade of clusterform, with a new entrypoint, rebuilds no image and
+// redeploys no app. The digests are those that a release gave these recipes.
+func TestInputOfReleasedTemplates(t *testing.T) {
+	for envsubst, want := range map[*Envsubst]string{
+		nil: "sha256:9c98ee40e66d54a11e31dffcbe81a5a7b1955934a048cd50673f6162889b13a9",
+		{}:  "sha256:956c43d6d20350f573b359a2df082a10910831fe04b1711778b6923ba3ba5eb7",
+	} {
+		r := &Recipe{Stages: []*Stage{{From: registry("debian:12")}}, Envsubst: envsubst,
+			Templates: []Template{{Name: "app.yml", Content: []byte("port: ${PORT}\n"), To: "/run/app/app.yml",
+				Variables: []Variable{{Name: "PASSWORD"}, {Name: "PORT", Default: new("80")}}}}}
+		if got := r.Digest(); got != want {
+			t.Errorf("with envsubst %v, the recipe is %s instead of %s", envsubst, got, want)
+		}
+	}
+}
