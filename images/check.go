@@ -424,6 +424,9 @@ func (c *checker) templates() {
 		if e.From != nil {
 			c.origin(*e.From, "from")
 		}
+		if _, err := entrypoint.Script(spec(c.r.Templates), "envsubst"); err != nil && !c.ds.HasErrors() {
+			c.ds = append(c.ds, placedList(err, e.At)...)
+		}
 		return
 	}
 	for _, p := range c.r.Platforms {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/moby/buildkit/util/gitutil"
 
+	"github.com/clusterform/clusterform/images/entrypoint/rules"
 	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -321,6 +322,8 @@ type Template struct {
 	// everybody in the container when that starts as root, else by its user only.
 	Mode  *uint32 `json:",omitempty"`
 	Owner string  `json:",omitempty"`
+	// Quoting is that of variables without their own.
+	Quoting rules.Quoting `json:",omitempty"`
 }
 
 // Envsubst is GNU gettext's program. From is what it is copied from with the
@@ -334,7 +337,9 @@ type Envsubst struct {
 // not set.
 type Variable struct {
 	Name    string
-	Default *string `json:",omitempty"`
+	Default *string       `json:",omitempty"`
+	Quoting rules.Quoting `json:",omitempty"`
+	File    bool          `json:",omitempty"` // NAME_FILE comes before the default
 }
 
 // Describe says in a few words what a step does.

@@ -26,9 +26,10 @@ const (
 func spec(ts []Template) entrypoint.Spec {
 	var out entrypoint.Spec
 	for _, t := range ts {
-		x := entrypoint.Template{Name: t.Name, Source: templatesDir + "/" + t.Name, Target: t.To, Mode: uint32(mode(t.Mode, 0)), Owner: t.Owner}
+		x := entrypoint.Template{Name: t.Name, Source: templatesDir + "/" + t.Name, Target: t.To,
+			Mode: uint32(mode(t.Mode, 0)), Owner: t.Owner, Quoting: t.Quoting}
 		for _, v := range t.Variables {
-			x.Variables = append(x.Variables, entrypoint.Variable{Name: v.Name, Default: v.Default})
+			x.Variables = append(x.Variables, entrypoint.Variable(v))
 		}
 		out.Templates = append(out.Templates, x)
 	}

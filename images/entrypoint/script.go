@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -30,7 +31,8 @@ var ScriptTools = []string{"chmod", "chown", "id", "mkdir", "mktemp", "mv", "rm"
 // The same Spec gives the same files, statuses and messages about missing variables
 // as the program, with these limits:
 //
-//   - a template that uses ${NAME:-default} must be text: its NUL bytes are lost;
+//   - quoting is an error here;
+//   - a template that uses ${NAME:-default}, and the file of a variable, must be text: NUL bytes are lost;
 //   - names that shells keep for themselves, such as UID, are an error here;
 //   - a shell may add variables of its own to the app's environment, as bash does
 //     with SHLVL.
@@ -43,16 +45,23 @@ func Script(spec Spec, envsubst string) (string, error) {
 	fmt.Fprintf(&b, "%s\n_cf_envsubst=%s\n%s", first, quote(envsubst), functions)
 	var checks, renders strings.Builder
 	for i, t := range spec.Templates {
-		fmt.Fprintf(&b, "\n_cf_template_%d() {\n", i)
+		fmt.Fprintf(&b, "\n_cf_template_%d() {\n\t_cf_template=%s\n", i, quote(t.Name))
 		var names, required, list []string
 		for _, v := range t.Variables {
 			if slices.Contains(shellOwned, v.Name) {
 				return "", rules.Error(fmt.Sprintf("template %q: shells reserve the variable %s, so that only the static form of the entrypoint can replace it", t.Name, v.Name))
 			}
+			if cmp.Or(v.Quoting, t.Quoting).Quotes() {
+				return "", rules.Error(fmt.Sprintf("template %q: GNU envsubst can't quote %s. "+
+					"Remove the envsubst block, or the quoting", t.Name, v.Name))
+			}
 			names = append(names, v.Name)
 			list = append(list, "${"+v.Name+"}")
 			if v.Name == rules.NameServer {
 				fmt.Fprintf(&b, "\t_cf_name_server %s\n", rules.ResolverPath)
+			}
+			if v.File {
+				fmt.Fprintf(&b, "\t_cf_read %s\n", v.Name)
 			}
 			if v.Default == nil {
 				required = append(required, v.Name)
@@ -65,12 +74,12 @@ func Script(spec Spec, envsubst string) (string, error) {
 			mode = rules.Octal(t.Mode)
 		}
 		for _, set := range []struct{ name, value string }{
-			{"template", t.Name}, {"source", t.Source}, {"target", t.Target}, {"mode", mode}, {"owner", t.Owner},
+			{"source", t.Source}, {"target", t.Target}, {"mode", mode}, {"owner", t.Owner},
 			{"names", strings.Join(names, " ")}, {"required", strings.Join(required, " ")}, {"list", strings.Join(list, " ")},
 		} {
 			fmt.Fprintf(&b, "\t_cf_%s=%s\n", set.name, quote(set.value))
 		}
-		b.WriteString("}\n")
+		b.WriteString("\t_cf_read_missing\n}\n")
 		fmt.Fprintf(&checks, "(_cf_template_%d && _cf_check) || _cf_worse $?\n", i)
 		fmt.Fprintf(&renders, "(_cf_template_%d && _cf_render) || exit $?\n", i)
 	}

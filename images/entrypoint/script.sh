@@ -28,6 +28,24 @@ _cf_name_server() {
 	done <"$1"
 }
 
+# Sets the variable $1 from the file that $1_FILE names, unless it has a value.
+_cf_read() {
+	eval "_cf_value=\${$1-} _cf_path=\${$1_FILE-}"
+	[ -z "$_cf_value" ] && [ -n "$_cf_path" ] || return 0
+	# With an empty list envsubst copies. The path may be the secret, in the wrong variable.
+	{ [ ! -d "$_cf_path" ] && _cf_value=$("$_cf_envsubst" '' <"$_cf_path"); } 2>/dev/null ||
+		_cf_fail 66 "template \"$_cf_template\": cannot read the file that $1_FILE names"
+	eval "$1=\$_cf_value"
+}
+
+# Reads the variables that would be missing from their files.
+_cf_read_missing() {
+	for _cf_wanted in $_cf_required; do
+		eval "_cf_set=\${$_cf_wanted+x} _cf_path=\${${_cf_wanted}_FILE-}"
+		[ -n "$_cf_set" ] || [ -z "$_cf_path" ] || _cf_supplied "$_cf_wanted" || _cf_read "$_cf_wanted"
+	done
+}
+
 # Ends with a status when the template cannot be read or lacks a variable.
 _cf_check() {
 	[ -f "$_cf_source" ] && [ -r "$_cf_source" ] ||

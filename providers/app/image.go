@@ -267,7 +267,7 @@ func needsRendered(line, file, declared string) bool {
 
 func (f *fitting) variables() {
 	unset := slices.DeleteFunc(slices.Clone(f.image.Required), func(name string) bool {
-		return f.start.Sets(name) || slices.Contains(everywhere, name)
+		return f.start.Sets(name) || f.start.Sets(name+"_FILE") || slices.Contains(everywhere, name)
 	})
 	if len(unset) > 0 {
 		f.ds = append(f.ds, diag.Warnf(f.Env.Place(f.Image.At), "Required variable isn't set",

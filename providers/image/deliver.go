@@ -2,8 +2,6 @@ package image
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,7 +9,6 @@ import (
 
 	"github.com/distribution/reference"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -84,36 +81,6 @@ func (x *expander) config() {
 		}
 	}
 	x.r.Config = c
-}
-
-func (x *expander) templates() {
-	for _, t := range x.b.Templates {
-		if t.Source.Set == t.Content.Set {
-			x.errorf(t.Range, "Unclear template", "A template has either source or content.")
-			continue
-		}
-		text := []byte(t.Content.V)
-		if t.Source.Set {
-			var err error
-			if text, err = limits.ReadSmall(x.path(t.Source.V)); errors.Is(err, fs.ErrNotExist) {
-				x.errorf(t.Source.At, "No such template", "The template %q is unreadable: %s doesn't exist.", t.Name, x.path(t.Source.V))
-				continue
-			} else if err != nil {
-				x.errorf(t.Source.At, "Unreadable template", "The template %q is unreadable: %v.", t.Name, err)
-				continue
-			}
-		}
-		x.r.Templates = append(x.r.Templates, images.Template{Name: t.Name, At: t.Range, Content: text, To: t.To.V, Variables: t.Variables.V, Mode: bits(t.Mode), Owner: t.Owner.V})
-	}
-	if e := x.b.Envsubst; e != nil {
-		x.r.Envsubst = &images.Envsubst{At: e.Range}
-		if len(x.b.Templates) == 0 {
-			x.errorf(e.Range, "Envsubst without templates", "envsubst needs a template block.")
-		}
-		if e.From.Set {
-			x.r.Envsubst.From = new(x.origin(e.From))
-		}
-	}
 }
 
 // outputs are where the image goes.

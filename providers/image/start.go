@@ -100,7 +100,7 @@ func (s *start) addTemplate(t images.Template) {
 	listed := providers.Map(t.Variables, func(v images.Variable) rules.Variable { return rules.Variable(v) })
 	_, missing := rules.Render(t.Content, listed, func(name string) (string, bool) {
 		value, set := s.Env[name]
-		return value, set || name == rules.NameServer
+		return value, set || name == rules.NameServer || s.Env[name+rules.FileSuffix] != ""
 	})
 	s.Required = append(s.Required, missing...)
 	s.Rendered = append(s.Rendered, t.To)

@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/entrypoint/rules"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -89,19 +90,10 @@ func (vs *Variables) FromCty(v cty.Value) error {
 		switch {
 		case x.IsNull():
 		case x.Type().IsObjectType() || x.Type().IsMapType():
-			for k, d := range x.AsValueMap() {
-				if k != "default" {
-					return fmt.Errorf("the variable %s has the unknown argument %q: only default is supported", name, k)
+			for argument, value := range x.AsValueMap() {
+				if err := setArgument(&one, argument, value); err != nil {
+					return err
 				}
-				if d.IsNull() {
-					continue
-				}
-				s, err := convert.Convert(d, cty.String)
-				if err != nil {
-					return fmt.Errorf("the default of %s must be a string", name)
-				}
-				text := s.AsString()
-				one.Default = &text
 			}
 		default:
 			return fmt.Errorf("the variable %s must be {} (required) or { default = \"…\" }", name)
@@ -109,5 +101,45 @@ func (vs *Variables) FromCty(v cty.Value) error {
 		*vs = append(*vs, one)
 	}
 	slices.SortFunc(*vs, func(a, b images.Variable) int { return strings.Compare(a.Name, b.Name) })
+	return nil
+}
+
+func setArgument(v *images.Variable, argument string, value cty.Value) error {
+	types := map[string]cty.Type{"default": cty.String, "quoting": cty.String, "file": cty.Bool}
+	want, known := types[argument]
+	if !known {
+		return fmt.Errorf("the variable %s has the unknown argument %q: only default, quoting and file are supported",
+			v.Name, argument)
+	}
+	value, err := convert.Convert(value, want)
+	switch {
+	case err != nil:
+		return fmt.Errorf("the %s of %s must be a %s", argument, v.Name, want.FriendlyName())
+	case value.IsNull():
+	case argument == "default":
+		v.Default = new(value.AsString())
+	case argument == "file":
+		v.File = value.True()
+	default:
+		var q Quoting
+		if err := q.FromCty(value); err != nil {
+			return fmt.Errorf("the quoting of %s is invalid: %w", v.Name, err)
+		}
+		v.Quoting = q.Quoting
+	}
+	return nil
+}
+
+// Quoting is the name of a syntax.
+type Quoting struct{ rules.Quoting }
+
+func (q *Quoting) FromCty(v cty.Value) error {
+	if v.Type() == cty.String {
+		q.Quoting = rules.Quoting(v.AsString())
+	}
+	if !slices.Contains(rules.Quotings, q.Quoting) {
+		names := providers.Map(rules.Quotings, func(q rules.Quoting) string { return string(q) })
+		return fmt.Errorf("expected one of %s", strings.Join(names, ", "))
+	}
 	return nil
 }

@@ -61,11 +61,11 @@ func render(path string) {
 			status = rules.StatusUnreadable
 			continue
 		}
-		var missing []string
-		if rendered[i], missing = rules.Render(text, t.Variables, variable); missing != nil {
-			say("template \"" + t.Name + "\": not set and without a default: " + join(missing))
-			if status == 0 {
-				status = rules.StatusMissing
+		var failure *rules.Failure
+		if rendered[i], failure = t.Fill(text, rules.Container{Lookup: variable, Read: readValue}); failure != nil {
+			say("template \"" + t.Name + "\": " + failure.Text)
+			if status != rules.StatusUnreadable {
+				status = failure.Status
 			}
 		}
 	}
@@ -101,6 +101,14 @@ func variable(name string) (value string, set bool) {
 	return value, set
 }
 
+func readValue(path string) ([]byte, error) {
+	content, err := read(path)
+	if err != 0 {
+		return nil, err
+	}
+	return content, nil
+}
+
 // advice says what to do about a target that cannot be written.
 func advice(path string, err syscall.Errno) string {
 	switch err {
@@ -110,14 +118,6 @@ func advice(path string, err syscall.Errno) string {
 		return ". Render to a directory for this file alone and mount a tmpfs there"
 	}
 	return ""
-}
-
-func join(names []string) string {
-	s := names[0]
-	for _, n := range names[1:] {
-		s += ", " + n
-	}
-	return s
 }
 
 func decimal(n int) string {

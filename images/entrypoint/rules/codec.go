@@ -13,10 +13,14 @@ const header = "clusterform templates 1"
 //	target /etc/app/server.properties
 //	mode 640
 //	owner app:app
+//	quoting yaml
 //	required BIND_ADDRESS
-//	default PORT 80
+//	default PASSWORD none
+//	quoting url
+//	from file
 //
-// The lines mode and owner are left out where the defaults apply. Backslashes and newlines inside a text are escaped (\\ and \n); nothing else is.
+// After a variable, the lines quoting and from are about that variable. These two, mode and owner are left
+// out where the defaults apply. Backslashes and newlines inside a text are escaped (\\ and \n); nothing else is.
 // The same Spec gives the same bytes.
 func (s Spec) Encode() ([]byte, error) {
 	if err := s.Validate(); err != nil {
@@ -47,11 +51,20 @@ func (s Spec) Encode() ([]byte, error) {
 		if t.Owner != "" {
 			line("owner", t.Owner)
 		}
+		if t.Quoting != "" {
+			line("quoting", string(t.Quoting))
+		}
 		for _, v := range t.Variables {
 			if v.Default == nil {
 				line("required", v.Name)
 			} else {
 				line("default", v.Name+" "+*v.Default)
+			}
+			if v.Quoting != "" {
+				line("quoting", string(v.Quoting))
+			}
+			if v.File {
+				line("from", "file")
 			}
 		}
 	}
@@ -104,6 +117,17 @@ func (s *Spec) add(keyword, text string) bool {
 		return t.Mode != 0
 	case "owner":
 		t.Owner = text
+	case "quoting":
+		if n := len(t.Variables); n > 0 {
+			t.Variables[n-1].Quoting = Quoting(text)
+		} else {
+			t.Quoting = Quoting(text)
+		}
+	case "from":
+		if len(t.Variables) == 0 || text != "file" {
+			return false
+		}
+		t.Variables[len(t.Variables)-1].File = true
 	case "required":
 		t.Variables = append(t.Variables, Variable{Name: text})
 	case "default":

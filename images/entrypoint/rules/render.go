@@ -27,9 +27,34 @@ import "bytes"
 //     ${NAME:-default} only.
 //   - A variable set to nothing that has no default is replaced by nothing.
 func Render(text []byte, variables []Variable, lookup func(name string) (value string, set bool)) (rendered []byte, missing []string) {
+	d, missing := substitute(text, variables, lookup)
+	if missing != nil {
+		return nil, missing
+	}
+	for i := range d.references {
+		d.references[i].quoting = None
+	}
+	rendered, _ = d.quoted(None) // only quoting fails
+	return rendered, nil
+}
+
+// draft is a rendered text without its values.
+type draft struct {
+	text       []byte
+	references []reference
+}
+
+// reference is a value, and its place in a text.
+type reference struct {
+	at          int
+	name, value string
+	quoting     Quoting
+}
+
+func substitute(text []byte, variables []Variable, lookup func(string) (string, bool)) (_ draft, missing []string) {
 	r := renderer{
 		text:   text,
-		out:    make([]byte, 0, len(text)+len(text)/16+64),
+		out:    make([]byte, 0, len(text)),
 		listed: make(map[string]*state, len(variables)),
 	}
 	for _, v := range variables {
@@ -37,7 +62,7 @@ func Render(text []byte, variables []Variable, lookup func(name string) (value s
 		if value == "" && v.Default != nil {
 			value, set = *v.Default, true
 		}
-		r.listed[v.Name] = &state{value: value, set: set}
+		r.listed[v.Name] = &state{reference: reference{name: v.Name, value: value, quoting: v.Quoting}, set: set}
 	}
 	r.run()
 	for _, v := range variables {
@@ -45,23 +70,21 @@ func Render(text []byte, variables []Variable, lookup func(name string) (value s
 			missing = append(missing, v.Name)
 		}
 	}
-	if missing != nil {
-		return nil, missing
-	}
-	return r.out, nil
+	return draft{r.out, r.references}, missing
 }
 
 // state is what is known of a listed variable, and how the text refers to it.
 type state struct {
-	value         string
+	reference
 	set           bool
 	plain, inline bool
 }
 
 type renderer struct {
-	text   []byte
-	out    []byte
-	listed map[string]*state
+	text       []byte
+	out        []byte
+	references []reference
+	listed     map[string]*state
 	// closing holds where the defaults being rendered end, innermost last: a
 	// default is rendered in place, its closing brace is skipped.
 	closing []int
@@ -109,7 +132,7 @@ func (r *renderer) dollar(at int) int {
 				s.inline = true
 				end += after + 2
 				if s.value != "" {
-					r.out = append(r.out, s.value...)
+					r.insert(s.reference)
 					return end + 1
 				}
 				r.closing = append(r.closing, end)
@@ -123,8 +146,13 @@ func (r *renderer) dollar(at int) int {
 
 func (r *renderer) replace(s *state, next int) int {
 	s.plain = true
-	r.out = append(r.out, s.value...)
+	r.insert(s.reference)
 	return next
+}
+
+func (r *renderer) insert(value reference) {
+	value.at = len(r.out)
+	r.references = append(r.references, value)
 }
 
 // closingBrace finds the brace that ends a default, counting every ${ as one that

@@ -7,7 +7,7 @@
 // imports nothing but a few small packages of the standard library; in particular
 // not fmt, os or anything of this module.
 //
-// Start reading at Render.
+// Start reading at Render, then Template.Fill.
 package rules
 
 // Places in the image.
@@ -32,9 +32,9 @@ const (
 const (
 	StatusUsage         = 64  // there is no app to start
 	StatusSpec          = 65  // the encoded Spec is damaged or of another format
-	StatusUnreadable    = 66  // a template or the Spec cannot be read
+	StatusUnreadable    = 66  // a template, the file of a variable or the Spec cannot be read
 	StatusUnwritable    = 73  // a rendered file cannot be written
-	StatusMissing       = 78  // a variable is not set and has no default
+	StatusMissing       = 78  // a variable is not set and has no default, or its value can't be quoted
 	StatusNotExecutable = 126 // the app is there and cannot be run
 	StatusNotFound      = 127 // the app, or the interpreter it names, is not there
 )
@@ -57,6 +57,8 @@ type Template struct {
 	Owner string
 	// Variables lists what is replaced; all else stays byte for byte.
 	Variables []Variable
+	// Quoting is that of variables without their own; "" writes values unchanged.
+	Quoting Quoting
 }
 
 // ModeFor returns the mode of the rendered file when this user renders it.
@@ -75,6 +77,8 @@ func (t Template) ModeFor(uid int) uint32 {
 type Variable struct {
 	Name    string
 	Default *string // applies when the variable is unset or empty
+	Quoting Quoting
+	File    bool // the file that NAME_FILE names comes before defaults
 }
 
 // Error is a mistake in a Spec, a full sentence without the final period.
@@ -117,6 +121,9 @@ func (s Spec) Validate() error {
 		if t.Owner != "" && !validOwner(t.Owner) {
 			return Error(in + "\"" + t.Owner + "\" must be a user or user:group")
 		}
+		if !t.Quoting.valid() {
+			return Error(in + "its quoting is unknown")
+		}
 		if other, taken := targets[t.Target]; taken {
 			return Error(in + "template \"" + other + "\" is rendered to " + t.Target + " too")
 		}
@@ -128,6 +135,8 @@ func (s Spec) Validate() error {
 				return Error(in + "\"" + v.Name + "\" cannot be the name of a variable")
 			case listed[v.Name]:
 				return Error(in + "variable " + v.Name + " is listed twice")
+			case !v.Quoting.valid():
+				return Error(in + "the quoting of " + v.Name + " is unknown")
 			case v.Default != nil && hasNUL(*v.Default):
 				return Error(in + "the default of " + v.Name + " has a NUL byte, which no variable can hold")
 			}

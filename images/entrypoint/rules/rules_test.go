@@ -19,6 +19,9 @@ func TestSpecSurvivesItsEncoding(t *testing.T) {
 			{Name: "ODD", Default: text(" a\\n\n\\\r\xff \"'$X\n")},
 		}},
 		{Name: "two words\nand a line", Source: "/a b", Target: "/c\\d\ne", Mode: 0o640, Owner: "app:staff"},
+		{Name: "q", Source: "/q", Target: "/r", Quoting: rules.YAML, Variables: []rules.Variable{
+			{Name: "A", Quoting: rules.URL, File: true}, {Name: "B"},
+		}},
 	}}
 	encoded, err := spec.Encode()
 	if err != nil {
@@ -26,7 +29,8 @@ func TestSpecSurvivesItsEncoding(t *testing.T) {
 	}
 	want := "clusterform templates 1\ntemplate server.properties\nsource /.clusterform/0\ntarget /etc/app/server.properties\n" +
 		"required BIND_ADDRESS\ndefault PORT 80\ndefault EMPTY \ndefault ODD  a\\\\n\\n\\\\\r\xff \"'$X\\n\n" +
-		"template two words\\nand a line\nsource /a b\ntarget /c\\\\d\\ne\nmode 640\nowner app:staff\n"
+		"template two words\\nand a line\nsource /a b\ntarget /c\\\\d\\ne\nmode 640\nowner app:staff\n" +
+		"template q\nsource /q\ntarget /r\nquoting yaml\nrequired A\nquoting url\nfrom file\nrequired B\n"
 	if diff := cmp.Diff(want, string(encoded)); diff != "" {
 		t.Errorf("encoding (-want +got):\n%s", diff)
 	}
@@ -67,6 +71,7 @@ func TestValidate(t *testing.T) {
 	for want, change := range map[string]func(*rules.Template){
 		"":                                        func(*rules.Template) {},
 		"no usable name":                          func(t *rules.Template) { t.Name = "" },
+		"its quoting is unknown":                  func(t *rules.Template) { t.Quoting = "toml" },
 		"rendered over itself":                    func(t *rules.Template) { t.Target = "/in" },
 		`"out" is not the absolute path`:          func(t *rules.Template) { t.Target = "out" },
 		`"/" is not the absolute path`:            func(t *rules.Template) { t.Target = "/" },

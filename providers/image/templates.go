@@ -1,0 +1,122 @@
+package image
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+func (x *expander) templates() {
+	for _, b := range x.b.Templates {
+		text, ok := x.templateText(b)
+		if !ok {
+			continue
+		}
+		t := images.Template{Name: b.Name, At: b.Range, Content: text, To: b.To.V, Mode: bits(b.Mode), Owner: b.Owner.V}
+		// "none" only silences a warning unless it overrides something, and must not rebuild the image.
+		if b.Quoting.V.Quotes() {
+			t.Quoting = b.Quoting.V.Quoting
+		}
+		for _, v := range b.Variables.V {
+			if t.Quoting == "" && v.Quoting == rules.None {
+				v.Quoting = ""
+			}
+			t.Variables = append(t.Variables, v)
+		}
+		x.r.Templates = append(x.r.Templates, t)
+		x.unquoted(b, text)
+		x.unlisted(b, text)
+	}
+	if e := x.b.Envsubst; e != nil {
+		x.r.Envsubst = &images.Envsubst{At: e.Range}
+		if len(x.b.Templates) == 0 {
+			x.errorf(e.Range, "Envsubst without templates", "envsubst needs a template block.")
+		}
+		if e.From.Set {
+			x.r.Envsubst.From = new(x.origin(e.From))
+		}
+	}
+}
+
+func (x *expander) templateText(t templateBlock) (text []byte, ok bool) {
+	if t.Source.Set == t.Content.Set {
+		x.errorf(t.Range, "Unclear template", "A template has either source or content.")
+		return nil, false
+	}
+	if t.Content.Set {
+		return []byte(t.Content.V), true
+	}
+	file := x.path(t.Source.V)
+	text, err := limits.ReadSmall(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		x.errorf(t.Source.At, "No such template", "The template %q is unreadable: %s doesn't exist.", t.Name, file)
+	} else if err != nil {
+		x.errorf(t.Source.At, "Unreadable template", "The template %q is unreadable: %v.", t.Name, err)
+	}
+	return text, err == nil
+}
+
+// syntaxes are the quotings for files, by their extension.
+var syntaxes = map[string]rules.Quoting{
+	".json": rules.JSON, ".yaml": rules.YAML, ".yml": rules.YAML, ".sh": rules.Shell, ".bash": rules.Shell, ".xml": rules.XML,
+}
+
+// syntax returns the quoting that fits the rendered file, "" if there is none.
+func (t templateBlock) syntax() rules.Quoting { return syntaxes[strings.ToLower(path.Ext(t.To.V))] }
+
+// unquoted warns of variables whose values could break a file of a known syntax.
+func (x *expander) unquoted(t templateBlock, text []byte) {
+	if t.syntax() == "" || t.Quoting.Set {
+		return
+	}
+	var names []string
+	for _, v := range t.Variables.V {
+		used := regexp.MustCompile(`\$\{?` + regexp.QuoteMeta(v.Name) + `\b`).Match(text)
+		if used && v.Quoting == "" {
+			names = append(names, v.Name)
+		}
+	}
+	if names == nil {
+		return
+	}
+	first := ""
+	if x.b.Envsubst != nil {
+		first = " and remove the envsubst block"
+	}
+	x.ds = append(x.ds, diag.Warnf(t.To.At, "Template has no quoting", "The template %q writes %s unchanged, so a "+
+		"value with a quote, a # or a line break can break %s or change its meaning. Set quoting = %q%s. "+
+		"To keep the values unchanged, set quoting = \"none\".",
+		t.Name, strings.Join(names, ", "), path.Base(t.To.V), t.syntax(), first)...)
+}
+
+// upperCase matches ${NAME} and the beginning of ${NAME:-default}.
+var upperCase = regexp.MustCompile(`\$\{([A-Z][A-Z0-9_]*)(?:\}|:-)`)
+
+// unlisted warns of references that were probably forgotten in variables. A shell replaces them itself.
+func (x *expander) unlisted(t templateBlock, text []byte) {
+	if t.syntax() == rules.Shell || t.Quoting.V.Quoting == rules.Shell {
+		return
+	}
+	listed := providers.Map(t.Variables.V, func(v images.Variable) string { return v.Name })
+	var names []string
+	for _, match := range upperCase.FindAllSubmatch(text, -1) {
+		if name := string(match[1]); !slices.Contains(listed, name) && !slices.Contains(t.Keep.V, name) {
+			names = append(names, name)
+		}
+	}
+	if names = providers.SortedSet(names); len(names) > 0 {
+		x.ds = append(x.ds, diag.Warnf(t.Variables.Place(t.Range), "Variable of a template isn't listed",
+			"The template %q refers to ${%s}, which stays in the rendered file.%s Add the name to variables, "+
+				"or to keep if the app replaces it.",
+			t.Name, strings.Join(names, "}, ${"), diag.DidYouMean(names[0], listed))...)
+	}
+}
