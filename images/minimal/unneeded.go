@@ -19,6 +19,8 @@ func (t *tree) unneeded() []Finding {
 	var out []Finding
 	seen := map[*node]bool{}
 	g := groups{}
+	asked := t.request()
+	meant := false // the image is made to run a program of the rule, and its other files serve that
 	for i, r := range rules {
 		for _, dir := range t.expand(r.dirs) {
 			dir.walk(func(p string, n *node) {
@@ -26,7 +28,8 @@ func (t *tree) unneeded() []Finding {
 					return
 				}
 				seen[n] = true
-				if !t.ignores(r.name, p) {
+				meant = meant || r.names != nil && asked.runs(p, n)
+				if !t.ignores(r.name, p) && !asked.runs(p, n) && !asked.names(p, dir.path()) {
 					g.add(n.layer, p, n.bytes())
 				}
 			})
@@ -34,10 +37,12 @@ func (t *tree) unneeded() []Finding {
 		if i+1 < len(rules) && rules[i+1].name == r.name {
 			continue // rows of one rule stand together, and give one finding
 		}
-		for _, g := range g.sorted() {
-			out = append(out, t.finding(r.name, Unneeded, Warning, g, r.why, r.do))
+		if !meant {
+			for _, g := range g.sorted() {
+				out = append(out, t.finding(r.name, Unneeded, Warning, g, r.why, r.do))
+			}
 		}
-		clear(g)
+		g, meant = groups{}, false
 	}
 	t.root.walk(func(p string, n *node) {
 		if n.content != nil && n.content.elf != nil && n.content.elf.Debug >= 64<<10 && !seen[n] && !t.ignores("debug-sections", p) {

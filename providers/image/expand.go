@@ -59,6 +59,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 	x.templates()
 	x.tests()
 	x.outputs()
+	x.onlyFiles()
 	x.sbom()
 	x.format()
 	x.sign()

@@ -79,3 +79,13 @@ func (x *expander) publishedPasswords() {
 		}
 	}
 }
+
+// onlyFiles accepts the findings about how containers start if the image is only a way to make a directory.
+func (x *expander) onlyFiles() {
+	isImage := func(o images.Output) bool { return o.Kind != images.Directory }
+	runs := x.b.Entrypoint.Set || x.b.Command.Set || len(x.b.Tags.V) > 0
+	if len(x.p.Outputs) > 0 && !slices.ContainsFunc(x.p.Outputs, isImage) && !runs {
+		const noEntrypoint = "program:" // the finding of this rule that has no path
+		x.p.Ignore = append(slices.Clip(x.p.Ignore), "root-user", noEntrypoint, images.Untested)
+	}
+}
