@@ -45,7 +45,7 @@ func (e *member) content() *content {
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member, with the guess of secrets, and with what is looked for in programs.
 var form = func() string {
-	text := "8"
+	text := "9"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
@@ -158,7 +158,7 @@ func (e *member) read(r io.Reader) error {
 		case kept:
 			e.Text = data.Bytes()
 		case isELF:
-			e.ELF, e.Software = readELF(data.Bytes()), programIn(e.Name, data.Bytes())
+			e.ELF, e.Software = readELF(data.Bytes()), append(programIn(e.Name, data.Bytes()), embedded(data.Bytes())...)
 		default:
 			e.Software = describer.read(e.Name, data.Bytes())
 		}

@@ -12,7 +12,7 @@ import (
 
 // Package is software that an image holds, as its package manager or its own files tell.
 type Package struct {
-	// Type is deb, apk, golang, maven, pypi, npm, gem or generic, as package URLs name them.
+	// Type is the ecosystem as package URLs name it, such as deb, maven or generic.
 	Type    string
 	Distro  string // debian, ubuntu, alpine …; only for deb and apk
 	Name    string // after its group or scope and a slash, if it has one
@@ -33,6 +33,8 @@ type Software struct {
 	Packages []Package
 	// Unknown are the programs and libraries that belong to none of them.
 	Unknown []string
+	// Unread has a file of each ecosystem whose packages the image has, but Packages lacks.
+	Unread map[string]string
 }
 
 // databases are the lists that package managers keep, by the type of their packages. Images
@@ -51,11 +53,14 @@ func Packages(ctx context.Context, img v1.Image, memory Memory) (Software, error
 	if err != nil {
 		return Software{}, err
 	}
-	var s Software
+	s := Software{Unread: map[string]string{}}
 	s.Distro, s.Release = t.distribution()
 	packaged := t.packaged()
 	var homes []string // directories whose programs belong to a package of a language
 	t.root.walk(func(p string, n *node) {
+		if ecosystem := unreadEcosystem(p); ecosystem != "" && !packaged[n.content] {
+			s.Unread[ecosystem] = cmp.Or(s.Unread[ecosystem], p)
+		}
 		if n.content == nil {
 			return
 		}
@@ -67,15 +72,16 @@ func Packages(ctx context.Context, img v1.Image, memory Memory) (Software, error
 		}
 		if elf := n.content.elf; elf != nil {
 			if packaged[n.content] {
-				found = nil // the distribution's version has its own advisories
+				// The distribution's version has its own advisories.
+				found = slices.DeleteFunc(found, func(p Package) bool { return p.Type != "cargo" })
 			}
 			for _, m := range elf.Modules {
 				name, version, _ := strings.Cut(m, " ")
 				found = append(found, Package{Type: "golang", Name: name, Version: strings.TrimPrefix(version, "(devel)")})
 			}
-			if found == nil && !packaged[n.content] {
-				s.Unknown = append(s.Unknown, p)
-			}
+		}
+		if (n.content.elf != nil || path.Ext(p) == ".dll") && len(found) == 0 && !packaged[n.content] {
+			s.Unknown = append(s.Unknown, p)
 		}
 		if len(found) > 0 {
 			homes = append(homes, homeOf(p, found[0])...)
@@ -103,6 +109,10 @@ func homeOf(file string, p Package) []string {
 		return []string{path.Dir(dir) + "/"}
 	case p.Name == "python" && p.Type == "generic":
 		return []string{path.Join(path.Dir(dir), "lib/python3"), path.Join(path.Dir(dir), "lib/libpython3"), path.Join(path.Dir(dir), "bin/python3")}
+	case p.Type == "otp":
+		return []string{path.Dir(dir) + "/"}
+	case p.Type == "cran", strings.HasSuffix(file, ".deps.json"):
+		return []string{dir + "/"}
 	case p.Type == "npm" && strings.Contains(dir, "/node_modules/"), path.Base(file) == "release":
 		return []string{dir + "/"}
 	}
@@ -116,7 +126,7 @@ var fileLists = []string{"/var/lib/dpkg/info/*.list", "/var/lib/dpkg/status.d/*.
 func (t *tree) packaged() map[*content]bool {
 	out := map[*content]bool{}
 	add := func(p string) {
-		if n, _ := t.lookup(p, false); n != nil {
+		if n, _ := t.lookup(p, false); n != nil && n.content != nil {
 			out[n.content] = true
 		}
 	}

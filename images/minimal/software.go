@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"io"
 	"path"
 	"regexp"
@@ -27,6 +26,13 @@ var describers = []describer{
 	{[]string{"package.json"}, npm},
 	{[]string{"specifications/*.gemspec", "specifications/default/*.gemspec"}, gem},
 	{[]string{"release"}, javaRuntime},
+	{[]string{"*.deps.json"}, dotnet},
+	{[]string{"packages.lock.json"}, nugetLock},
+	{[]string{"DESCRIPTION"}, rPackage},
+	{[]string{"installed.json"}, composer},
+	{[]string{"conda-meta/*.json"}, conda},
+	{[]string{"*.rockspec"}, rock},
+	{[]string{"ebin/*.app"}, otp},
 }
 
 // mostDescribed limits the memory for one such file. A larger jar, or one that begins with a script,
@@ -35,17 +41,25 @@ const mostDescribed = 512 << 20
 
 func describerOf(file string) *describer {
 	for i, d := range describers {
-		for _, tail := range d.tails {
-			at := len(file)
-			for range strings.Count(tail, "/") + 1 {
-				at = max(0, strings.LastIndex(file[:at], "/"))
-			}
-			if ok, _ := path.Match(tail, file[at+1:]); ok {
-				return &describers[i]
-			}
+		if endsWith(file, d.tails) {
+			return &describers[i]
 		}
 	}
 	return nil
+}
+
+// endsWith reports whether the last parts of a path match one of the patterns.
+func endsWith(file string, tails []string) bool {
+	for _, tail := range tails {
+		at := len(file)
+		for range strings.Count(tail, "/") + 1 {
+			at = max(0, strings.LastIndex(file[:at], "/"))
+		}
+		if ok, _ := path.Match(tail, file[at+1:]); ok {
+			return true
+		}
+	}
+	return false
 }
 
 // fields reads lines of a name and a value, up to the first empty line. The first of a name counts.
@@ -72,11 +86,8 @@ func wheel(_ string, data []byte) []Package {
 }
 
 func npm(_ string, data []byte) []Package {
-	var p struct{ Name, Version string }
-	if json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &p) != nil || p.Name == "" || p.Version == "" {
-		return nil // such files also configure a directory
-	}
-	return []Package{{Type: "npm", Name: p.Name, Version: p.Version}}
+	p := fromJSON[release](data)
+	return named("npm", p.Name, p.Version) // files without them only configure a directory
 }
 
 var gemField = regexp.MustCompile(`(?m)^\s*\w+\.(name|version)\s*=\s*["']([^"']+)`)
@@ -115,7 +126,7 @@ func jar(name string, data []byte, depth int) (out []Package) {
 	}
 	var manifest map[string]string
 	var nested []Package
-	named := false
+	found := false
 	for _, f := range filesOf(data) {
 		switch {
 		case f.Name == "META-INF/MANIFEST.MF":
@@ -124,13 +135,13 @@ func jar(name string, data []byte, depth int) (out []Package) {
 		case pomFile.MatchString(f.Name):
 			if pom := fields(string(contentOf(f)), "="); pom["artifactId"] != "" {
 				out = append(out, Package{Type: "maven", Name: pom["groupId"] + "/" + pom["artifactId"], Version: pom["version"]})
-				named = named || pom["artifactId"] == parts[1]
+				found = found || pom["artifactId"] == parts[1]
 			}
 		case strings.HasSuffix(f.Name, ".jar") && depth < 3:
 			nested = append(nested, jar(f.Name, contentOf(f), depth+1)...)
 		}
 	}
-	if !named {
+	if !found {
 		known := knownGroup(parts[1])
 		group := cmp.Or(known, manifest["Implementation-Vendor-Id"], bundleGroup(manifest, parts[1]), parts[1])
 		version := cmp.Or(parts[2], manifest["Implementation-Version"], manifest["Specification-Version"], manifest["Bundle-Version"])

@@ -3,7 +3,9 @@ package minimal
 import (
 	"archive/zip"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,6 +58,19 @@ func TestSoftware(t *testing.T) {
 		"ruby": {[]f{{name: "gems/specifications/rack-3.gemspec", text: "  s.name = \"rack\".freeze\n  s.version = \"3\"\n"}}, "gem rack 3"},
 		"jlink": {[]f{{name: "jre/release", text: "JAVA_VERSION=\"17.0.9\"\n"}, {name: "jre/bin/java", text: program}},
 			"generic oracle/openjdk 17.0.9"},
+		"dotnet": {[]f{{name: "app/web.deps.json", text: `{"libraries": {"web/1.0.0": {}, "Newtonsoft.Json/13.0.1": {}}}`},
+			{name: "app/web.dll", text: "MZ"}, {name: "other/lost.dll", text: "MZ"},
+			{name: "src/packages.lock.json", text: `{"dependencies": {"net8.0": {"Serilog": {"resolved": "3.1.1"}}}}`}},
+			"nuget Newtonsoft.Json 13.0.1, nuget Serilog 3.1.1, nuget web 1.0.0, unknown /other/lost.dll"},
+		"r": {[]f{{name: "lib/curl/DESCRIPTION", text: "Package: curl\nTitle: A\n Version: 9\nVersion: 5.0\n"},
+			{name: "lib/curl/libs/curl.so", text: program}, {name: "doc/DESCRIPTION", text: "A program"}}, "cran curl 5.0"},
+		"composer": {[]f{{name: "new/installed.json", text: `{"packages": [{"name": "a/b", "version": "v1"}]}`},
+			{name: "old/installed.json", text: `[{"name": "c/d", "version": "2"}]`}}, "composer a/b v1, composer c/d 2"},
+		"others": {[]f{{name: "env/conda-meta/zlib-1.3-0.json", text: `{"name": "zlib", "version": "1.3"}`},
+			{name: "rocks/lua-cjson-2.1.0-1.rockspec", text: "\n"}, {name: "lib/ssl/ebin/ssl.app", text: `[{vsn, "10.8"}]`}},
+			"conda zlib 1.3, luarocks lua-cjson 2.1.0-1, otp ssl 10.8"},
+		"unread": {[]f{{name: "var/lib/rpm/rpmdb.sqlite", text: "x"}, {name: "nix/store/abc-zlib-1.3/"}},
+			"unread Nix /nix/store/abc-zlib-1.3, unread RPM /var/lib/rpm/rpmdb.sqlite"},
 		"without a package": {[]f{{name: "nginx", text: nginx}, {name: "tool", text: program}}, "generic nginx 1.27.0, unknown /tool"},
 		"debian": {[]f{{name: "usr/sbin/nginx", text: nginx}, {name: "sbin", link: "usr/sbin"},
 			{name: "var/lib/dpkg/status.d/web.md5sums", text: "00  sbin/nginx\n"},
@@ -76,6 +91,9 @@ func TestSoftware(t *testing.T) {
 		}
 		for _, file := range s.Unknown {
 			got = append(got, "unknown "+file)
+		}
+		for _, ecosystem := range slices.Sorted(maps.Keys(s.Unread)) {
+			got = append(got, "unread "+ecosystem+" "+s.Unread[ecosystem])
 		}
 		if strings.Join(got, ", ") != c.want {
 			t.Errorf("%s: %q", name, got)

@@ -2,6 +2,8 @@ package sbom
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/images/minimal"
@@ -19,6 +21,13 @@ func Gaps(image string, s minimal.Software) (ds diag.List) {
 	warn("SBOM is incomplete", "Programs and libraries of %s belong to no known package (%d), "+
 		"so scanners won't see them:\n    %s\n\n"+
 		"If they come from packages, copy them with a take step, which brings the records along.", s.Unknown)
+	var unread []string
+	for _, ecosystem := range slices.Sorted(maps.Keys(s.Unread)) {
+		unread = append(unread, ecosystem+": "+s.Unread[ecosystem])
+	}
+	warn("SBOM lacks ecosystems", "%s has kinds of packages that clusterform doesn't list (%d), "+
+		"so scanners won't see them:\n    %s\n\n"+
+		"Scan the image itself too, or name a scanner image in sbom.", unread)
 	var guessed []string
 	for _, p := range s.Packages {
 		if p.Guessed {

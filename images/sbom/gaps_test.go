@@ -20,3 +20,10 @@ func TestGaps(t *testing.T) {
 		t.Errorf("got %v", ds)
 	}
 }
+
+func TestUnreadEcosystems(t *testing.T) {
+	ds := Gaps("web", minimal.Software{Unread: map[string]string{"RPM": "/var/lib/rpm/Packages"}})
+	if len(ds) != 1 || !strings.Contains(ds[0].Detail, "\n    RPM: /var/lib/rpm/Packages\n") {
+		t.Errorf("got %v", ds)
+	}
+}

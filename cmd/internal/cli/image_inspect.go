@@ -64,8 +64,8 @@ func (a *app) imageSBOM() *cobra.Command {
 		Args: argsBetween(1, 1, "an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
 		Long: `Prints the software bill of materials (SBOM) of an image for vulnerability and licence
 scanners: packages of Debian, Ubuntu, Alpine and related distributions, modules of Go
-programs, jars, and packages of Python, npm and Ruby. It warns of programs that belong
-to none of them.
+programs, jars, and packages of Python, npm, Ruby, .NET, R, PHP, conda and others. It
+warns of programs that belong to none of them, and of packages that it can't read.
 
 Pass an image of the configuration (its build on this machine), the path of an OCI
 layout or archive, or a reference in a registry.
