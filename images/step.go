@@ -27,7 +27,10 @@ func (g *Graph) step(r *Recipe, s *Stage, st *Step, b *built) error {
 		return g.run(r, s, st, b, name)
 	}
 	if st.Copy.Take != nil {
-		return g.take(r, st, b, name)
+		if err := g.take(r, st, b, name); err != nil {
+			return err
+		}
+		return g.bytecode(r, st, b)
 	}
 	return g.copy(r, st, b, name)
 }

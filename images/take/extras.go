@@ -29,6 +29,7 @@ var extras = []extra{
 	{name: "tmp", more: func(s *selection, _ cause) { s.tmp = true }},
 	{name: "locale", files: []string{"/usr/lib/locale/C.{utf8,UTF-8}"}, pkg: "libc-bin"},
 	{name: "charsets", files: []string{"/usr/{lib/*-linux-gnu*,lib64,lib}/gconv"}, pkg: "libc6"},
+	{name: "bytecode"}, // needs to run Python, so package images adds it
 }
 
 func extraNames() (names []string) {
