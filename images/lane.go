@@ -114,6 +114,8 @@ type Product struct {
 	Signer Signer `json:"-"`
 	// SBOM are the forms of the bill of materials that is attached to what is pushed.
 	SBOM []string `json:",omitempty"`
+	// Scanners must accept the image before it is delivered.
+	Scanners []Scanner `json:"-"`
 	// Nodes build platforms of their own; the image's builder does the others.
 	Nodes []Node
 	// Inner says that other images are made from this one. Asked says that somebody needs the
@@ -146,7 +148,8 @@ type Node struct {
 // Alone reports whether an image is built on its own. Without outputs, an inner image is only
 // built as part of the images that are made from it.
 func (p *Product) Alone() bool {
-	return !p.Inner || p.Asked || len(p.Outputs) > 0 || p.MaxSize > 0 || p.Metadata != "" || p.Recipe.Tests != nil
+	return !p.Inner || p.Asked || len(p.Outputs) > 0 || p.MaxSize > 0 || p.Metadata != "" || p.Recipe.Tests != nil ||
+		p.Scanners != nil
 }
 
 // Names are the names of the image in its outputs.

@@ -22,41 +22,58 @@ func (b *Builders) Bill(ctx context.Context, builder string, p *images.Product, 
 	if err != nil {
 		return nil, err
 	}
+	var bill []byte
+	err = l.withImage(ctx, p, where, platform, func(name string, img output.Platform) (err error) {
+		bill, err = l.out.Bill(ctx, name, img, format)
+		return err
+	})
+	return bill, err
+}
+
+// billName is what the bill of a block's image calls it.
+func billName(p *images.Product) string {
+	if len(p.Tags) > 0 {
+		return p.Tags[0]
+	}
+	return p.Recipe.Addr
+}
+
+// withImage opens an image that is named as for Bill.
+func (l *lane) withImage(ctx context.Context, p *images.Product, where, platform string,
+	use func(name string, img output.Platform) error) (err error) {
 	var item store.Item
 	if p != nil {
 		digest, stale := l.currentOrLast(ctx, p)
 		if digest == "" {
-			return nil, notKept(p)
+			return notKept(p)
 		}
 		if stale {
-			b.warn(diag.Warnf(p.Recipe.At, "Image is out of date", "No build of %s on this machine matches the "+
-				"configuration, so the SBOM describes an earlier one. Build the image, or name its tag instead.",
+			l.b.warn(diag.Warnf(p.Recipe.At, "Image is out of date", "No build of %s on this machine matches the "+
+				"configuration, so the result describes an earlier one. Build the image, or name its tag instead.",
 				p.Recipe.Addr))
 		}
-		if where = p.Recipe.Addr; len(p.Tags) > 0 {
-			where = p.Tags[0]
-		}
-		item, err = b.store.Item(digest)
+		where = billName(p)
+		item, err = l.b.store.Item(digest)
 	} else {
 		tmp, terr := os.MkdirTemp("", "clusterform-bill-")
 		if terr != nil {
-			return nil, terr
+			return terr
 		}
 		defer os.RemoveAll(tmp)
 		item, err = l.openImage(ctx, where, tmp)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	list, err := output.Platforms(item)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	chosen, err := choose(list, platform)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return l.out.Bill(ctx, where, chosen, format)
+	return use(where, chosen)
 }
 
 // choose is the image for a platform.

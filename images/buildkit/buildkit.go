@@ -64,6 +64,8 @@ type Builders struct {
 	decl  map[string]images.Builder
 	lanes map[string]*lane
 
+	scanning sync.Mutex // held while a scanner runs
+
 	warningsMu sync.Mutex
 	warnings   diag.List
 }

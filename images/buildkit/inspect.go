@@ -184,6 +184,9 @@ func (b *Builders) PushKept(ctx stdcontext.Context, builder string, p *images.Pr
 		return "", false, err
 	}
 	item, digest, stale, err := l.kept(ctx, p)
+	if err == nil {
+		err = l.scan(ctx, p, item, func(string) {})
+	}
 	if err != nil {
 		return "", stale, err
 	}

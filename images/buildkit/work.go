@@ -102,6 +102,9 @@ func (w *work) step(ctx context.Context, i int) {
 			if failed != nil {
 				err, text = failed.Err, failed.Output
 			}
+		case images.Scan:
+			w.tell(plan.Progress{Step: i, Op: n})
+			err = w.l.scanBuilt(ctx, op, func(line string) { w.tell(plan.Progress{Step: i, Op: n, Line: line}) })
 		case images.Deliver:
 			w.tell(plan.Progress{Step: i, Op: n})
 			err = w.l.deliver(ctx, op, func(line string) { w.tell(plan.Progress{Step: i, Op: n, Line: line, Warning: true}) })

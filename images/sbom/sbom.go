@@ -23,6 +23,9 @@ var Formats = []string{"spdx", "cyclonedx"}
 // MediaTypes are those of bills that are attached to images, by format.
 var MediaTypes = map[string]string{"spdx": "application/spdx+json", "cyclonedx": "application/vnd.cyclonedx+json"}
 
+// Extensions end the names of bills, by format. Some scanners tell the format by them.
+var Extensions = map[string]string{"spdx": ".spdx.json", "cyclonedx": ".cdx.json"}
+
 // Predicates are the kinds of signed bills, by format. cosign calls them spdxjson and cyclonedx.
 var Predicates = map[string]string{"spdx": "https://spdx.dev/Document", "cyclonedx": "https://cyclonedx.org/bom"}
 

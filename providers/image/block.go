@@ -58,6 +58,7 @@ type imageBlock struct {
 	Healthcheck *healthBlock                         `cf:"healthcheck,block" doc:"how Docker checks the health of the app"`
 	StopSignal  providers.Attr[string]               `cf:"stopsignal" doc:"signal that stops the app, such as SIGQUIT"`
 	Tests       []testBlock                          `cf:"test,block" doc:"starts the finished image in the builder; an image that fails a test isn't delivered"`
+	Scans       []scanBlock                          `cf:"scan,block" doc:"a scanner on this machine that gets the SBOM; if it fails, the image isn't delivered"`
 	MaxSize     providers.Attr[providers.Size]       `cf:"max_size" doc:"maximum size of all files in all layers; larger images aren't delivered"`
 	Allow       providers.Attr[providers.StringList] `cf:"allow" doc:"findings of the image check to accept: a rule, or a rule and a pattern of paths (setuid:/usr/bin/*); an image that can't start is only delivered if its findings are accepted"`
 	Metadata    providers.Attr[string]               `cf:"metadata" doc:"file for the result: digest, names and outputs as JSON"`

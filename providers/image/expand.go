@@ -61,6 +61,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 	x.outputs()
 	x.onlyFiles()
 	x.sbom()
+	x.scanners()
 	x.format()
 	x.sign()
 	x.compression()

@@ -120,6 +120,9 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	} else {
 		c.Notes = append(c.Notes, "already built; only delivered")
 	}
+	if s.Product.Scanners != nil {
+		c.Ops = append(c.Ops, images.Scan{Product: s.Product, Digest: current, From: from})
+	}
 	for _, o := range stale {
 		c.Ops = append(c.Ops, images.Deliver{Product: s.Product, Output: o, Digest: current, From: from})
 		c.Deltas = append(c.Deltas, plan.Delta{Field: string(o.Kind), Before: images.ShortDigest(f.Outputs[o.Key()].Digest), After: o.String()})

@@ -27,7 +27,7 @@ var exitCodes = []struct {
 }{
 	{exitOK, "done, or nothing to do"},
 	{exitError, "error"},
-	{exitChanges, "changes (plan -detailed-exitcode), drift (drift), problems (status, doctor)"},
+	{exitChanges, "changes (plan -detailed-exitcode), drift (drift), problems (status, doctor), newer packages (image outdated)"},
 	{exitFormat, "files are not formatted (fmt -check)"},
 	{exitLocked, "another run holds the lock of a host"},
 	{exitUnreachable, "a host is unreachable"},

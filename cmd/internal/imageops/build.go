@@ -61,6 +61,7 @@ func (r Request) choose(s *run.Session) ([]*image.Handle, diag.List) {
 		for _, h := range list {
 			h.Product.Outputs = nil
 			h.Product.Metadata = ""
+			h.Product.Scanners = nil
 		}
 	}
 	return list, ds
