@@ -28,7 +28,8 @@ func offline(t *testing.T, d harness.Dir, tool string) func(line string, env ...
 	}
 	nothing := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(nothing.Close)
-	own := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "SYFT_CHECK_FOR_APP_UPDATE=false", "COSIGN_PASSWORD=word"}
+	own := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "SYFT_CHECK_FOR_APP_UPDATE=false", "COSIGN_PASSWORD=word",
+		"GRYPE_CHECK_FOR_APP_UPDATE=false", "GRYPE_DB_AUTO_UPDATE=false"}
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "TUF_MIRROR", "COSIGN_REKOR_URL"} {
 		own = append(own, name+"="+nothing.URL)
 	}
