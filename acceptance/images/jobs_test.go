@@ -1,0 +1,141 @@
+//go:build acceptance
+
+package images
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/images/rig"
+	"github.com/clusterform/clusterform/images/signature/sigstoretest"
+)
+
+// builderImage builds the builder image of a release, from the programs of this suite, and returns its archive.
+func builderImage(t *testing.T) string {
+	t.Helper()
+	d := at(t, map[string]string{"ca-certificates.crt": "unused", "buildkit/NOTICES": "none"})
+	const collect = `cp "$0/.ci/image/image.cf.hcl" .
+install -D "$1" "$3/clusterform"
+install -D "$2" "buildkit/$3/buildkitd"`
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", collect,
+		root, binary, shared.Tools.Buildkitd, "linux-"+runtime.GOARCH)
+	cmd.Dir = d.Path
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	must(t, d, 0, "image", "build", "-var=version=1", fmt.Sprintf("-var=architectures=[%q]", runtime.GOARCH),
+		"-var=debian="+shared.Bases()+"/debian:12", "builder")
+	return filepath.Join(d.Path, "clusterform-1-builder-"+runtime.GOARCH+".tar")
+}
+
+// TestJobsOfManual runs the commands of the jobs that build images, in the builder image of a release, without
+// privileges. The test stands in for the runners: it sets their variables, and starts GitLab's container.
+func TestJobsOfManual(t *testing.T) {
+	needBuildKit(t)
+	daemon, _ := dockerd(t)
+	registry, err := rig.StartRegistry(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer registry.Stop()
+	const user, password = "ci", "sesame-open-up"
+	registry.Require(user, password)
+	s := sigstoretest.New(t)
+	s.Subject = "https://github.com/OWNER/REPOSITORY/.github/workflows/images.yml@refs/heads/main"
+
+	manual, err := os.ReadFile(filepath.Join(root, "docs/operate/pipelines.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(manual), "\n## Building images\n")
+	section = strings.NewReplacer("registry.example.com", registry.Host, `"debian:12"`, `"`+shared.Bases()+`/debian:12"`,
+		"VERSION", "1", "clusterform-*-builder-amd64.tar", builderImage(t),
+		`"https://token.actions.githubusercontent.com"`,
+		fmt.Sprintf("%[1]q\nfulcio_url = %[1]q\nrekor_url = %[1]q\ntrusted_root = file(\"root.json\")", s.URL),
+		"${{ github.sha }}", "first", "${{ vars.REGISTRY_USER }}", user, "${{ secrets.REGISTRY_PASSWORD }}", password,
+		"$CI_COMMIT_SHA", "second", "$CI_REGISTRY_USER", user, "$CI_REGISTRY_PASSWORD", password,
+		"docker run", "docker run --network=host", // the servers of the test are on loopback
+	).Replace(section)
+	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(section, -1)
+	if len(blocks) != 4 {
+		t.Fatalf("the section has %d blocks", len(blocks))
+	}
+	var github struct {
+		Jobs struct {
+			Build struct {
+				Steps []struct {
+					Run string
+					Env map[string]string
+				}
+			}
+		}
+	}
+	var gitlab struct {
+		Images struct {
+			Image     struct{ Name string }
+			Tokens    map[string]struct{ Aud string } `yaml:"id_tokens"`
+			Variables map[string]string
+			Script    []string
+		}
+	}
+	for i, job := range []any{&github, &gitlab} {
+		if err := yaml.Unmarshal([]byte(blocks[2+i][1]), job); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	checkout := harness.Dir{Path: t.TempDir()}
+	write(t, checkout, "main.cf.hcl", blocks[1][1])
+	write(t, checkout, "root.json", s.Root)
+	shell := func(script string, variables map[string]string, args ...string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "bash", append([]string{"-ec", script, "job"}, args...)...)
+		cmd.Dir = checkout.Path
+		cmd.Env = append(s.Environ(), "PATH="+os.Getenv("PATH"), "HOME="+t.TempDir(), "DOCKER_HOST="+daemon.Address)
+		for name, value := range variables {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return string(out)
+	}
+	shell("git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm first\n"+
+		"chmod -R a+rX .", nil)
+	shell(`docker login -u "$1" --password-stdin "$3" <<<"$2"`+"\n"+blocks[0][1], nil, user, password, registry.Host)
+
+	// The steps before the last prepare the runner's machine.
+	steps := github.Jobs.Build.Steps
+	last := steps[len(steps)-1]
+	want(t, shell(last.Run, last.Env), "team/web:first")
+	if !slices.Contains(registry.Requests(), "PUT /v2/team/web/manifests/cache") {
+		t.Error("the cache wasn't written")
+	}
+
+	job := gitlab.Images
+	for name, token := range job.Tokens {
+		job.Variables[name] = s.Token(s.Subject, token.Aud)
+	}
+	container := []string{"--rm", "--network=host",
+		"--security-opt=seccomp:unconfined", "--security-opt=apparmor:unconfined",
+		"--volume=" + checkout.Path + ":/builds/web", "--workdir=/builds/web", "--entrypoint="}
+	for name := range job.Variables {
+		container = append(container, "--env="+name)
+	}
+	// The plan is empty if the tag has the image, its signature and its signed SBOM.
+	script := strings.Join(job.Script, "\n") + "\nclusterform plan -detailed-exitcode; test $(id -u) != 0"
+	out := shell(`docker run "$@"`, job.Variables, append(container, job.Image.Name, "sh", "-ec", script)...)
+	want(t, out, "team/web:second")
+	want(t, strings.Join(registry.Requests(), "\n"), "(HEAD|GET) /v2/team/web/manifests/cache.*GET /v2/team/web/blobs/")
+}
