@@ -31,7 +31,10 @@ func (g *Graph) step(r *Recipe, s *Stage, st *Step, b *built) error {
 		if err != nil {
 			return err
 		}
-		return g.take(r, st, b, name)
+		if err := g.take(r, st, b, name); err != nil {
+			return err
+		}
+		return g.bytecode(r, st, b)
 	}
 	return g.copy(r, st, b, name)
 }

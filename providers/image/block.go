@@ -58,6 +58,7 @@ type imageBlock struct {
 	Healthcheck *healthBlock                         `cf:"health,block" was:"healthcheck" doc:"how Docker checks the health of the app"`
 	StopSignal  providers.Attr[string]               `cf:"stopsignal" doc:"signal that stops the app, such as SIGQUIT"`
 	Tests       []testBlock                          `cf:"test,block" doc:"starts the finished image in the builder; an image that fails a test isn't delivered"`
+	Scans       []scanBlock                          `cf:"scan,block" doc:"a scanner on this machine that gets the SBOM; if it fails, the image isn't delivered"`
 	MaxSize     providers.Attr[providers.Size]       `cf:"max_size" doc:"maximum size of all files in all layers; larger images aren't delivered"`
 	Allow       providers.Attr[providers.StringList] `cf:"allow" doc:"findings of the image check to accept: a rule, or a rule and a pattern of paths (setuid:/usr/bin/*); an image that can't start is only delivered if its findings are accepted"`
 	Metadata    providers.Attr[string]               `cf:"metadata" doc:"file for the result: digest, names and outputs as JSON"`
@@ -217,14 +218,16 @@ type secretBlock struct {
 }
 
 type templateBlock struct {
-	Name      string                         `cf:",label"`
-	Range     diag.Range                     `cf:",range"`
-	Source    providers.Attr[string]         `cf:"source" doc:"template with $NAME or ${NAME}; relative to the configuration"`
-	Content   providers.Attr[string]         `cf:"content" doc:"its text, in place of source"`
-	To        providers.Attr[string]         `cf:"to,required" doc:"path of the rendered file in the container"`
-	Variables providers.Attr[Variables]      `cf:"variables" doc:"variables to replace: {} for required ones, { default = \"80\" } for optional ones; all other text stays"`
-	Mode      providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits of the rendered file; default: \"0644\" in containers that start as root, else \"0600\""`
-	Owner     providers.Attr[string]         `cf:"owner" doc:"user or user:group that owns the rendered file, in containers that start as root; default: the container's user"`
+	Name      string                               `cf:",label"`
+	Range     diag.Range                           `cf:",range"`
+	Source    providers.Attr[string]               `cf:"source" doc:"template with $NAME or ${NAME}; relative to the configuration"`
+	Content   providers.Attr[string]               `cf:"content" doc:"its text, in place of source"`
+	To        providers.Attr[string]               `cf:"to,required" doc:"path of the rendered file in the container"`
+	Variables providers.Attr[Variables]            `cf:"variables" doc:"variables to replace: {} for required ones, { default = \"80\" } for optional ones; all other text stays. Each can have its own quoting, and file = true to read NAME_FILE in spite of a default"`
+	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, url, or none (default)"`
+	Keep      providers.Attr[providers.StringList] `cf:"keep" doc:"names whose ${NAME} is meant for the app, and causes no warning"`
+	Mode      providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the rendered file; default: \"0644\" in containers that start as root, else \"0600\""`
+	Owner     providers.Attr[string]               `cf:"owner" doc:"user or user:group that owns the rendered file, in containers that start as root; default: the container's user"`
 }
 
 type envsubstBlock struct {
