@@ -234,6 +234,8 @@ func TestUnusualPlans(t *testing.T) {
 			in(`marathon "main"`, `"task_killing" }`, `"task_killing", max_instances_per_offer = 2 }`)))
 		plan("a flag goes", in(`agents "default"`, `systemd_enable_support = "false"`, ""))
 		plan("another name of an app", in(`app "web"`, "\n", "\n name = \"www\"\n"))
+		plan("another path", in(`file "page"`, "index.html", "start.html"))
+		plan("a route goes", in(`app "web"`, `route { host = "www.example.com" }`, ""))
 		plan("remove Metronome", both(remove(`metronome "main"`), remove(`job "report"`)))
 		plan("destroy", same, "-destroy", "-allow=kills,in-use,data-loss,access")
 

@@ -19,7 +19,9 @@ type editor struct {
 	causes map[string]*line
 	// successors has the lines of objects that replace others, by the ids of those.
 	successors map[string]*line
-	guessed    guesses
+	// formerPaths has, by its key, the path that a resource had until now.
+	formerPaths map[string]string
+	guessed     guesses
 }
 
 type block struct {
@@ -56,7 +58,7 @@ const (
 
 func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
-		successors: map[string]*line{}, guessed: guesses{}}
+		successors: map[string]*line{}, formerPaths: map[string]string{}, guessed: guesses{}}
 	running := map[plan.Addr]bool{}
 	for _, s := range v.shares {
 		running[s.block()] = running[s.block()] || s.declared && !s.isNew()
@@ -64,6 +66,9 @@ func (v *overview) edits() (out []planfile.Block) {
 	for _, x := range v.changes {
 		if x.Change.IsChange() {
 			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
+		}
+		if x.Removal && x.successor != "" {
+			e.formerPaths[x.successor] = x.Path()
 		}
 	}
 	var followers []*shownItem
@@ -129,12 +134,15 @@ func (e *editor) join(l *line, x *shownItem) {
 func (e *editor) place(x *shownItem) bool {
 	b, action := e.blocks[x.share.block()], x.Change.Action
 	switch cause := e.cause(x); {
-	case x.Removal && (x.Replacement != nil || action == plan.Forget && e.departs(x)):
+	case x.Removal && (x.Replacement != nil || x.successor != "" || action == plan.Forget && e.departs(x)):
 		return false
 	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
 	case len(x.Predecessors) > 0 && action == plan.Create:
 		move := plan.Delta{Field: "runs as", Before: x.Predecessors[0].ID, After: x.claim().ID}
+		e.successors[move.Before] = e.add(b, x, lineText{action: plan.Update, Delta: move})
+	case e.formerPaths[x.Key()] != "" && action == plan.Create:
+		move := plan.Delta{Field: cmp.Or(x.attribute(""), "path"), Before: e.formerPaths[x.Key()], After: x.Path()}
 		e.successors[move.Before] = e.add(b, x, lineText{action: plan.Update, Delta: move})
 	case e.arrives(b, x):
 		e.add(b, x, e.arrival(b, x)).members = true
@@ -337,7 +345,7 @@ func (e *editor) follow(x *shownItem) {
 	b := e.blocks[x.share.block()]
 	leaves := slices.IndexFunc(b.lines, func(l *line) bool { return l.action == plan.Delete && l.members })
 	switch cause := e.cause(x); {
-	case x.Removal && leaves >= 0:
+	case x.Removal && leaves >= 0 && e.departs(x):
 		e.join(b.lines[leaves], x)
 		if !x.gone {
 			b.note(strings.TrimPrefix(x.Path()+": "+strings.Join(x.Change.Why, "; "), ": "), x.share)

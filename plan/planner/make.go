@@ -81,6 +81,7 @@ type Plan struct {
 	laterRefusals []laterRefusal
 	laterRestarts []string       // the groups that later passes disturb
 	lastPasses    []*Plan        // of each block with passes, from the present facts
+	leaveLater    []shareKey     // the members whose removal waits for a later pass
 	former        []*formerEntry // see inherited
 }
 

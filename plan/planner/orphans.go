@@ -66,6 +66,9 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			e := l.Owned[a]
 			if p.stay[e.Group] {
 				p.waits[lane] = true
+				if !member[plan.MemberKey(e.Group, lane)] {
+					p.leaveLater = append(p.leaveLater, shareKey{plan.Addr(a).Instance(), lane, e.Group, ""})
+				}
 				continue
 			}
 			departs := e.Group != "" && !member[plan.MemberKey(e.Group, lane)]

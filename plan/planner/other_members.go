@@ -100,7 +100,8 @@ func (p *Plan) guardMajorities() (ds diag.List) {
 			for _, d := range p.disturbances {
 				name := d.part.groupName()
 				onHost := func(other disturbance) bool { return other.item.Lane == d.item.Lane }
-				if d.orderedBy(g.Name) && slices.Contains(batch, d.item.Lane) && !slices.ContainsFunc(down[name], onHost) {
+				inBatch := d.orderedBy(g.Name) && slices.Contains(batch, d.item.Lane)
+				if inBatch && !slices.ContainsFunc(down[name], onHost) {
 					down[name] = append(down[name], d)
 				}
 			}

@@ -68,7 +68,7 @@ func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview
 		return nil
 	}
 	v := p.newOverview(items, out)
-	blocks := v.edits()
+	blocks := withLater(v.edits(), v.laterDepartures())
 	for _, last := range p.lastPasses {
 		later, items := last.outline()
 		blocks = withLater(blocks, last.newOverview(items, later).edits())
@@ -98,6 +98,22 @@ func (p *Plan) newOverview(items []*Item, out *planfile.Outline) *overview {
 		}
 	}
 	return v
+}
+
+// laterDepartures returns a line for each group whose members leave in a later pass.
+func (v *overview) laterDepartures() (blocks []planfile.Block) {
+	at := map[string]int{} // by group
+	for _, k := range slices.Compact(v.leaveLater) {
+		if _, known := at[k.group]; !known {
+			line := planfile.Line{Action: plan.Delete, Delta: plan.Delta{Field: (&share{shareKey: k}).hostsName()}}
+			block := planfile.Block{Addr: k.block(), Source: v.instances[k.instance].Source, Lines: []planfile.Line{line}}
+			at[k.group], blocks = len(blocks), append(blocks, block)
+		}
+		if line := &blocks[at[k.group]].Lines[0]; !slices.Contains(line.Hosts, k.lane) {
+			line.Hosts = append(line.Hosts, k.lane)
+		}
+	}
+	return blocks
 }
 
 // withLater adds the edits that only a later pass makes.

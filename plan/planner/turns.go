@@ -266,6 +266,6 @@ func (v *overview) remark(t *planfile.Turn) {
 		t.Remarks = append(t.Remarks, "none serves meanwhile, "+v.Rules(name).Outage)
 	}
 	if len(others) > 0 {
-		t.Remarks = append(t.Remarks, "also restarts "+strings.Join(slices.Sorted(maps.Keys(others)), ", "))
+		t.Remarks = append(t.Remarks, "may also restart "+strings.Join(slices.Sorted(maps.Keys(others)), ", "))
 	}
 }

@@ -45,8 +45,15 @@ func (t Term) IfWritten() Term {
 // Seconds is the Unit of a duration that a platform has in seconds.
 func Seconds(number string) string { return number + "s" }
 
-// routeRule matches the label with the addresses of a route.
-var routeRule = regexp.MustCompile(`^labels\.traefik\..*\.rule$`)
+var (
+	// routeRule matches the label with the addresses of a route.
+	routeRule = regexp.MustCompile(`^labels\.traefik\..*\.rule$`)
+	// plainRule captures the host and the path in such a label, if it has only one of each.
+	plainRule = regexp.MustCompile("^Host\\(`([^`]+)`\\)(?: && PathPrefix\\(`/([^`]*)`\\))?$")
+)
+
+// address writes a rule as proxies name its route.
+func address(rule string) string { return plainRule.ReplaceAllString(rule, "$1/$2") }
 
 // explain translates the deltas of a resource by the terms of its platform. Fields that the block has in the platform's
 // own words, such as those in json, keep their names.
@@ -57,7 +64,7 @@ func explain(r *plan.Resource) func(plan.Input, plan.Delta) ([]plan.Edit, bool) 
 			return nil, false
 		}
 		if self, _ := r.Spec.(Resource); routeRule.MatchString(d.Field) && len(self.reached) == 0 {
-			return plan.Edited("route", d.Before, d.After), true // no proxy tells of it
+			return plan.Edited("route", address(d.Before), address(d.After)), true // no proxy tells of it
 		}
 		term, known := block.term(d.Field)
 		attribute := ""

@@ -108,8 +108,11 @@ func packagesOf(ops []plan.Operation) (names []string) {
 	return names
 }
 
-// stoppedBy returns the services that a change stops or restarts.
+// stoppedBy returns the services that a change stops, restarts, or keeps from starting again.
 func stoppedBy(p plan.Planned) (names []string) {
+	if link, ok := p.Spec.(Symlink); ok && link.Target == "/dev/null" && path.Ext(link.Path) == ".service" {
+		return []string{path.Base(link.Path)} // that masks the unit
+	}
 	if command, ok := p.Spec.(Command); ok {
 		return stoppedByScript(command.Script)
 	}

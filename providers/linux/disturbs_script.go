@@ -31,11 +31,14 @@ var (
 	// initCall captures the service, the verb, and the start of a further word, which only a sentence would have.
 	initCall = regexp.MustCompile(`(?:(?:^|[^\w.-])service +|\binvoke-rc\.d +|/etc/init\.d/)` +
 		`(\S+) +([a-z][a-z-]*)( +[a-z])?`)
+	// withVariable captures the name of a variable, and the text around it.
+	withVariable = regexp.MustCompile(`^([^$]*)\$\{?(\w+)\}?([^$]*)$`)
 	// literalUnit matches names and patterns. It leaves out variables and templates.
 	literalUnit = regexp.MustCompile(`^[\w*?[][\w.:*?[\]-]*(@[\w*?[][\w.:*?[\]-]*)?$`)
 )
 
-// stoppedByScript returns the literal names and patterns of the services that a script may stop or restart.
+// stoppedByScript returns the literal names and patterns of the services that a script may stop or restart. If it takes
+// a name from a variable, these include all values that it gives to that.
 func stoppedByScript(script string) (names []string) {
 	script = unquote.Replace(shellComment.ReplaceAllString(script, ""))
 	for _, call := range systemctlCall.FindAllStringSubmatch(script, -1) {
@@ -46,7 +49,25 @@ func stoppedByScript(script string) (names []string) {
 			names = append(names, name)
 		}
 	}
+	for _, name := range names {
+		names = append(names, valuesOf(name, script)...)
+	}
 	return slices.DeleteFunc(names, func(name string) bool { return !literalUnit.MatchString(name) })
+}
+
+// valuesOf returns what a word with one variable stands for, by the loops and assignments of a script.
+func valuesOf(word, script string) (values []string) {
+	parts := withVariable.FindStringSubmatch(word)
+	if parts == nil {
+		return nil
+	}
+	given := regexp.MustCompile(`\bfor ` + parts[2] + ` in ([^;\n]*)|\b` + parts[2] + `=([^\s;]*)`)
+	for _, found := range given.FindAllStringSubmatch(script, -1) {
+		for value := range strings.FieldsSeq(found[1] + found[2]) {
+			values = append(values, parts[1]+value+parts[3])
+		}
+	}
+	return values
 }
 
 func stoppedBySystemctl(args []string) []string {

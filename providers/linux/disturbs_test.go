@@ -25,6 +25,8 @@ func TestServicesThatAScriptStops(t *testing.T) {
 		"systemctl disable a":                              "",
 		"true # systemctl restart a":                       "",
 		`systemctl restart "$a" 'b*' c@.service`:           "b*",
+		"for s in a b; do systemctl restart $s; done":      "a b",
+		"u=a; systemctl stop ${u}.service":                 "a.service",
 		"systemctl reload-or-restart a":                    "a",
 		"systemctl kill -s KILL a":                         "a",
 		"systemctl --signal TERM kill a":                   "a",
@@ -69,6 +71,15 @@ func TestPatternsMatchMembers(t *testing.T) {
 	for pattern, want := range map[string]bool{"zookeeper*": true, "'*.service'": true, "zookeeper-*": false} {
 		if got := disturbsHere(Command{Script: "systemctl restart " + pattern}, plan.Change{}, runningMember); got != want {
 			t.Errorf("%s: got %v", pattern, got)
+		}
+	}
+}
+
+func TestMaskOfAMember(t *testing.T) {
+	for name, want := range map[string]bool{"zookeeper.service": true, "other.service": false, "zookeeper.conf": false} {
+		link := Symlink{Path: "/etc/systemd/system/" + name, Target: "/dev/null"}
+		if got := disturbsHere(link, plan.Change{Action: plan.Create}, runningMember); got != want {
+			t.Errorf("%s: got %v", name, got)
 		}
 	}
 }

@@ -74,6 +74,9 @@ func explainFlags(d *cluster.Daemons, own process.Daemon) func(plan.Input, plan.
 			delta.Before = before
 		}
 		edits := flagAttribute(d, name).Edit(delta.Before, delta.After)
+		if delta.After == "" { // the block has no attribute that is likelier
+			edits[0].Field = strings.Replace(edits[0].Field, " --", ".flags.", 1)
+		}
 		edits[0].Secret = settings.Withheld(own.Secret[name], delta.Before, delta.After)
 		return edits, true
 	}

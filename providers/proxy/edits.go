@@ -30,9 +30,13 @@ var routeAttributes = []struct {
 	{name: "sticky", of: func(r table.Route) string { return strconv.FormatBool(r.Sticky) }},
 	{name: "repeat", of: func(r table.Route) string { return strconv.FormatBool(!r.Once) }},
 	{name: "strip_prefix", of: func(r table.Route) string { return r.Strip }},
+	{name: "limited by", of: func(r table.Route) string {
+		return strings.Join(slices.Sorted(maps.Keys(r.Backends[0].Labels)), ", ")
+	}},
 	// The rest has no attribute of its own: back ends and their shares, above all.
 	{of: func(r table.Route) string {
-		rest := table.Route{Hosts: []string{"any.example"}, Backends: r.Backends, Timeout: r.Timeout, TaskTLS: r.TaskTLS}
+		rest := table.Route{Hosts: []string{"any.example"}, Timeout: r.Timeout, TaskTLS: r.TaskTLS}
+		rest.Backends = table.WithoutLabels(r.Backends)
 		return summaries([]table.Route{rest})[rest.Name()]
 	}},
 }

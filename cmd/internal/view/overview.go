@@ -8,6 +8,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planfile"
 )
 
@@ -120,8 +121,8 @@ func (s *Stream) editText(l planfile.Line) (value, aside string) {
 	case l.Secret:
 		value = s.values(l.Action, l.Delta)
 	case isLong(l.Delta):
-	case l.Before+l.After == "" && l.Remark == "" && len(l.Hosts) > 0: // the hosts come or go
-		return someOf(l.Hosts, namedHosts), ""
+	case l.Before+l.After == "" && l.Action != plan.Update && len(l.Hosts) > 0: // the hosts come or go
+		return someOf(l.Hosts, namedHosts), l.Remark
 	case l.Before == "" || l.After == "":
 		if one := s.Secrets.RedactPlan(l.Before + l.After); one != "" {
 			value = show(one)
