@@ -145,7 +145,7 @@ func TestAcceptanceRolledService(t *testing.T) {
 	suite.On(t, s, "h3", "printf broken >/etc/word && systemctl restart web")
 	suite.Want(t, suite.Must(t, d, 2, "status").Stdout, "fails its health check")
 	suite.Edit(t, d, "main.cf.hcl", `command = "curl -fsS http://127.0.0.1:8080/"`, `tcp = "127.0.0.1:8080"`)
-	suite.Want(t, r.apply(0), "127.0.0.1:8080 accepts connections")
+	suite.Want(t, r.apply(0, "-expand"), "127.0.0.1:8080 accepts connections")
 	r.answers("^one ")
 	suite.Must(t, d, 0, "destroy", "-auto-approve")
 	suite.Want(t, suite.On(t, s, "h1", "systemctl is-active web; ls /etc/word 2>&1 || :"), "inactive", "No such file")

@@ -141,7 +141,7 @@ systemd-run -q --unit=box -p BindPaths=/srv/data:/mnt/data -p Type=exec sleep in
 	suite.Must(t, d, 0, "plan", "-out=gone.plan", "-allow=in-use", gone)
 	suite.Must(t, d, 0, "show", "-html=gone.html", "gone.plan")
 	page, _ := os.ReadFile(filepath.Join(d.Path, "gone.html"))
-	suite.Want(t, string(page), "Stops or removes 2 resources in use", "the service backup")
+	suite.Want(t, string(page), "Breaks: ", "it uses service.store", "the service backup")
 	outside.Close()
 	suite.On(t, s, "h1", "umount /srv/data/disk; systemctl stop box")
 	suite.Must(t, d, 0, "apply", gone, "gone.plan")

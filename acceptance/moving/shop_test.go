@@ -45,7 +45,7 @@ const (
 `
 	moveJob = "### The job\n\n```console\n" +
 		"$ sed -i 's/= metronome.main/= kubernetes.main/' main.cf.hcl && clusterform apply -auto-approve\n" +
-		"…between two runs…\n```\n\n"
+		"…runs as  metronome.main:… -> kubernetes.main:…\n```\n\n"
 )
 
 // TestAcceptanceShopToKubernetes follows the same tutorial with another platform, and with a job.

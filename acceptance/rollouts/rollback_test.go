@@ -75,7 +75,8 @@ func TestAcceptanceRollback(t *testing.T) {
 	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.settled()
 	shown := suite.Must(t, f.dir, 0, "plan", "-rollback", "-expand")
-	suite.Want(t, shown.Stdout, "undo the rollout of fleet", "/etc/notice", "as before", `version\s+1\.11\.0[^\n]*1\.10\.0`, "drain", "mesos.prod.masters")
+	suite.Want(t, shown.Stdout, "undo the rollout of fleet", "/etc/notice", `/etc/token +\(sensitive, differs\)`,
+		`version\s+1\.11\.0[^\n]*1\.10\.0`, "drain", "mesos.prod.masters")
 	for _, text := range []string{former, later} {
 		if strings.Contains(shown.Stdout+shown.Stderr, text) {
 			t.Errorf("a plan shows %s", text)
