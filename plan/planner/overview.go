@@ -34,8 +34,10 @@ type share struct {
 	shareKey
 	part     string // see plan.Words
 	declared bool
-	// These say which of its items change, and how.
-	startsProcess, changesProcess, hasProcess, hasOther bool
+	// existed says that something of it is in the ledger, or is changed rather than made.
+	existed bool
+	// These are about the processes of a member.
+	hasProcess, startsProcess, changesProcess bool
 }
 
 type shareKey struct {
@@ -54,7 +56,7 @@ func (s *share) isNew() bool {
 	if s.hasProcess {
 		return s.startsProcess && !s.changesProcess
 	}
-	return s.declared && !s.hasOther
+	return s.declared && !s.existed
 }
 
 // block is the address under which the overview shows it. Instances for single hosts are shown together.
@@ -106,7 +108,8 @@ func (v *overview) laterDepartures() (blocks []planfile.Block) {
 	for _, k := range slices.Compact(v.leaveLater) {
 		if _, known := at[k.group]; !known {
 			line := planfile.Line{Action: plan.Delete, Delta: plan.Delta{Field: (&share{shareKey: k}).hostsName()}}
-			block := planfile.Block{Addr: k.block(), Source: v.instances[k.instance].Source, Lines: []planfile.Line{line}}
+			block := planfile.Block{Addr: k.block(), Source: v.instances[k.instance].Source}
+			block.Lines = []planfile.Line{line}
 			at[k.group], blocks = len(blocks), append(blocks, block)
 		}
 		if line := &blocks[at[k.group]].Lines[0]; !slices.Contains(line.Hosts, k.lane) {
@@ -164,7 +167,7 @@ func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
 
 func (s *share) count(it *Item, goesBack bool) {
 	made := it.Change.Action == plan.Create && !it.Drift && !goesBack
-	s.hasOther = s.hasOther || !made && !it.New || it.Change.IsChange() && !made
+	s.existed = s.existed || !made && !it.New || it.Change.IsChange() && !made
 	if it.IsProcess() && s.group != "" {
 		s.hasProcess = true
 		s.startsProcess = s.startsProcess || made

@@ -171,7 +171,7 @@ func verbs(run []*actor) (all []string) {
 		}
 	}
 	if all == nil {
-		return []string{"update"}
+		return []string{roleVerbs[changes]}
 	}
 	for i, verb := range all {
 		if tasks[verb] > 0 {
@@ -190,10 +190,8 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 			list = append(list, verb)
 		}
 	}
-	if last := a.items[len(a.items)-1]; a.lane == "" && role == changes && last.Words.Name == "" {
-		return []string{cmp.Or(last.verb(), "update")}, nil
-	} else if a.lane == "" {
-		return []string{[...]string{changes: "update", arrives: "create", leaves: "remove"}[role]}, nil
+	if a.lane == "" {
+		return []string{a.verbOutsideGroups()}, nil
 	}
 	if role == arrives {
 		say("install")
@@ -215,6 +213,17 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 		say("remove")
 	}
 	return list, tasks
+}
+
+var roleVerbs = map[role]string{changes: "update", arrives: "create", leaves: "remove"}
+
+// verbOutsideGroups is what happens to an app, a job or a service without a rollout.
+func (a *actor) verbOutsideGroups() string {
+	role, last := a.role(), a.items[len(a.items)-1]
+	if isWorkload := last.Words.Name != ""; role == changes && !isWorkload {
+		return cmp.Or(last.verb(), roleVerbs[role])
+	}
+	return roleVerbs[role]
 }
 
 // verb is what an item of a member that stays does to it, "" if that isn't worth a word.

@@ -116,7 +116,8 @@ func (d *Declaration) term(field string) (Term, bool) {
 func (d *Declaration) has(attribute string) bool {
 	name := attribute[:strings.IndexAny(attribute+".", ".[")]
 	_, written := d.In.Body.Attrs[name]
-	return written || slices.ContainsFunc(d.In.Body.Blocks, func(b providers.NestedBlock) bool { return b.Type == name })
+	named := func(b providers.NestedBlock) bool { return b.Type == name }
+	return written || slices.ContainsFunc(d.In.Body.Blocks, named)
 }
 
 func (d *Declaration) hasJSON() bool {

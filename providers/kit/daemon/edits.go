@@ -78,7 +78,9 @@ func (a *Account) explain(x accountedFile, f plan.Facts) (edits []plan.Edit, ok 
 	}
 	for _, s := range wanted.Without(inUse.Contains) {
 		before, had := inUse.Last(s.Name)
-		if own, _ := declared.Last(s.Name); x.ours(f) || had && !before.AnyValue && !s.AnyValue || !own.Implied && !had {
+		own, _ := declared.Last(s.Name)
+		differs, chosen := had && !before.AnyValue && !s.AnyValue, !had && !own.Implied
+		if x.ours(f) || differs || chosen {
 			edit(s, valueOf(before, had), valueOf(s, true))
 			edits[len(edits)-1].Closed = had && !found.Contains(before) // from the process, or from another file
 		}
