@@ -47,8 +47,7 @@ var (
 	newerPortCloses = plan.Rule{Kind: plan.Closes,
 		When: "A service of Swarm loses a port or a rule of Traefik that is newer than the backup."}
 	portsAreUnknown = plan.Rule{Kind: plan.Exposes,
-		When: "A service of Swarm has changed since a backup of an earlier release, which doesn't list its ports " +
-			"and labels."}
+		When: "A service of Swarm has changed since a backup that doesn't list its ports and labels."}
 )
 
 // republished names the ports and the routes of Traefik that a restore opens, closes or exposes. Only a service that

@@ -62,7 +62,8 @@ sync
 
 var (
 	volumeIsSetAside = plan.Rule{Kind: plan.SetsAside,
-		When: "[A persistent volume](../operate/backup.md#persistent-volumes) of Marathon is newer than the backup."}
+		When: "[A persistent volume](../operate/backup.md#getting-a-newer-volume-back) of Marathon is newer than " +
+			"the backup."}
 	volumeIsDestroyed = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 		When: "A persistent volume that is newer than the backup is on a `MOUNT` disk, or may be on an agent that " +
 			"can't be read."}

@@ -173,9 +173,12 @@ func without(tasks, others []census.Task) []census.Task {
 
 var (
 	workloadEnds = plan.Rule{Kind: plan.Stops,
-		When: "An app or a job is newer than the backup, or has 0 instances there."}
+		When: "An app or a job is newer than the backup, or has 0 instances there.",
+		Unchecked: "newer apps and jobs while a swarm or Kubernetes is down, and those without tasks while Marathon " +
+			"or Metronome is down"}
 	workloadComesBack = plan.Rule{Kind: plan.Starts,
-		When: "An app or a job of the backup was removed or scaled to 0 since."}
+		When:      "An app or a job of the backup was removed or scaled to 0 since.",
+		Unchecked: "a backup that lists no apps"}
 	workloadGoesBack = plan.Rule{Kind: plan.Restarts,
 		When:      "An app or a job has another definition or other tasks in the backup.",
 		Unchecked: "what an earlier image, variable, secret or config means to the program"}
@@ -318,7 +321,8 @@ var (
 		Unchecked: "labels for other proxies, and the Ingresses of Kubernetes"}
 	routeLosesLimits = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 		When: "An app's labels in the backup have further host names or rules, lack a present protection, or have " +
-			"another value for a login, a port or another label that may restrict access."}
+			"another value for a login, a port or another label that may restrict access.",
+		Unchecked: "a login or networks that a `route` block has lost since the backup"}
 )
 
 // widened names the routes of an app whose labels in the backup admit clients that the present ones don't. An app or

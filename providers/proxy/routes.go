@@ -323,7 +323,7 @@ func findings(s table.Status) (out []plan.Finding) {
 			Remedy: "Check the network and the firewalls between this host and those of the tasks."})
 	}
 	for _, text := range s.Problems {
-		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; docs/apps/routes.md has the rules."})
+		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; see docs/reference/routes.md."})
 	}
 	return out
 }

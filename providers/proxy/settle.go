@@ -224,8 +224,8 @@ func (p *proxy) checkLabels(declared []table.Route, rs []*plan.Resource) (ds dia
 	for _, problem := range in.compile().problems {
 		res := blocks[app.ClaimID(problem.Backend)]
 		ds = append(ds, diag.Warnf(res.Source, "Problem with labels", "%s %s. Correct the labels or the route; "+
-			"docs/apps/routes.md has the rules. If an unsupported label restricts nothing, name it in ignore_labels of "+
-			"the proxy.", res.Addr, problem.Text)...)
+			"docs/reference/routes.md has the rules. If an unsupported label restricts nothing, name it in "+
+			"ignore_labels of the proxy.", res.Addr, problem.Text)...)
 	}
 	return ds
 }

@@ -17,8 +17,9 @@ import (
 )
 
 var settingOverridden = plan.Rule{Kind: plan.Keeps, Needs: plan.AllowDrops,
-	When:   "Somebody else's unit, drop-in or file of variables overrides a setting of Marathon or Metronome.",
-	Unless: "None unless this plan gives that setting a new value."}
+	When:      "Somebody else's unit, drop-in or file of variables overrides a setting of Marathon or Metronome.",
+	Unless:    "None unless this plan gives that setting a new value.",
+	Unchecked: "start scripts, containers, and Marathon before 1.5"}
 
 // overrides finds the settings that an instance takes from other people's units, drop-ins and files of variables,
 // whatever the configuration says. These files stay in place.

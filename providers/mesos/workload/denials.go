@@ -43,7 +43,8 @@ func (c *Cluster) writesRules(p plan.Planned) bool {
 }
 
 var rightDenied = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
-	When: "New access rules deny a running framework or task what it needs to register or start again."}
+	When:      "New access rules deny a running framework or task what it needs to register or start again.",
+	Unchecked: "frameworks and tasks that the running masters hide from clusterform"}
 
 // denied returns an effect for each right that is in use, and that the declared rules don't grant.
 func (c *Cluster) denied(facts plan.Facts) (effects []plan.Effect) {
