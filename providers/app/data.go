@@ -163,7 +163,7 @@ func (d deletedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 
 var secondWriter = plan.Rule{Kind: plan.Shares, Needs: plan.AllowDataLoss,
 	When: "An app may start on data that another one writes to, and its `volume` block lacks `data = " +
-		"\"shared\"`."}
+		"\"shared\"`. A second task of one app or workload also counts, unless its claim is `ReadWriteMany`."}
 
 // SecondWriter is the effect of an app starting on data that others write to.
 func SecondWriter(data, name string, writers []string) plan.Effect {

@@ -92,7 +92,7 @@ var (
 			"in its namespace.",
 		Unchecked: "other namespaces, if the login can't list them"}
 	ingressLosesProtection = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
-		When: "An Ingress or a Route loses [a protection](../platforms/kubernetes.md#protections), or its requests " +
+		When: "An Ingress or a Route loses [a protection](kubernetes.md#protections), or its requests " +
 			"go to one that lacks it: a successor, or a shorter path to the same Service.",
 		Unchecked: "the values of annotations, except networks and switches"}
 	gateIsBypassed = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,

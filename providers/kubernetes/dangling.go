@@ -19,7 +19,7 @@ import (
 const actionPort = "use-annotation"
 
 var referenceDangles = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
-	When: "An object gets [a reference](../platforms/kubernetes.md#references) to something that doesn't exist.",
+	When: "An object gets [a reference](kubernetes.md#references) to something that doesn't exist.",
 	Unless: "Only in a job or a pod, or in place of an earlier reference. None in a Deployment, a StatefulSet or a " +
 		"DaemonSet, whose rollout fails, or if cert-manager or a custom resource of the plan may create the target."}
 

@@ -25,7 +25,7 @@ func isCustom(kind kube.Kind) bool {
 }
 
 var mentionBreaks = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
-	When: "A custom resource, a workload or an Ingress [names](../platforms/kubernetes.md#references) a deleted " +
+	When: "A custom resource, a workload or an Ingress [names](kubernetes.md#references) a deleted " +
 		"object in a field or an annotation, or a variable, a command or a ConfigMap has a deleted Service as a " +
 		"host.",
 	Unchecked: "kinds that the login can't list, and other namespaces"}

@@ -137,7 +137,7 @@ func (p prospect) namespace(name string) kube.Object {
 
 var (
 	referenceBreaks = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
-		When: "[A reference](../platforms/kubernetes.md#references) holds now and won't afterwards, and the " +
+		When: "[A reference](kubernetes.md#references) holds now and won't afterwards, and the " +
 			"referring object stays; or the login can't list a kind that may refer to the changed object.",
 		Unchecked: "Routes, bindings, webhooks, APIServices, routes of the Gateway API and other namespaces, if the " +
 			"login can't list them"}

@@ -131,7 +131,7 @@ var confinements = regexp.MustCompile(`securityContext|automountServiceAccountTo
 
 var (
 	successorLacksField = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
-		When: "[The successor](../platforms/kubernetes.md#renames) of an object lacks a field, an item or a value " +
+		When: "[The successor](kubernetes.md#successors) of an object lacks a field, an item or a value " +
 			"that somebody else has set, also in `ignore_fields`."}
 	successorLacksConfinement = plan.Rule{Kind: plan.Drops, Needs: plan.AllowAccess,
 		When: "A successor lacks a security context, `automountServiceAccountToken` or a label for Pod Security " +

@@ -105,11 +105,11 @@ func (s surroundings) plannedPolicy(volume string) string {
 var (
 	claimIsDeleted = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 		When: "A claim is no longer declared.",
-		Unless: "None unless the plan creates [a successor](../platforms/kubernetes.md#renames) or a volume of the " +
+		Unless: "None unless the plan creates [a successor](kubernetes.md#successors) or a volume of the " +
 			"same name, which starts empty."}
 	claimStays = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 		When: "A StatefulSet or an app with a volume is removed, or some of its replicas.",
-		Unless: "None unless the plan creates [a successor](../platforms/kubernetes.md#renames) or a volume of the " +
+		Unless: "None unless the plan creates [a successor](kubernetes.md#successors) or a volume of the " +
 			"same name, which starts empty."}
 )
 

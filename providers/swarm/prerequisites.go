@@ -19,7 +19,8 @@ var taskCannotStart = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	When: "A drain sends the last tasks of a service to nodes that have no room, or on which they can't start: the " +
 		"source of a bind mount is missing or of another type, a local image or a `--config-from` network is " +
 		"missing, or a container or a program has a fixed host port.",
-	Unchecked: "registries, undeclared nodes, and hosts on which the run creates something"}
+	Unchecked: "registries, CSI volumes, new settings of the engine such as `log-driver`, undeclared nodes, and " +
+		"hosts on which the run creates something"}
 
 // prerequisites finds the services that a drain sends to nodes where they can't start. Swarm places a task without
 // checking that the node can get its image, or has the sources of its bind mounts and the settings of its networks.

@@ -70,8 +70,8 @@ func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effec
 var unnamedVolumeEnds = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
 	When: "A task ends that has files in a volume without a name, such as one from `VOLUME` in its image. Swarm " +
 		"deletes that volume.",
-	Unless: "None for an app that clusterform has deployed. If that app has `variables = false`, only paths such as " +
-		"`/var/cache`, `/var/log` and `/tmp` need none."}
+	Unless: "None for an app that clusterform has deployed. An app with `variables = false`, such as an adopted " +
+		"one, still needs consent, except for paths such as `/var/cache`, `/var/log` and `/tmp`."}
 
 // effect needs no consent for an app with a sandbox: clusterform has made it, and it loses these files with every
 // deployment. An adopted one may have had them for years.

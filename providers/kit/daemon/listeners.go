@@ -57,6 +57,7 @@ func (p Port) RequireFree() steps.Command {
 
 var portTaken = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	When:      "An app gets a port of a host on which a program listens.",
+	Unless:    "None for a new app on Swarm, outside the network `host`.",
 	Unchecked: "nodes that aren't declared hosts"}
 
 // TakenPorts returns an effect for each of these ports on which a program of a host listens. The consequence
