@@ -279,7 +279,7 @@ func TestPlatformOfBuilder(t *testing.T) {
 	} {
 		p := product("image.web")
 		p.Recipe.Platforms = c.platforms
-		if got := ask(t, laneOf(t, c.builder, map[string]string{"BUILDKIT_HOST": c.env}), p).Input.Platform; !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+		if got := ask(t, laneOf(t, c.builder, map[string]string{"BUILDKIT_HOST": c.env, "DOCKER_HOST": ""}), p).Input.Platform; !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%+v: the platform is %q", c, got)
 		}
 	}
