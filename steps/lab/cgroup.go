@@ -98,16 +98,45 @@ func ensureGroups(lab, host string, memory int64) error {
 	if memory != 0 && !limited {
 		return failHost(host, "No memory controller", "Host %q has a memory limit, but this machine's kernel offers no memory controller to containers. Leave the limit out.", host)
 	}
+	weighHosts()
 	return nil
+}
+
+// weighHosts gives each host the CPU weight of a process. By default a group weighs as much as one process, so the
+// hosts of all labs together would get no more of a busy machine than one compiler.
+func weighHosts() {
+	for _, all := range labGroups("") {
+		total := 0
+		for _, lab := range subgroups(all) {
+			hosts := len(subgroups(lab))
+			weigh(lab, hosts)
+			total += hosts
+		}
+		weigh(all, total)
+	}
+}
+
+func subgroups(group string) []string {
+	files, _ := filepath.Glob(filepath.Join(group, "*", "cgroup.procs")) // the pattern is valid
+	for i, file := range files {
+		files[i] = filepath.Dir(file)
+	}
+	return files
+}
+
+// weigh gives a group the CPU weight of so many processes, if its hierarchy has the controller.
+func weigh(group string, processes int) {
+	processes = min(max(processes, 1), 100) // the range of cpu.weight
+	for name, unit := range map[string]int{"cpu.shares": 1024, "cpu.weight": 100} {
+		_ = os.WriteFile(filepath.Join(group, name), []byte(strconv.Itoa(processes*unit)), 0o644)
+	}
 }
 
 // Favour lets a host have the processors before the other hosts of its lab. A proxy under steady load needs that:
 // with an equal share of a busy machine, it falls behind until it drops connections.
 func Favour(lab, host string) {
 	for _, g := range hostGroups(lab, host) {
-		for name, weight := range map[string]string{"cpu.shares": "20480", "cpu.weight": "2000"} {
-			_ = os.WriteFile(filepath.Join(g, name), []byte(weight), 0o644) // one hierarchy has one of them
-		}
+		weigh(g, 20)
 	}
 }
 

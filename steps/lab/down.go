@@ -104,6 +104,7 @@ func dismantle(ctx context.Context, name string, o DownOptions, note func(host, 
 	for _, g := range labGroups("") {
 		os.Remove(g) // the parent of all labs; it fails while another one runs
 	}
+	weighHosts()
 	if err := removeDir(o.Dir); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -280,6 +281,22 @@ func TestMemoryLimit(t *testing.T) {
 		t.Errorf("400 MB fit into 128: %s", out)
 	}
 	eventually(t, "the host lives on", func() bool { _, err := on(t, state, "", "m1", "true"); return err == nil })
+}
+
+func TestEachHostHasItsOwnWeight(t *testing.T) {
+	up(t, spec("cf-test-weight", "w1", "w2", "w3"))
+	weight := func(group string) int {
+		for file, unit := range map[string]int{"cpu/%s/cpu.shares": 1024, "%s/cpu.weight": 100} {
+			if text, err := os.ReadFile("/sys/fs/cgroup/" + fmt.Sprintf(file, group)); err == nil {
+				n, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+				return n / unit
+			}
+		}
+		return 0
+	}
+	if own, all := weight("clusterform-lab/cf-test-weight"), weight("clusterform-lab"); own != 3 || all < 3 {
+		t.Errorf("the lab weighs %d processes, and all labs %d", own, all)
+	}
 }
 
 // If a run is killed at any moment, the next Up completes what it left, or Down removes it.
