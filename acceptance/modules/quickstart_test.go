@@ -42,36 +42,47 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	}
 	down() // what a killed run left
 	t.Cleanup(down)
-	cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", "env --chdir="+t.TempDir(), "./acceptance/quickstart", "-name", name)
-	cmd.Dir = root
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	quickstart := func() string {
+		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", "env --chdir="+t.TempDir(),
+			"./acceptance/quickstart", "-name", name)
+		cmd.Dir, cmd.Env = root, append(os.Environ(), harness.PlanForm+"=")
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return string(out)
 	}
-	found := regexp.MustCompile(`(?m)^    cd (\S+/apps) && (?:PATH=(\S+):\$PATH )?(\S+) apply (-var-file=\S+)$`).FindStringSubmatch(string(out))
-	url := regexp.MustCompile(`(?m)^  url +=  ?"(http://\S+)"$`).FindStringSubmatch(string(out))
+	out := quickstart()
+	if lines := strings.Count(out, "\n"); lines > 80 {
+		t.Errorf("it prints %d lines:\n%s", lines, out)
+	}
+	suite.Want(t, out, `It answers: <h1>Good morning from Mesos</h1>`)
+	found := regexp.MustCompile(`(?m)^    cd (\S+/apps)\n.*\n    (\S+) apply$`).FindStringSubmatch(out)
+	url := regexp.MustCompile(`The app is at (http://\S+)`).FindStringSubmatch(out)
 	if found == nil || url == nil {
 		t.Fatalf("it doesn't say how to go on:\n%s", out)
 	}
-	d := harness.Dir{Binary: found[3], Path: filepath.Join(t.TempDir(), "apps"), Env: []string{"PATH=" + found[2] + ":" + os.Getenv("PATH")}}
+	if again := quickstart(); strings.Count(again, "Nothing to do") != 2 {
+		t.Errorf("the second run has something to do:\n%s", again)
+	}
+	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "apps")}
 	if err := os.CopyFS(d.Path, os.DirFS(found[1])); err != nil {
 		t.Fatal(err)
 	}
-	suite.Must(t, d, 0, "plan", "-detailed-exitcode", found[4])
 
 	pages := readers(url[1])
 	suite.Edit(t, d, "index.html", "from Mesos", "from the new version")
-	r := suite.Must(t, d, 0, "apply", "-auto-approve", found[4])
+	r := suite.Must(t, d, 0, "apply", "-auto-approve")
 	suite.Want(t, r.Stdout, "because the recipe changed", "replaces two tasks; at least 1 of 2 keep serving")
 	if now := read(url[1]); !strings.Contains(now, "Good morning from the new version") {
 		t.Errorf("the page is %q", now)
 	}
 	served(t, pages(), "Good morning from Mesos", "Good morning from the new version")
 
-	t.Run("broken versions", func(t *testing.T) { breakHello(t, d, found[4], url[1]) })
+	t.Run("broken versions", func(t *testing.T) { breakHello(t, d, url[1]) })
 
 	// adopt writes a configuration for users who have none, and applying it restarts nothing.
-	s, err := lab.Load(filepath.Dir(filepath.Dir(found[3])))
+	s, err := lab.Load(filepath.Dir(filepath.Dir(d.Binary)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +99,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 
 // breakHello deploys versions of the app that never serve, and returns to the good one. Readers
 // notice nothing. Long runs try more versions.
-func breakHello(t *testing.T, d harness.Dir, vars, url string) {
+func breakHello(t *testing.T, d harness.Dir, url string) {
 	type broken struct{ old, new, said string }
 	cases := []broken{{"cpus      = 0.1", "command   = \"exit 3\"\n  cpus      = 0.1", "exited with status 3"}}
 	if harness.Long() {
@@ -110,17 +121,17 @@ func breakHello(t *testing.T, d harness.Dir, vars, url string) {
 `); err != nil {
 			t.Fatal(err)
 		}
-		suite.Must(t, d, 0, "apply", "-auto-approve", vars)
+		suite.Must(t, d, 0, "apply", "-auto-approve")
 	}
 	for _, c := range cases {
 		pages := readers(url)
-		back := suite.Edit(t, d, "hello.cf.hcl", "  instances = 2\n", "  instances = 2\n  timeout   = \"15s\"\n")
+		back := suite.Edit(t, d, "hello.cf.hcl", "  instances = 2\n", "  instances = 2\n  timeout   = \"30s\"\n")
 		suite.Edit(t, d, "hello.cf.hcl", c.old, c.new)
-		r := suite.Must(t, d, 1, "apply", "-auto-approve", vars)
+		r := suite.Must(t, d, 1, "apply", "-auto-approve")
 		suite.Want(t, r.Stderr, c.said, "The change was rolled back")
 		back()
-		suite.Must(t, d, 0, "apply", "-auto-approve", vars)
-		suite.Must(t, d, 0, "plan", "-detailed-exitcode", vars)
+		suite.Must(t, d, 0, "apply", "-auto-approve")
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 		served(t, pages(), "Good morning from the new version")
 	}
 }

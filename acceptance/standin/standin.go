@@ -194,7 +194,7 @@ func compile(ctx context.Context, o Options, dir string, doubles []string) error
 	if err != nil {
 		return err
 	}
-	args := []string{"build", "-trimpath", "-buildvcs=false",
+	args := []string{"build", "-buildvcs=false",
 		"-ldflags", fmt.Sprintf("-s -w -buildid= -X main.version=%s -X main.options=%s -X main.clusterD=%s",
 			o.Version, o.BuildOptions,
 			mesosrelease.ClusterDRelease(o.Version+"-"+o.Release)), "-o", dir + string(filepath.Separator)}

@@ -11,8 +11,15 @@ variable "busybox" {
   default     = "busybox:1.36"
 }
 
-# The registry of the quickstart has no TLS.
-builder "local" {
+host "builder" {
+  address = values(var.agents)[0]
+}
+
+# The Docker of the first agent builds the image. The registry of the quickstart has no TLS.
+builder "agent" {
+  host   = host.builder
+  socket = "/var/run/docker.sock"
+
   dynamic "registry" {
     for_each = [var.registry]
     labels   = [registry.value]
@@ -23,7 +30,7 @@ builder "local" {
 }
 
 image "hello" {
-  builder = builder.local
+  builder = builder.agent
   from    = var.busybox
   tags    = ["${var.registry}/hello:latest"]
 

@@ -50,13 +50,3 @@ tar --create --file=../layer.tar --owner=0 --group=0 --numeric-owner --mtime=@0 
 	}
 	return nil
 }
-
-// InstallBuilder installs what buildkitd needs to run steps, and returns a directory for PATH
-// that has buildkitd.
-func InstallBuilder(ctx context.Context, note func(string)) (string, error) {
-	if err := installPackages(ctx, note, map[string]string{"runc": "runc"}); err != nil {
-		return "", err
-	}
-	t, err := BuildTools(ctx, note)
-	return t.Dir, err
-}

@@ -6,7 +6,7 @@ app "hello" {
   instances = 2
   cpus      = 0.1
   memory    = "32MB"
-  env       = { PROGRAM = file("hello.pl") }
+  env       = { PROGRAM = file("hello.pl"), GREETING = "Good morning" }
 
   # A free port, which the program gets in PORT_HTTP.
   port "http" {}
@@ -18,7 +18,7 @@ app "hello" {
   }
 }
 
-output "urls" {
-  description = "Where the app answers."
-  value       = app.hello.urls
+output "url" {
+  description = "Where a task of the app answers."
+  value       = app.hello.urls[0]
 }
