@@ -34,7 +34,7 @@ func declaredPaths(q *plan.Inquiry, lane string) []string {
 var addedFilesGo = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 	When: "An `exclusive` archive is replaced or rolled back, and files in its directory were added or changed " +
 		"since it was unpacked.",
-	Unchecked: "Python's caches; if an early release unpacked the archive, files that are older than it"}
+	Unchecked: "Python's caches; if clusterform 0.1.0 unpacked the archive, files that are older than it"}
 
 // replacedTree finds what is lost when the whole directory of an archive is replaced.
 type replacedTree struct{ dir string }

@@ -55,8 +55,7 @@ var directoryGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 	Unless: "None if it has no files, or if you asked for it: with `remove_unknown`, or by removing or destroying " +
 		"a block with `remove_all` or `remove_home`, or a daemon. A `destroy` also asks for the data of its " +
 		"packages.",
-	Unchecked: "paths that a package's script computes; whether a home existed before, in the ledgers of early " +
-		"releases"}
+	Unchecked: "paths that a package's script computes; whether a home existed before, in the ledgers of 0.1.0"}
 
 var unlistedDirectoryGoes = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 	When: "A directory is deleted whose entries the login can't list."}

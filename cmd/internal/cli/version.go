@@ -16,7 +16,7 @@ import (
 
 // version of the program; the commit it was built from stands in the build
 // information.
-const version = "0.1.0"
+const version = "0.2.0"
 
 func (a *app) versionCommand() *cobra.Command {
 	c := &cobra.Command{Use: "version", Short: "Shows the version", Args: argsBetween(0, 0, ""),
@@ -50,7 +50,7 @@ func (a *app) printVersion(asJSON bool) int {
 	return exitOK
 }
 
-// buildName names this build in saved plans and in the history. Releases may share a version number.
+// buildName names this build in saved plans and in the history. Many commits share a version number.
 func buildName() string {
 	bi, ok := debug.ReadBuildInfo()
 	if !ok {
