@@ -267,8 +267,8 @@ func TestImageOfReadme(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, block, _ := strings.Cut(string(readme), "```hcl\n")
-	block, _, _ = strings.Cut(block, "```")
+	_, block, _ := strings.Cut(string(readme), "```hcl\nimage ")
+	block, _, _ = strings.Cut("image "+block, "```")
 	block = strings.Replace(block, `"python:`, `"`+shared.Bases()+`/readme/python:`, 1)
 	d := at(t, map[string]string{"main.cf.hcl": block})
 	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address)

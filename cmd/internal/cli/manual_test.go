@@ -67,7 +67,7 @@ func TestLinksOfManual(t *testing.T) {
 	}
 }
 
-// Every sample is HCL, and those of the README are valid configurations.
+// Every sample is HCL, and the README's image is valid. TestPlanOfReadme in acceptance/histories plans its cluster.
 func TestSamplesOfManual(t *testing.T) {
 	all := pages(t)
 	for name, text := range all {
@@ -77,7 +77,7 @@ func TestSamplesOfManual(t *testing.T) {
 			}
 		}
 	}
-	for _, m := range hclSample.FindAllStringSubmatch(all[filepath.Join(checkout, "README.md")], -1) {
+	for _, m := range hclSample.FindAllStringSubmatch(all[filepath.Join(checkout, "README.md")], -1)[1:] {
 		mustValidate(t, m[1])
 	}
 }

@@ -195,7 +195,7 @@ func (s *settling) executors() {
 	flag.Value = operator.Compact(env)
 	s.joined[executorVariables] = flag
 	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set {
-		s.note("executors use TLS as the user of their task, but only root can read the key: tasks of other users end at once unless key_group in the tls block names one of their groups")
+		s.note("only root can read the TLS key, so tasks of other users fail; key_group lets a group read it")
 	}
 }
 
