@@ -1,6 +1,6 @@
 // Choose prints acceptance suites for acceptance/check:
 //
-//	choose -shard A,B       those of shards: numbers, core, short, due for the one whose turn it is, or all
+//	choose -shard A,B       those of shards: numbers, first, core, short, due (whose turn it is) or all
 //	choose [-base COMMIT]   those that cover the changes since a commit
 //	choose -list            the names of the shards, as JSON
 //
@@ -30,7 +30,7 @@ func main() {
 
 func run() error {
 	base := flag.String("base", "", "the `commit` to compare with")
-	shard := flag.String("shard", "", "`shards`, with commas between them: numbers, core, short, due or all")
+	shard := flag.String("shard", "", "`shards`, with commas between them: numbers, first, core, short, due or all")
 	list := flag.Bool("list", false, "print the names of the shards")
 	out := flag.String("o", "", "write the calls of go test to this `file`")
 	flag.Parse()

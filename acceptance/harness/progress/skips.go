@@ -11,7 +11,7 @@ import (
 var excuses = regexp.MustCompile(strings.Join([]string{
 	// What only some runs have.
 	`a real Mesos`, `the real one is`, `CLUSTERFORM_ACCEPTANCE_LONG`, `the flags select other histories`,
-	`checkout lacks the commit`,
+	`checkout lacks the commit`, `with -short`,
 	// The machine's distribution and its Go.
 	`sources are for another distribution`, `which this machine has no packages of`, `the programs were built by`,
 	`none of .* is on this machine`, `this user has no home`,

@@ -18,7 +18,8 @@ const File = "acceptance/suites.txt"
 
 // These shards have names instead of numbers.
 const (
-	Core  = "core"  // belongs to every run
+	First = "first" // belongs to the README's check, and needs neither Java nor Docker
+	Core  = "core"  // belongs to every run in CI
 	Short = "short" // belongs to every run in CI: one suite for each system that the core lacks
 )
 
@@ -61,8 +62,9 @@ func parse(text string) (Table, error) {
 			process.Setup, err = minutes(f[2])
 		case process == nil || f[0] == "in":
 			err = fmt.Errorf("expected %q", "in PACKAGE MINUTES [parallel]")
-		case len(f) < 4 || f[0] != Core && f[0] != Short && number(f[0]) < 1:
-			err = fmt.Errorf("expected %q, with a number, %s or %s as SHARD", "SHARD MINUTES TEST PATH...", Core, Short)
+		case len(f) < 4 || !slices.Contains([]string{First, Core, Short}, f[0]) && number(f[0]) < 1:
+			err = fmt.Errorf("expected %q, with a number, %s, %s or %s as SHARD", "SHARD MINUTES TEST PATH...",
+				First, Core, Short)
 		case table.Find(process.Package, f[2]) != nil:
 			err = fmt.Errorf("%s already has a row", f[2])
 		default:
@@ -100,7 +102,7 @@ func (t Table) Find(pkg, name string) *Suite {
 	return &t[i]
 }
 
-// Shards lists the names of the shards: Core, Short, then the numbers in order.
+// Shards lists the names of the shards: the words, then the numbers in order.
 func (t Table) Shards() []string {
 	var names []string
 	for _, s := range t {
