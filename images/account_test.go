@@ -58,7 +58,7 @@ func TestWorkdirOfTakenUser(t *testing.T) {
 	r := &Recipe{Addr: "image.web", Stages: []*Stage{{Workdir: "/work", Steps: []Step{step}}}}
 	b := &built{state: llb.Scratch()}
 	NewGraph(amd64, nil).enter(r, r.Final(), b)
-	def, err := b.state.Marshal(t.Context())
+	def, err := b.state.File(b.withApp(nil)).Marshal(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,7 +86,9 @@ type built struct {
 	env      map[string]string // of steps, with arguments
 	named    []Named
 	taken    []Source
-	err      error
+	// withApp adds the working directory to the last layer of the first take step.
+	withApp func(*llb.FileAction) *llb.FileAction
+	err     error
 }
 
 // Image is an image as a value: what BuildKit is asked for.
@@ -311,9 +313,15 @@ func (g *Graph) enter(r *Recipe, s *Stage, b *built) {
 			// creates the user.
 			opts = append(opts, llb.WithUser(user))
 		}
-		b.state = b.state.File(llb.Mkdir(c.WorkingDir, 0o755, opts...),
-			g.options(s.At, "make directory "+c.WorkingDir)...)
-		b.history("workdir "+c.WorkingDir, false)
+		dir := c.WorkingDir
+		mkdir := func(after *llb.FileAction) *llb.FileAction { return after.Mkdir(dir, 0o755, opts...) }
+		if len(s.Steps) > 0 && s.Steps[0].Copy != nil && s.Steps[0].Copy.Take != nil {
+			// Engines share a layer only if all layers below it are equal too.
+			b.withApp = mkdir
+		} else {
+			b.state = b.state.File(mkdir(nil), g.options(s.At, "make directory "+dir)...)
+		}
+		b.history("workdir "+dir, b.withApp != nil)
 	}
 	b.env = map[string]string{}
 	if s.Platform != "" {

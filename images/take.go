@@ -91,17 +91,22 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)
 
 	b.config.History = b.config.History[:len(b.config.History)-1] // each layer gets a line
-	for _, part := range layer.Parts {
+	for i, part := range layer.Parts {
 		origin := " (" + part.Origin + ")"
 		b.history(st.Describe()+origin, false)
-		g.addPart(b, from.state, part, g.options(st.At, name+origin))
+		opts := g.options(st.At, name+origin)
+		files := g.copyPart(b, from.state, part, opts)
+		if i == len(layer.Parts)-1 && b.withApp != nil {
+			files, b.withApp = b.withApp(files), nil
+		}
+		b.state = b.state.File(files, opts...)
 	}
 	return nil
 }
 
-// addPart adds files of another stage as one layer. They are collected apart from the stage, so that
+// copyPart copies the files of one layer from another stage. They are collected apart from the stage, so that
 // removing a part of a copied directory can't remove a file of the stage.
-func (g *Graph) addPart(b *built, from llb.State, part take.Part, opts []llb.ConstraintsOpt) {
+func (g *Graph) copyPart(b *built, from llb.State, part take.Part, opts []llb.ConstraintsOpt) *llb.FileAction {
 	files := llb.Scratch().Platform(b.platform)
 	for actions := range slices.Chunk(part.Actions, g.actionsPerStep(len(part.Actions))) {
 		files = files.File(fileActions(from, actions), opts...)
@@ -110,7 +115,7 @@ func (g *Graph) addPart(b *built, from llb.State, part take.Part, opts []llb.Con
 	if !part.KeepsTimes {
 		all.CreatedTime = &fileTime
 	}
-	b.state = b.state.File(llb.Copy(files, "/", "/", all), opts...)
+	return llb.Copy(files, "/", "/", all)
 }
 
 // actionsPerStep divides file actions among steps. Each step is a layer on the builder, and Docker

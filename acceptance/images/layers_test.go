@@ -94,6 +94,7 @@ image "app" {
     paths    = ["/srv/app"]
     with     = ["certificates", "user"]
   }
+  workdir    = "/srv/app"
   entrypoint = ["python3", "/srv/app/server.py"]
   test {}
   output "oci" { path = "out" }
