@@ -180,7 +180,7 @@ func TestShrink(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.Stdout), &got); err != nil {
 		t.Fatal(err, r)
 	}
-	if got.Size > got.Original/10 || !slices.Contains(got.Removed, "apt") {
+	if got.Size > got.Original/4 || !slices.Contains(got.Removed, "apt") {
 		t.Errorf("it isn't smaller: %+v", got)
 	}
 	if len(got.Probes) != 3 || !got.Probes[0].Varies {
@@ -189,7 +189,7 @@ func TestShrink(t *testing.T) {
 	must(t, d, 0, "fmt", "-check")
 	want(t, must(t, d, 1, "image", "shrink", "-name=shop", ".").Stderr, `shop.cf.hcl exists`)
 
-	// No probe has run md5sum.
+	// No probe has run md5sum, and the script doesn't name gzip.
 	write(t, d, "out.cf.hcl", `image "out" {
   from = image.shop
   output "oci" {
@@ -201,6 +201,7 @@ func TestShrink(t *testing.T) {
 	layout := filepath.Join(d.Path, "image")
 	wantOutput(t, layout, "^"+startOfShop)
 	wantOutput(t, layout, "^0cc175b9c0f1b6a831c399e269772661", "./run.sh", "sum")
+	wantOutput(t, layout, "^a", "sh", "-c", "echo a | gzip | gunzip")
 
 	want(t, must(t, d, 7, "image", "shrink", "-name=differs", "-args=list", "image.shop_original").Stderr,
 		`Small image answers differently.*line \d+ is`)

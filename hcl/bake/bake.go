@@ -53,7 +53,8 @@ func Convert(file, dir string) (*Result, diag.List) {
 	if ext := filepath.Ext(file); ext == ".hcl" || ext == ".json" {
 		read = readBake
 	}
-	s, ds := read(withOverride(file))
+	files := withOverride(file)
+	s, ds := read(files)
 	if ds.HasErrors() {
 		return nil, ds
 	}
@@ -66,7 +67,11 @@ func Convert(file, dir string) (*Result, diag.List) {
 			"%s has no target, and no service with a build section.", file)
 	}
 	w := &writer{targets: targets, variables: variables, from: filepath.Dir(file), to: dir, lost: s.lost}
-	text, ds := config.Format([]byte(w.file(filepath.Base(file))), "the converted file")
+	source := filepath.Base(file)
+	if len(files) > 1 {
+		source += " and " + filepath.Base(files[1])
+	}
+	text, ds := config.Format([]byte(w.file(source)), "the converted file")
 	return &Result{Text: text, Lost: w.lost}, ds
 }
 

@@ -100,6 +100,6 @@ func scanFault(s images.Scanner, platform, said string, err error) error {
 	}
 	return &solve.RefusedError{StepError: solve.StepError{At: s.At.Ptr(), Text: fmt.Sprintf(
 		"%s isn't delivered, because its scanner exited with status %d.%s\n\n"+
-			"Update the packages and build with -no-cache, or accept the findings in the scanner's own settings",
+			"If it found vulnerabilities, update the packages and build with -no-cache, or accept them in its own settings",
 		what, exit.ExitCode(), said)}}
 }

@@ -109,7 +109,7 @@ func homeOf(file string, p Package) []string {
 		return []string{path.Dir(dir) + "/"}
 	case p.Name == "python" && p.Type == "generic":
 		return []string{path.Join(path.Dir(dir), "lib/python3"), path.Join(path.Dir(dir), "lib/libpython3"), path.Join(path.Dir(dir), "bin/python3")}
-	case p.Type == "otp":
+	case p.Type == "otp", p.Type == "conda":
 		return []string{path.Dir(dir) + "/"}
 	case p.Type == "cran", strings.HasSuffix(file, ".deps.json"):
 		return []string{dir + "/"}
@@ -126,8 +126,12 @@ var fileLists = []string{"/var/lib/dpkg/info/*.list", "/var/lib/dpkg/status.d/*.
 func (t *tree) packaged() map[*content]bool {
 	out := map[*content]bool{}
 	add := func(p string) {
-		if n, _ := t.lookup(p, false); n != nil && n.content != nil {
-			out[n.content] = true
+		// Packages name /bin/x although it is /usr/bin/x, and a minimal image may lack the link /bin.
+		for _, file := range []string{p, path.Join("/usr", p)} {
+			if n, _ := t.lookup(file, false); n != nil && n.content != nil {
+				out[n.content] = true
+				return
+			}
 		}
 	}
 	t.root.walk(func(p string, n *node) {

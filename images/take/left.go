@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // This file asks the package database for what ELF headers and the table of runtimes don't say.
@@ -16,7 +17,8 @@ var forHosts = []string{
 	"/{,usr/}lib/{systemd,udev,mime,sysusers.d,tmpfiles.d}",
 	"/etc/{init,init.d,default,cron.*,logrotate.d,apparmor.d,ufw,skel,profile.d,bash*}",
 	"/usr/share/{*-completion,zsh,fish,applications,menu,icons,pixmaps,doc-base,debianutils,apport,binfmts}",
-	"/usr/include", "/usr/share/initramfs-tools", "/etc/rsyslog.d",
+	"/usr/include", "/usr/share/initramfs-tools", "/etc/{rsyslog.d,emacs,rmt}",
+	"/etc/{bindresvport.blacklist,ld.so.conf*}", "/usr/share/libc-bin",
 }
 
 // notOpened are files that programs don't open although their package has them: other commands, and
@@ -140,20 +142,55 @@ func (s *selection) lacks(file string) bool {
 	return n != nil && !taken && !s.excluded(file) && !s.excluded(n.path) && s.target.find(file) == nil
 }
 
-// warnOfLeftFiles names the settings, plugins and data that are packaged with a program and stay behind.
-func (s *selection) warnOfLeftFiles() {
-	s.warnOfHelpers()
+// leftover is a file or directory that stays behind, although a taken file may need it.
+type leftover struct {
+	path string
+	// line says that for a warning.
+	line string
+}
+
+// warnOfLeftovers names the settings, plugins, data and interpreters that stay behind.
+func (s *selection) warnOfLeftovers() {
+	const choice = "Add those that the app needs to paths, and the others to exclude."
+	warn := func(at diag.Range, summary, heading string, left []leftover, remedy string) {
+		var lines []string
+		for _, l := range left {
+			lines = appendOnce(lines, l.line)
+		}
+		if lines != nil {
+			s.warnf(at, summary, "%s:\n    %s\n\n%s", heading, strings.Join(lines, "\n    "), remedy)
+		}
+	}
+	r := s.request
+	warn(r.Programs.At, "Program may lack helpers", "These programs aren't taken", s.leftHelpers(),
+		"Add those that the app needs to programs, and the others to exclude.")
+	for program, left := range s.leftOfPrograms {
+		warn(r.Programs.At, "Program may lack files", program.path+" is packaged with files that aren't taken", left,
+			"Add those that it needs to paths, and the others to exclude.")
+	}
+	warn(r.At, "Libraries may lack plugins", "These directories have plugins that aren't taken", s.leftPlugins(), choice)
+	warn(r.Packages.At, "Packages may lack files", "These packages depend on files that aren't taken", s.leftData(),
+		choice)
+	warn(r.Packages.At, "Scripts can't run", "The image lacks the interpreters of these scripts", s.leftInterpreters(),
+		"Add the scripts that the app runs to programs. To do without an interpreter, add it to exclude.")
+}
+
+// leftOfPrograms yields the settings, plugins and data that are packaged with each named program.
+func (s *selection) leftOfPrograms(yield func(*node, []leftover) bool) {
 	used, _ := s.usedPackages()
-	for _, p := range used {
+	for _, p := range slices.DeleteFunc(used, (*pkg).isConda) {
 		i := slices.IndexFunc(s.programs, func(n *node) bool {
 			return slices.Contains(p.files, n.path) || slices.Contains(p.files, strings.TrimPrefix(n.path, "/usr"))
 		})
 		if i < 0 {
 			continue
 		}
-		if left := s.leftBehind(p); left != nil {
-			s.warnf(s.request.Programs.At, "Program may lack files", "%s is packaged with files that aren't taken:\n    %s\n\n"+
-				"Add those that it needs to paths, and the others to exclude.", s.programs[i].path, strings.Join(left, "\n    "))
+		var left []leftover
+		for _, place := range s.leftBehind(p) {
+			left = append(left, leftover{place, place})
+		}
+		if !yield(s.programs[i], left) {
+			return
 		}
 	}
 }
@@ -166,24 +203,20 @@ var helpers = []struct{ of, program, feature string }{
 	{"git", "sh", "local remotes, hooks, aliases and GIT_SSH_COMMAND"},
 }
 
-// warnOfHelpers names the helpers of the named programs that stay behind.
-func (s *selection) warnOfHelpers() {
-	var lines []string
+// leftHelpers returns the helpers of the named programs.
+func (s *selection) leftHelpers() (left []leftover) {
 	for _, h := range helpers {
 		isNamed := slices.ContainsFunc(s.request.Programs.List, func(name string) bool { return path.Base(name) == h.of })
 		for _, dir := range dirList(s.stage.Path) {
 			if file := path.Join(dir, h.program); isNamed && s.find(file) != nil {
 				if !s.willHave(file) && !s.excluded(file) {
-					lines = append(lines, file+": "+h.of+" needs it for "+h.feature)
+					left = append(left, leftover{file, file + ": " + h.of + " needs it for " + h.feature})
 				}
 				break
 			}
 		}
 	}
-	if lines != nil {
-		s.warnf(s.request.Programs.At, "Program may lack helpers", "These programs aren't taken:\n    %s\n\n"+
-			"Add those that the app needs to programs, and the others to exclude.", strings.Join(lines, "\n    "))
-	}
+	return left
 }
 
 // leftBehind returns the places with files that the image lacks, of a package and of its
@@ -216,12 +249,11 @@ var pluginFiles = []string{"/{,usr/}lib/*-linux-*/*/**/*.so{,.*}"}
 // optionalPlugins need no warning: with = ["charsets"] takes glibc's, and Kerberos works without SPAKE.
 var optionalPlugins = []string{"/**/{gconv,audit}", "/**/krb5/plugins/preauth/spake.so"}
 
-// warnOfPlugins names the plugins that stay behind although a taken library looks for them.
-func (s *selection) warnOfPlugins() {
+// leftPlugins returns the directories of plugins in which a taken library looks.
+func (s *selection) leftPlugins() (left []leftover) {
 	used, has := s.usedPackages()
-	var lines []string
 	for _, p := range used {
-		dirs := s.leftPlugins(p.source())
+		dirs := s.pluginDirs(p.source())
 		for _, file := range p.files {
 			if dirs == nil || !has[file] || !minimal.Covers(libraryFiles, file) || minimal.RuntimesOf(file) != nil {
 				continue
@@ -229,20 +261,16 @@ func (s *selection) warnOfPlugins() {
 			// A project also has plugins for other software, so only directories that the library names count.
 			for _, dir := range dirs {
 				if s.contains(s.find(file), withoutUsr(dir)) {
-					lines = appendOnce(lines, dir+" for "+path.Base(file))
+					left = append(left, leftover{dir, dir + " for " + path.Base(file)})
 				}
 			}
 		}
 	}
-	if lines != nil {
-		s.warnf(s.request.At, "Libraries may lack plugins",
-			"These directories have plugins that aren't taken:\n    %s\n\n"+
-				"Add those that the app needs to paths, and the others to exclude.", strings.Join(lines, "\n    "))
-	}
+	return left
 }
 
-// leftPlugins returns the directories with plugins that the image lacks, of the packages from one source.
-func (s *selection) leftPlugins(source string) (dirs []string) {
+// pluginDirs returns the directories with plugins that the image lacks, of the packages from one source.
+func (s *selection) pluginDirs(source string) (dirs []string) {
 	for _, file := range s.packages.filesOf(source) {
 		plugin := strings.Contains(file, ".so") && minimal.Covers(pluginFiles, file)
 		if plugin && !minimal.Covers(optionalPlugins, file) && s.lacks(file) {
@@ -255,29 +283,26 @@ func (s *selection) leftPlugins(source string) (dirs []string) {
 // installers are dependencies that only the scripts of an installation use.
 var installers = []string{"adduser", "debconf", "ucf", "init-system-helpers", "ssl-cert"}
 
-// warnOfDependencies names the packages of data that whole packages depend on, if nothing of them is taken.
-func (s *selection) warnOfDependencies() {
+// leftData returns the files of the packages of data that whole packages depend on, if nothing of them is taken.
+func (s *selection) leftData() (left []leftover) {
 	used, _ := s.usedPackages()
-	var lines []string
 	for _, p := range used {
 		if !slices.Contains(s.request.Packages.List, p.name) {
 			continue
 		}
 		for _, d := range s.packages.dependencies(p) {
-			if d.arch != "all" || slices.Contains(used, d) || slices.Contains(installers, d.name) {
+			needsPerl := strings.HasSuffix(d.name, "-perl") && !s.willHave("/usr/bin/perl")
+			if d.arch != "all" || needsPerl || slices.Contains(used, d) || slices.Contains(installers, d.name) {
 				continue
 			}
 			for _, file := range d.files {
 				if s.mayMiss(file) {
-					lines = appendOnce(lines, placeOf(file)+" of "+d.name)
+					left = append(left, leftover{placeOf(file), placeOf(file) + " of " + d.name})
 				}
 			}
 		}
 	}
-	if lines != nil {
-		s.warnf(s.request.Packages.At, "Packages may lack files", "These packages depend on files that aren't taken:\n"+
-			"    %s\n\nAdd those that the app needs to paths, and the others to exclude.", strings.Join(lines, "\n    "))
-	}
+	return left
 }
 
 // placeOf shortens a path to the first name below the directories that all packages share.
@@ -292,10 +317,9 @@ func placeOf(file string) string {
 	}
 }
 
-// warnOfScripts names the scripts of whole packages whose interpreter the image lacks. Taking it would
-// put a shell or Perl into most images.
-func (s *selection) warnOfScripts() {
-	var lines []string
+// leftInterpreters returns those of the scripts in whole packages. Taking them would put a shell or Perl into
+// most images.
+func (s *selection) leftInterpreters() (left []leftover) {
 	for _, p := range s.packages.packages {
 		if !slices.Contains(s.request.Packages.List, p.name) {
 			continue
@@ -306,15 +330,15 @@ func (s *selection) warnOfScripts() {
 				continue
 			}
 			for _, name := range s.interpreters(n) {
-				lacking := func(dir string) bool { return s.lacks(path.Join(dir, name)) }
-				if path.IsAbs(name) && s.lacks(name) || slices.ContainsFunc(dirList(s.stage.Path), lacking) {
-					lines = appendOnce(lines, n.path+" needs "+name)
+				file, dirs := name, dirList(s.stage.Path)
+				if i := slices.IndexFunc(dirs, func(dir string) bool { return s.find(dir+"/"+name) != nil }); i >= 0 {
+					file = path.Join(dirs[i], name)
+				}
+				if path.IsAbs(file) && s.lacks(file) {
+					left = append(left, leftover{file, n.path + " needs " + name})
 				}
 			}
 		}
 	}
-	if lines != nil {
-		s.warnf(s.request.Packages.At, "Scripts can't run", "The image lacks the interpreters of these scripts:\n    %s\n\n"+
-			"Add the scripts that the app runs to programs, and the others to exclude.", strings.Join(lines, "\n    "))
-	}
+	return left
 }

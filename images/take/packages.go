@@ -15,6 +15,8 @@ type pkg struct {
 	paragraph  string   // its record in the database
 	files      []string // as the database names them
 	sums       *node    // dpkg's list of checksums; may be nil
+	record     *node    // in conda-meta; nil for other packages
+	automatic  bool     // conda installed it only as a dependency
 }
 
 // database is the installed packages of a stage.
@@ -213,6 +215,12 @@ func withoutUsr(file string) string { return strings.TrimPrefix(file, "/usr") }
 // package that a taken file came from, and the name of the distribution.
 func (s *selection) records() {
 	used, has := s.usedPackages()
+	for _, p := range used {
+		if p.isConda() {
+			s.add(p.record.path, cause{why: "record of the package " + p.name, rank: data, at: s.request.At})
+		}
+	}
+	used = slices.DeleteFunc(used, (*pkg).isConda)
 	if len(s.packages.packages) == 0 && slices.ContainsFunc(rpmDatabases, func(p string) bool { return s.find(p) != nil }) {
 		s.warnf(s.request.At, "Packages aren't recorded", "take doesn't read the RPM database of %s, "+
 			"so scanners won't see the packages of these files. Scan that stage instead.", s.stage.Name)

@@ -93,7 +93,7 @@ func newSelection(r *Request, from Stage, to Target) *selection {
 // can't be found, the error is a diag.List.
 func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s := newSelection(r, from, to)
-	s.packages = s.readDatabase()
+	s.readPackages()
 	for _, name := range r.Programs.List {
 		s.program(name, cause{why: "program " + name, rank: named, at: r.Programs.At}, 0)
 	}
@@ -112,10 +112,7 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.link()
 	s.runtimeAccounts()
 	s.trimCache()
-	s.warnOfLeftFiles()
-	s.warnOfPlugins()
-	s.warnOfDependencies()
-	s.warnOfScripts()
+	s.warnOfLeftovers()
 	s.reconcile()
 	s.records()
 	s.reconcile()

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"mvdan.cc/sh/v3/syntax"
-
 	"github.com/clusterform/clusterform/images/minimal"
 )
 
@@ -29,26 +27,79 @@ type Original struct {
 // somebody has put it into the image on purpose, or a script names it.
 func (o Original) Shrink() (keep, unused *Request, err error) {
 	a := advisor{selection: newSelection(&Request{start: o.Start}, o.Stage, Target{User: o.User})}
-	a.packages, a.tmp = a.readDatabase(), true
-	for _, e := range extras {
-		if e.name == Config || e.name == "certificates" || e.name == "timezones" {
-			a.addExtra(e)
-		}
-	}
+	a.tmp = true
+	a.readPackages()
+	a.addExtras(Config, "certificates", "timezones")
 	accesses := slices.Concat(o.Accesses, a.implied(o))
 	a.cover(accesses, true)
 	chosen := a.chosenPackages()
 	a.completePackages(accesses, chosen)
-	others := a.toolsOfPackages()
+	a.librariesOf(chosen)
 	for _, n := range a.sorted() {
 		if a.queued[n] {
 			a.cover([]Access{{Use: Opens, Path: ownZones(n)}}, true)
 		}
 	}
+	if slices.ContainsFunc(a.sorted(), func(n *node) bool { return a.queued[n] && convertsText(n) }) {
+		a.addExtras("charsets")
+	}
+	others := a.toolsOfPackages()
+	a.takeToolbox()
+	interpreters := a.settleLeftovers()
+
 	unused = a.unused(chosen)
-	unused.Programs.List = others
+	others = slices.DeleteFunc(others, func(name string) bool { return a.present(a.find(a.which(name))) })
+	unused.Programs.List = slices.Compact(slices.Sorted(slices.Values(append(others, interpreters...))))
 	return a.advice(), unused, a.err
 }
+
+// settleLeftovers decides what each build would otherwise warn of. It keeps data, plugins and shells. It excludes
+// other interpreters, which are large, and returns their names.
+func (a *advisor) settleLeftovers() (interpreters []string) {
+	a.request.Programs, a.request.Packages = a.out.Programs, a.out.Packages
+	left := slices.Concat(a.leftPlugins(), a.leftData())
+	for _, files := range a.leftOfPrograms {
+		left = append(left, files...)
+	}
+	for _, l := range left {
+		if minimal.Covers(optionalPlugins, l.path) {
+			a.addExtras("charsets")
+		} else {
+			a.addPath(l.path)
+		}
+	}
+	for _, l := range a.leftHelpers() {
+		a.cover([]Access{{Use: Executes, Path: l.path}}, true)
+	}
+	for _, l := range a.leftInterpreters() {
+		if name := path.Base(l.path); slices.Contains(shells, name) || name == "env" {
+			a.cover([]Access{{Use: Executes, Path: l.path}}, true)
+		} else {
+			a.out.Exclude.List = appendOnce(a.out.Exclude.List, literal.Replace(l.path))
+			interpreters = append(interpreters, name)
+		}
+	}
+	return interpreters
+}
+
+// librariesOf takes the libraries that the chosen packages in use depend on. Modules of interpreters load them by name.
+func (a *advisor) librariesOf(chosen []*pkg) {
+	used, _ := a.usedPackages()
+	for _, p := range chosen {
+		for _, d := range a.packages.dependencies(p) {
+			if !slices.Contains(used, p) || slices.Contains(used, d) || !strings.HasPrefix(d.name, "lib") {
+				continue
+			}
+			for _, file := range d.files {
+				if link := a.entry(file); link != nil && link.Link != "" && matches(libraryNames, file) {
+					a.cover([]Access{{Use: Opens, Path: file}}, true)
+				}
+			}
+		}
+	}
+}
+
+var libraryNames = []string{"/{,usr/}lib/{,*-linux-*/}lib*.so{,.*}"}
 
 // implied returns the accesses that other inputs would cause.
 func (a *advisor) implied(o Original) (out []Access) {
@@ -57,7 +108,8 @@ func (a *advisor) implied(o Original) (out []Access) {
 	for _, x := range o.Accesses {
 		n := a.find(x.Path)
 		switch {
-		case n == nil && !a.isShared(a.nearest(x.Path)): // a directory in which a runtime looks for modules
+		case n == nil && !a.isShared(a.nearest(x.Path)) && a.nearest(x.Path).path != "/root":
+			// A runtime looks for modules in this directory.
 			out = append(out, Access{Use: Opens, Path: a.nearest(x.Path).path})
 		case n == nil || seen[n] || !n.Mode.IsRegular():
 		case x.Use == Executes && a.isShellScript(n), x.Use == Opens && path.Ext(n.Name) == ".sh":
@@ -74,63 +126,6 @@ func (a *advisor) implied(o Original) (out []Access) {
 	return out
 }
 
-// usesOf returns the programs that a script in a directory names, and the scripts that it includes with
-// their programs. It skips the scripts in seen.
-func (a *advisor) usesOf(script, dir string, seen map[*node]bool) (out []Access) {
-	commands, includes := parseScript(script)
-	for _, name := range commands {
-		if file := a.which(name); file != "" {
-			out = append(out, Access{Use: Executes, Path: file})
-		}
-	}
-	for _, file := range includes {
-		if !path.IsAbs(file) {
-			file = path.Join(dir, file)
-		}
-		if n := a.find(file); n != nil && n.Mode.IsRegular() && !seen[n] {
-			seen[n] = true
-			out = append(out, Access{Use: Opens, Path: file})
-			out = append(out, a.usesOf(a.content(n), n.parent.path, seen)...)
-		}
-	}
-	return out
-}
-
-// toolPackages have the small programs that shell scripts are made of.
-var toolPackages = []string{"busybox", "coreutils", "debianutils", "diffutils", "findutils", "gawk", "gettext-base",
-	"grep", "gzip", "mawk", "sed", "tar"}
-
-// toolsOfPackages takes the tools that the shell scripts of whole packages use. It returns their other
-// programs, which may be large.
-func (a *advisor) toolsOfPackages() (others []string) {
-	var uses []Access
-	isTool, seen := map[*node]bool{}, map[*node]bool{}
-	for _, p := range a.packages.packages {
-		isWhole, hasTools := slices.Contains(a.out.Packages.List, p.name), slices.Contains(toolPackages, p.name)
-		if !isWhole && !hasTools {
-			continue
-		}
-		for _, file := range p.files {
-			if !a.isWorking(file) {
-				continue
-			}
-			n := a.find(file)
-			isTool[n] = isTool[n] || hasTools
-			if isWhole && mayBeObject(n) && n.object() == nil && a.isShellScript(n) {
-				uses = append(uses, a.usesOf(a.content(n), n.parent.path, seen)...)
-			}
-		}
-	}
-	a.cover(slices.DeleteFunc(slices.Clone(uses), func(x Access) bool { return !isTool[a.find(x.Path)] }), true)
-	for _, x := range uses {
-		if n := a.find(x.Path); x.Use == Executes && n != nil && n.Mode.IsRegular() && !a.present(n) {
-			others = appendOnce(others, path.Base(x.Path))
-		}
-	}
-	slices.Sort(others)
-	return others
-}
-
 // nearest returns the last directory that exists on the way to a path.
 func (t *tree) nearest(file string) *node {
 	for file = path.Clean(file); ; file = path.Dir(file) {
@@ -138,46 +133,6 @@ func (t *tree) nearest(file string) *node {
 			return n
 		}
 	}
-}
-
-func (s *selection) isShellScript(n *node) bool {
-	return slices.ContainsFunc(s.interpreters(n), func(name string) bool {
-		return slices.Contains([]string{"sh", "bash", "dash", "ash"}, path.Base(name))
-	})
-}
-
-var (
-	// builtins also exist as programs. Source: POSIX, "Command Search and Execution".
-	builtins = []string{"[", "echo", "false", "kill", "printf", "pwd", "test", "true"}
-	// wrappers start one of their arguments.
-	wrappers = []string{"command", "env", "exec", "gosu", "nice", "nohup", "setpriv", "su-exec", "timeout", "xargs"}
-)
-
-// parseScript returns the commands and the included files that a script names, on all of its branches.
-func parseScript(script string) (commands, includes []string) {
-	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
-	if err != nil {
-		return nil, nil // the trace has those that ran
-	}
-	for n := range syntax.Preorder(file) {
-		call, _ := n.(*syntax.CallExpr)
-		if call == nil || len(call.Args) == 0 {
-			continue
-		}
-		words := call.Args[:1]
-		switch first := words[0].Lit(); {
-		case slices.Contains(wrappers, first):
-			words = call.Args
-		case (first == "." || first == "source") && len(call.Args) > 1:
-			includes = append(includes, call.Args[1].Lit())
-		}
-		for _, word := range words {
-			if name := word.Lit(); name != "" && !slices.Contains(builtins, name) {
-				commands = appendOnce(commands, name)
-			}
-		}
-	}
-	return commands, includes
 }
 
 // isBase reports whether every image of the distribution has a package. Source: Debian Policy, 2.5.
@@ -211,7 +166,8 @@ func (a *advisor) chosenPackages() (chosen []*pkg) {
 	world := a.packages.named(a.text("/etc/apk/world"))
 	for _, p := range a.packages.packages {
 		isExtra := slices.ContainsFunc(extras, func(e extra) bool { return e.pkg == p.name })
-		if automatic[p.name] || isExtra || a.packages.apk != "" && !slices.Contains(world, p) {
+		unnamed := a.packages.apk != "" && !p.isConda() && !slices.Contains(world, p)
+		if p.automatic || automatic[p.name] || isExtra || unnamed {
 			continue
 		}
 		if chosen = append(chosen, p); !slices.ContainsFunc(p.files, a.isWorking) {
@@ -243,24 +199,37 @@ func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 		if !slices.Contains(chosen, p) && (!runs || p.isBase()) {
 			continue
 		}
+		// conda doesn't split a runtime into packages, so the table of runtimes knows better what it needs.
+		if p.isConda() && slices.ContainsFunc(p.files, func(file string) bool { return minimal.RuntimesOf(file) != nil }) {
+			continue
+		}
 		for _, part := range a.packages.parts(p) {
 			if !part.isBase() && slices.ContainsFunc(part.files, lacking) {
-				a.out.Packages.List = appendOnce(a.out.Packages.List, part.name)
-				a.withoutBroken(func() { a.wholePackage(part.name) })
+				a.addPackage(part)
 			}
 		}
 	}
 }
 
+func (a *advisor) addPackage(p *pkg) {
+	a.out.Packages.List = appendOnce(a.out.Packages.List, p.name)
+	a.withoutBroken(func() { a.wholePackage(p.name) })
+}
+
 // ownPlaces are where people put the files of their apps.
 var ownPlaces = []string{"/*", "/{opt,srv}/*", "/usr/local/{bin,etc,lib,sbin,share}/*", "/usr/src/*", "/var/www"}
 
-// unused returns the chosen packages, and the places of apps, that nothing is taken of.
+// unused returns the chosen packages and the places of apps that nothing is taken of, and a missing toolbox.
 func (a *advisor) unused(chosen []*pkg) *Request {
 	var out Request
 	used, _ := a.usedPackages()
 	for _, p := range chosen {
 		if !slices.Contains(used, p) && slices.ContainsFunc(p.files, a.isWorking) {
+			out.Packages.List = appendOnce(out.Packages.List, p.name)
+		}
+	}
+	for _, p := range a.packages.packages {
+		if slices.Contains(toolbox, p.name) && !slices.Contains(a.out.Packages.List, p.name) {
 			out.Packages.List = appendOnce(out.Packages.List, p.name)
 		}
 	}

@@ -24,6 +24,8 @@ type Lacks struct {
 	Exclude []string
 	// Failed says that the app fails without them, so that files count which most apps only try.
 	Failed bool
+	// Loaded are the files that the app has found. With them, the result may name more than it needs.
+	Loaded []Access
 }
 
 // Suggest returns what a take step must add for the accessed files. It names whole directories, since
@@ -32,7 +34,22 @@ func (l Lacks) Suggest() (*Request, error) {
 	a := advisor{selection: newSelection(&Request{Exclude: Names{List: l.Exclude}}, l.Stage, Target{Files: l.Image})}
 	a.packages = &database{} // reading it is slow, and this advice names no packages
 	a.cover(l.Accesses, l.Failed)
+	// glibc reads its list of character sets for every app with a locale. Without the list it opens no module, so
+	// only a run with all files shows whether an app needs one.
+	listsCharsets := func(x Access) bool { return matches([]string{charsetList}, x.Path) && !a.excluded(path.Dir(x.Path)) }
+	converts := func(x Access) bool { n := a.find(x.Path); return n != nil && mayBeObject(n) && convertsText(n) }
+	if slices.ContainsFunc(l.Accesses, listsCharsets) && slices.ContainsFunc(l.Loaded, converts) {
+		a.addExtras("charsets")
+	}
 	return a.advice(), cmp.Or(a.err, a.target.err)
+}
+
+const charsetList = "/**/gconv/gconv-modules*"
+
+// convertsText reports whether a file is an object that asks glibc for character sets.
+func convertsText(n *node) bool {
+	o := n.object()
+	return o != nil && slices.Contains(o.needed, "libc.so.6") && o.mentions("iconv_open")
 }
 
 // advisor takes files as a step would, to know which others come with them.
@@ -60,7 +77,7 @@ func (a *advisor) advice() *Request {
 var incidental = []string{
 	"/{dev,proc,sys}", "/etc/{hosts,hostname,resolv.conf,mtab,machine-id}", // from the container's runtime
 	"/etc/{ld.so.cache,nsswitch.conf,host.conf,gai.conf,locale.alias,inputrc,selinux,timezone}",
-	"/**/gconv/gconv-modules*", "/usr/share/locale", "/**/__pycache__",
+	charsetList, "/usr/share/locale", "/**/__pycache__",
 	"/etc/{shadow,gshadow}", // never advise to ship passwords
 }
 
@@ -161,6 +178,14 @@ func (a *advisor) byExtra(x Access, n *node) {
 }
 
 func (a *advisor) hasExtra(e extra) bool { return slices.Contains(a.out.With.List, e.name) }
+
+func (a *advisor) addExtras(names ...string) {
+	for _, e := range extras {
+		if slices.Contains(names, e.name) {
+			a.addExtra(e)
+		}
+	}
+}
 
 func (a *advisor) addExtra(e extra) {
 	available := e.files == nil || slices.ContainsFunc(e.files, func(p string) bool { return len(a.glob(p)) > 0 })

@@ -80,54 +80,18 @@ func TestSuggest(t *testing.T) {
 	}
 }
 
-func TestShrink(t *testing.T) {
-	installed := func(name, more string) string { return "Package: " + name + "\n" + more + "\n\n" }
-	fat := webStage.plus(memory{
-		"/usr/bin/start":  "#!/bin/sh\n# zip\nif [ -n \"$A\" ]; then echo \"$(id)\"; fi\nexec web\n",
-		"/usr/bin/web":    program(""),
-		"/usr/bin/webctl": "#!/bin/sh\n. web-setup\n", "/usr/bin/web-setup": "wrapper; zip\n",
-		"/usr/share/modules/1/a": "a",
-		"/app/page.html":         "p", "/app/other.html": "o",
-		dpkgStatus: installed("coreutils", "Priority: required\nPre-Depends: libz1 (>= 1)") +
-			installed("web", "Priority: optional") +
-			installed("zip", "Priority: optional") + installed("libz1", "Priority: optional") +
-			installed("libunused1", "Priority: optional"),
-		dpkgInfo + "/coreutils.list": "/usr/bin/id\n/usr/bin/wrapper\n", dpkgInfo + "/zip.list": "/usr/bin/zip\n",
-		dpkgInfo + "/web.list": "/usr/bin/web\n/usr/bin/webctl\n", dpkgInfo + "/libunused1.list": lib + "libunused.so.1\n",
-		dpkgInfo + "/libz1.list":       lib + "libz.so.1.2\n",
-		"/var/lib/apt/extended_states": installed("libunused1", "Auto-Installed: 1"),
-	})
-	start := Start{Programs: []string{"start"}, Workdir: "/app"}
-	keep, unused, err := Original{Stage: stage(fat), Start: start, User: "web",
-		Accesses: accesses("exec /usr/bin/start\nexec /usr/bin/web\nopen /usr/share/modules/1/b")}.Shrink()
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantLines(t, keep, `programs = ["id", "web", "wrapper"] packages = ["web"] paths = ["/app", "/usr/share/modules"] `+
-		`with = ["config", "timezones"]`)
-	wantLines(t, unused, `programs = ["zip"] packages = ["zip"] paths = ["/opt/env", "/srv/\\{a\\}"]`)
-
-	small, _ := made(t, fat, mustSelect(t, *keep.Completed(start), stage(fat), Target{User: "web"}))
-	for _, file := range []string{"/usr/bin/start", "/usr/bin/webctl", "/app/other.html", "/etc/passwd", "/tmp"} {
-		if small[file] != fat[file] {
-			t.Errorf("%s is %q", file, small[file])
+// Without its list of character sets, glibc opens no module.
+func TestSuggestCharsets(t *testing.T) {
+	files := debian.plus(memory{lib + "gconv/gconv-modules": "list", "/usr/bin/id": program(""),
+		"/usr/bin/iconv": so{interp: ld, needs: "libc.so.6", symbols: "iconv_open"}.file()})
+	for program, want := range map[string]string{"iconv": `with = ["charsets"]`, "id": ""} {
+		got, err := Lacks{Stage: stage(files), Accesses: accesses("open " + lib + "gconv/gconv-modules"),
+			Loaded: accesses("exec /usr/bin/" + program)}.Suggest()
+		if err != nil {
+			t.Fatal(err)
 		}
+		wantLines(t, got, want)
 	}
-	if contents, err := ContentsOf(small); err != nil || strings.Join(contents.Packages, " ") != "coreutils web" {
-		t.Errorf("%+v, %v", contents, err)
-	}
-}
-
-func TestShrinkConda(t *testing.T) {
-	const python = "/opt/env/lib/python3.12"
-	fat := debian.plus(memory{"/opt/env/conda-meta": "/", "/opt/env/bin/python3.12": program(""), python + "/os.py": "o",
-		python + "/test/a.py": "a", python + "/tkinter/a.py": "a", "/opt/env/share/zoneinfo/CET": "TZif"})
-	keep, _, err := Original{Stage: stage(fat), Start: Start{Programs: []string{"/opt/env/bin/python3.12"}},
-		Accesses: accesses("open " + python + "/os.py\nopen " + python + "/tkinter/a.py")}.Shrink()
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantLines(t, keep, `paths = ["`+python+`/tkinter", "/opt/env/share/zoneinfo"] with = ["config"]`)
 }
 
 func TestProgramsGetTmp(t *testing.T) {

@@ -12,7 +12,7 @@ type takeBlock struct {
 	From     providers.Attr[Origin]               `cf:"from,required" doc:"a stage, an image with a tag or a digest, or another image block"`
 	Programs providers.Attr[providers.StringList] `cf:"programs" doc:"names in the PATH of that stage, or absolute paths"`
 	Paths    providers.Attr[providers.StringList] `cf:"paths" doc:"absolute paths or patterns of files and directories; they keep their place"`
-	Packages providers.Attr[providers.StringList] `cf:"packages" doc:"installed packages of dpkg or apk, without documentation and translations"`
+	Packages providers.Attr[providers.StringList] `cf:"packages" doc:"installed packages of dpkg or apk, or of conda as conda/NAME, without documentation and translations"`
 	With     providers.Attr[providers.StringList] `cf:"with" doc:"extras: config, certificates, timezones, user, tmp, locale, charsets"`
 	Exclude  providers.Attr[providers.StringList] `cf:"exclude" doc:"absolute paths or patterns to leave out, with the libraries that only they need"`
 }

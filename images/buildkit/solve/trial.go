@@ -229,16 +229,22 @@ func (x *trial) missed(ctx context.Context, addr string, runs []run) (ds diag.Li
 	for _, s := range x.sources {
 		lacks.Exclude = append(lacks.Exclude, s.Request.Exclude.List...)
 	}
-	var failures []take.Access
+	var failures, found []take.Access
 	for _, r := range runs {
-		failures = append(failures, slices.DeleteFunc(r.trace.Accesses, func(a take.Access) bool { return a.Found })...)
+		for _, a := range r.trace.Accesses {
+			if a.Found {
+				found = append(found, a)
+			} else {
+				failures = append(failures, a)
+			}
+		}
 	}
 	if len(failures) == 0 {
 		return nil, nil
 	}
 	var said []string
 	for _, source := range x.distinct() {
-		lacks.Accesses = slices.Clip(failures)
+		lacks.Accesses, lacks.Loaded = slices.Clip(failures), found
 		lines, err := x.suggest(ctx, source, lacks)
 		if err == nil && lines != nil && !slices.Equal(lines, said) {
 			// One file leads to others, as settings do to the plugins that they load.
@@ -247,10 +253,12 @@ func (x *trial) missed(ctx context.Context, addr string, runs []run) (ds diag.Li
 				more, _ := x.inStage(ctx, r.test, r.name, source)
 				lacks.Accesses = append(lacks.Accesses, more...)
 			}
-			lines, err = x.suggest(ctx, source, lacks)
-			ds = append(ds, diag.Warnf(source.At, "App looks for files that aren't taken", "%s passes its tests%s, but "+
-				"the app looks in vain for files that %s has. To take them, add:%s\n\n"+
-				"Add those that the app doesn't need to exclude.", addr, x.on, source.Name, indented(lines))...)
+			lacks.Loaded = nil
+			if lines, err = x.suggest(ctx, source, lacks); lines != nil {
+				ds = append(ds, diag.Warnf(source.At, "App looks for files that aren't taken", "%s passes its tests%s, "+
+					"but the app looks in vain for files that %s has. To take them, add:%s\n\n"+
+					"Add those that the app doesn't need to exclude.", addr, x.on, source.Name, indented(lines))...)
+			}
 		}
 		if err != nil {
 			return nil, err
