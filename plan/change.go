@@ -99,6 +99,8 @@ type Delta struct {
 	Hidden bool `json:"-"`
 	// Effect: this isn't a difference but a consequence of the change, such as a restart.
 	Effect bool `json:"-"`
+	// Inherited: After isn't in the resource's own declaration but follows another block, so the difference is no drift.
+	Inherited bool `json:"-"`
 	// Masked has the texts of a secret delta without their secrets, if these can be told from the rest. No digest
 	// covers them, and they are never stored.
 	Masked struct{ Before, After string } `json:"-"`
@@ -164,6 +166,10 @@ type Change struct {
 	Starts bool
 	// Drifted: the object was changed since the last apply, whether or not its declaration was too.
 	Drifted bool
+	// Content tells of drift in a secret, whose digest no claim may have. The ledger stores After under its own key,
+	// and the planner compares Before with that. Before is the digest of a content that the change overwrites, and
+	// After that of a secret content as the change leaves it.
+	Content struct{ Before, After string }
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
 	// Blind: the resource's API doesn't answer, so the operations compare it when it does. Before they begin, a

@@ -25,7 +25,9 @@ type Effect struct {
 	Remedy string `json:"-"`
 	// Unread says why the facts are missing that would confirm the effect; "" if it was seen.
 	Unread string `json:"-"`
-	// OnlyTransient: it is about nothing but logs, caches and temporary files.
+	// Owner is the Words.Name of the app whose data the object is, if Object doesn't say that.
+	Owner string `json:"-"`
+	// OnlyTransient: it is about nothing but logs, caches, temporary files, and what a configuration can make again.
 	OnlyTransient bool `json:"-"`
 	// FollowsTask: a rollout may move the task that it is about to a host whose turn comes later. It
 	// counts as announced there if the plan has it on any host.

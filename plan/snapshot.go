@@ -85,6 +85,8 @@ type Entry struct {
 	Claim
 	// Digest is of the desired state, "" when unknown.
 	Digest string `json:"digest,omitempty"`
+	// Content is the keyed hash of Change.Content.After, "" when unknown.
+	Content string `json:"content,omitempty"`
 	// Applying marks an intent written before its operations: a run that
 	// ended in between left the object in an unknown state.
 	Applying bool `json:"applying,omitempty"`

@@ -10,17 +10,35 @@ type Words struct {
 	Name string
 	// Verb is what its member does during its change, such as "test"; by default, its action and risk decide.
 	Verb string
-	// Explain returns the edits that a delta stands for. There are none if the delta only follows from other edits.
-	// With ok false, or without Explain, the overview shows the delta itself. It is pure.
-	Explain func(Input, Delta) (edits []Edit, ok bool)
+	// Joins is the verb of a resource whose creation makes its host a member, also beside daemons that run already.
+	Joins string
+	// Generated says that all of it follows from attributes that other resources explain. It only has a line of its own
+	// if it has drifted, or if nothing else of its block changes.
+	Generated bool
+	// Explain may be nil.
+	Explain Explainer
+}
+
+// Explainer returns the edits that a delta stands for. There are none if the delta only follows from other edits. With
+// ok false, the overview shows the delta itself. It is pure.
+type Explainer func(Input, Delta) (edits []Edit, ok bool)
+
+// Attributes explains the deltas with these fields by the attributes that they map to. The values stay.
+func Attributes(byField map[string]string) Explainer {
+	return func(_ Input, d Delta) ([]Edit, bool) {
+		d.Field = byField[d.Field]
+		return []Edit{{Delta: d}}, d.Field != ""
+	}
 }
 
 // Edit is a difference between a block and its hosts. Field is an attribute, and the values have the block's units.
 // Before is "" for a setting that is new, and After for one that goes.
 type Edit struct {
 	Delta
-	// Of is the instance of the block with the attribute, if that isn't the block of the resource.
+	// Of is the instance of the block with the attribute, if the edit isn't about the resource's own host.
 	Of Addr
+	// Public says that its values have no secret, although its delta or its name suggests one.
+	Public bool
 }
 
 // Edited returns one edit.

@@ -324,7 +324,7 @@ func TestAcceptanceMaintenanceWindows(t *testing.T) {
 		defer stop()
 		r := g.apply(t, 0, all, `agent_flags={gc_delay="2days"}`)
 		stop()
-		suite.Want(t, suite.OneLine(r.Stdout), "its tasks keep running: /db has one instance")
+		suite.Want(t, suite.OneLine(r.Stdout), "gentler than a drain: /db has one instance")
 		for _, h := range gatedAgents {
 			if !seen[suite.Address(t, g.s, h)] {
 				t.Errorf("%s was never in the schedule, only %v", h, seen)

@@ -16,8 +16,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rogpeppe/go-internal/diff"
 	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
 // The plans of ordinary changes, as an operator reads them.
@@ -205,7 +206,7 @@ func TestOrdinaryChanges(t *testing.T) {
 		if t.Logf("the plans have %d lines", total); total > 220 {
 			t.Error("that is more than 220")
 		}
-		golden(t, "testdata/week/plans.txtar", txtar.Format(&plans))
+		conformance.Golden(t, "testdata/week/plans.txtar", txtar.Format(&plans), *rewrite)
 	})
 }
 
@@ -248,7 +249,69 @@ func TestUnusualPlans(t *testing.T) {
 		w.write("a2", map[string]string{"/etc/mesos-slave/attributes/rack": "r9", "/etc/index.html": "broken"})
 		plan("edits by hand", same)
 		plan("an edit by hand, and one in the block", settings, "-target=zookeeper.main")
-		golden(t, "testdata/week/unusual.txtar", txtar.Format(&plans))
+		conformance.Golden(t, "testdata/week/unusual.txtar", txtar.Format(&plans), *rewrite)
+	})
+}
+
+const (
+	loginFile = `file "login" {
+  on      = host.a
+  path    = "/etc/login"
+  content = var.secrets.db
+}`
+	nameServer = "\n dns {\n networks = [\"10.0.0.0/24\"]\n resolvers = [\"10.0.0.2\"]\n}\n"
+)
+
+var authentication = both(in(`agents "default"`, "\n", "\n credential = \"agent\"\n"), in(`mesos "prod"`, "\n",
+	"\n credential \"agent\" { secret = \"agent-secret\" }\n authentication { agents = true }\n"))
+
+// TestUnusualSettings has the settings that reach hosts as secrets, as JSON, or through another block.
+func TestUnusualSettings(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var plans txtar.Archive
+		w := newWeek(t, hosts)
+		plan := func(name string, change edit, args ...string) {
+			text := w.output(change(w.start), append([]string{"plan"}, args...)...)
+			plans.Files = append(plans.Files, txtar.File{Name: name, Data: []byte(text)})
+		}
+		w.start = both(add(loginFile), in(`marathon "main"`, `credential = "marathon"`, "# no credential"))(w.start)
+		w.output(w.start, "apply", "-auto-approve")
+		rotate := in("", "first-db-secret", "second-db-secret")
+
+		plan("role of Marathon", in(`marathon "main"`, "\n", "\n role = \"apps\"\n former_role = \"*\"\n"))
+		plan("credentials", both(authentication, in("", "# no credential", `credential = "marathon"`)))
+		plan("settings of the proxy", in(`proxy "edge"`, "\n", "\n port = 8080\n timeout = \"2m\"\n"+
+			"trusted_balancers = [\"10.1.0.0/24\"]\n haproxy { global = \"maxconn 900\" }\n"), "-allow=access")
+		plan("a name server", in(`proxy "edge"`, "\n", nameServer))
+		plan("a second Marathon", both(add(`host "m2" { address = "10.0.0.12" }`),
+			in(`marathon "main"`, "host.m", "[host.m, host.m2]")))
+		plan("a secret of a file", rotate, "-target=file.login")
+		w.write("a2", map[string]string{"/etc/login": "typed at night"})
+		plan("a secret of a file that was edited by hand", rotate, "-target=file.login")
+		w.output(rotate(w.start), "apply", "-auto-approve", "-target=file.login")
+		w.output("", "apply", "-auto-approve", "-rollback")
+		plan("that edit after a rollback", rotate, "-target=file.login")
+		w.output(w.start, "apply", "-auto-approve")
+		w.output(rotate(w.start), "apply", "-auto-approve", "-target=file.login")
+		w.output("", "apply", "-auto-approve", "-rollback")
+		plan("the secret alone after a rollback", rotate, "-target=file.login")
+
+		w.write("a1", map[string]string{volumesDir + "/roles/apps/blog#data#eb5d63b4/rows": rows})
+		plan("a volume stays behind", in(`agents "default"`, "\n", "\n work_dir = \"/srv/mesos\"\n"),
+			"-allow=data-loss")
+		w.erase("a1", volumesDir)
+
+		w.start = in(`proxy "edge"`, "\n", nameServer)(w.start)
+		w.output(w.start, "apply", "-auto-approve")
+		plan("settings of the name server", in("dns {", `"10.0.0.2"]`, "\"10.0.0.3\"]\n ttl = \"30s\""))
+		plan("an agent and its name", in(`host "a"`, `"10.0.0.14"`, `"10.0.0.14", a3 = "10.0.0.15"`))
+		plan("an app and its name", add(strings.ReplaceAll(blockOf(w.start, `app "blog"`), "blog", "docs")))
+		conformance.Golden(t, "testdata/week/settings.txtar", txtar.Format(&plans), *rewrite)
+
+		if out := w.output(authentication(w.start), "apply", "-auto-approve"); strings.Count(out, "Apply complete") != 1 {
+			t.Errorf("an apply of two passes says:\n%s", out)
+		}
 	})
 }
 
@@ -278,16 +341,5 @@ func TestPlanOfManyAgentsIsShort(t *testing.T) {
 	}
 	if lines[many] > lines[10] {
 		t.Errorf("an upgrade of %d agents has %d lines, and one of 10 has %d", many, lines[many], lines[10])
-	}
-}
-
-func golden(t *testing.T, path string, got []byte) {
-	if *rewrite {
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if want, _ := os.ReadFile(path); !bytes.Equal(want, got) { // a missing file differs
-		t.Errorf("the plans differ; -update writes them anew:\n%s", diff.Diff(path, want, "now", got))
 	}
 }

@@ -165,7 +165,7 @@ func (b *book) put(it *planner.Item, applying bool) {
 		e.Data = b.ledger.Owned[string(it.Addr)].Data
 	}
 	if !applying && !e.Left {
-		e.Digest = b.ledger.Digest(it.Spec)
+		e.Digest, e.Content = b.ledger.Digest(it.Spec), b.ledger.Keyed(it.Change.Content.After)
 	}
 	// The same thing under an older address is forgotten: its block was
 	// renamed.

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"hash"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -31,6 +32,18 @@ func (l *Ledger) Digest(s plan.Spec) string {
 		// JSON has none of the secrets.
 		secret.Each(s, func(t secret.Text) { fmt.Fprintf(mac, "\n%q", t.Reveal()) })
 	}
-	// Every plan reads the ledgers, and half a digest is enough.
-	return hex.EncodeToString(mac.Sum(nil))[:32]
+	return half(mac)
 }
+
+// Keyed returns the keyed hash of the digest of a secret; "" for none.
+func (l *Ledger) Keyed(digest string) string {
+	if digest == "" {
+		return ""
+	}
+	mac := hmac.New(sha256.New, []byte(l.ID))
+	mac.Write([]byte(digest))
+	return half(mac)
+}
+
+// half is enough of a digest: every plan reads the ledgers.
+func half(mac hash.Hash) string { return hex.EncodeToString(mac.Sum(nil))[:32] }

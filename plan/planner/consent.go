@@ -81,8 +81,11 @@ func spreadAddrs(items []*Item) map[plan.Addr]bool {
 
 // howToAccept ends a refusal. It says how to accept dangers for an item in one run, and in its block if that exists.
 func (p *Plan) howToAccept(it *Item, dangers ...string) string {
-	text := "To accept this for one run, add:\n\n  " + p.Flags(it, dangers...)
-	block := it.Addr.Block()
+	return p.acceptWith(p.Flags(it, dangers...), it.Addr.Block(), dangers...)
+}
+
+func (p *Plan) acceptWith(flags, block string, dangers ...string) string {
+	text := "To accept this for one run, add:\n\n  " + flags
 	if _, exists := p.declared.Allowed[block]; exists {
 		text += fmt.Sprintf("\n\nTo accept it in every run, add to the block %s:\n\n  lifecycle { allow = [\"%s\"] }",
 			block, strings.Join(dangers, `", "`))

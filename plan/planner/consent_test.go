@@ -87,6 +87,16 @@ func TestConsentToOneChangeLeavesTheOtherRefused(t *testing.T) {
 	}
 }
 
+func TestThingInUseOnSeveralHostsIsOneError(t *testing.T) {
+	used := leastDangers[AllowInUse]
+	d := Declare(riskyAt("app.db", "h", used), riskyAt("app.db", "other", used))
+	_, ds := planner.Make(t.Context(), d, NewWorld("h", "other"), Options{})
+	if len(ds) != 1 || strings.Count(ds[0].Detail, "which is used by a client.") != 2 ||
+		!strings.HasSuffix(ds[0].Detail, "\n  -allow=in-use:app.db@h -allow=in-use:app.db@other") {
+		t.Errorf("%d errors: %v", len(ds), ds)
+	}
+}
+
 func TestRefusalPrintsTheNarrowestFlag(t *testing.T) {
 	loses := leastDangers[AllowDataLoss]
 	inAPI := riskyAt("app.db", "h", loses)

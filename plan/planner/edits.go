@@ -31,6 +31,8 @@ type block struct {
 	notes  map[string]*hostSet
 	// whole says that nothing of it is set up yet.
 	whole bool
+	// first is the first line of its changes. Another block may have it.
+	first *line
 }
 
 // lineText tells the lines of a block apart.
@@ -105,21 +107,26 @@ func (e *editor) block(addr, instance plan.Addr) *block {
 	return e.blocks[addr]
 }
 
-// add puts a change on a line of a block.
+// add puts a change and its host on a line of its block.
 func (e *editor) add(b *block, x *shownItem, text lineText) *line {
-	l := b.byText[text]
-	if l == nil {
-		l = &line{lineText: text, block: b}
-		b.byText[text], b.lines = l, append(b.lines, l)
-	}
-	if b.Addr == x.share.block() {
-		l.hosts.add(x.share)
-	}
+	l := b.line(text)
+	l.hosts.add(x.share)
 	e.join(l, x)
 	return l
 }
 
+func (b *block) line(text lineText) *line {
+	if b.byText[text] == nil {
+		l := &line{lineText: text, block: b}
+		b.byText[text], b.lines = l, append(b.lines, l)
+	}
+	return b.byText[text]
+}
+
 func (e *editor) join(l *line, x *shownItem) {
+	if own := e.blocks[x.share.block()]; own.first == nil && !l.pending {
+		own.first = l
+	}
 	if !slices.Contains(l.items[max(0, len(l.items)-1):], x.index) {
 		l.items = append(l.items, x.index)
 	}
@@ -133,8 +140,8 @@ func (e *editor) join(l *line, x *shownItem) {
 // its block.
 func (e *editor) place(x *shownItem) bool {
 	b, action := e.blocks[x.share.block()], x.Change.Action
-	switch cause := e.cause(x); {
-	case x.Removal && (x.Replacement != nil || x.successor != "" || action == plan.Forget && e.departs(x)):
+	switch {
+	case x.Removal && (x.Replacement != nil || x.successor != "" || action == plan.Forget):
 		return false
 	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
@@ -146,6 +153,21 @@ func (e *editor) place(x *shownItem) bool {
 		e.successors[move.Before] = e.add(b, x, lineText{action: plan.Update, Delta: move})
 	case e.arrives(b, x):
 		e.add(b, x, e.arrival(b, x)).members = true
+	case e.isGenerated(x):
+		return false
+	default:
+		return e.describe(b, x)
+	}
+	return true
+}
+
+func (e *editor) isGenerated(x *shownItem) bool {
+	return x.Words.Generated && !x.Drift && !x.Change.Drifted && !e.Options.Rollback
+}
+
+// describe is place for a change within a block and a host that stay.
+func (e *editor) describe(b *block, x *shownItem) bool {
+	switch cause, action := e.cause(x), x.Change.Action; {
 	case x.Change.Blind && len(x.deltas) == 0:
 		e.add(b, x, lineText{action: plan.Unknown, remark: strings.Join(x.Change.Why, "; ")})
 	case cause != nil && cause.block == b:
@@ -228,6 +250,11 @@ func (e *editor) departure(x *shownItem) lineText {
 	text := lineText{action: plan.Delete}
 	if _, stays := e.instances[x.share.instance]; stays && x.share.group != "" && !e.Options.Destroy {
 		text.Field = x.share.hostsName()
+		for _, other := range e.members[x.share.host()] {
+			if other.declared {
+				text.remark = "declared in " + other.hostsName()
+			}
+		}
 	}
 	if x.Change.Action == plan.Forget {
 		text.action, text.remark = plan.Forget, strings.Join(x.Change.Why, "; ")
@@ -301,6 +328,7 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 			edits = []plan.Edit{{Delta: shown}}
 			edits[0].Field = x.attribute(shown.Field)
 		}
+		shown.Inherited = x.Change.Deltas[n].Inherited
 		for _, edit := range edits {
 			e.edit(b, x, edit, shown)
 			placed = true
@@ -318,7 +346,7 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	text := lineText{action: plan.Update, Delta: edit.Delta}
 	text.Closed = text.Closed || from.Closed
 	switch {
-	case from.Secret || text.Secret || edit.Delta != from && e.guessed.secret(text.Delta):
+	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.secret(text.Delta)):
 		text.Delta = plan.Delta{Field: text.Field, Secret: true}
 		if x.Change.Action == plan.Create || x.Change.Action == plan.Delete {
 			text.action = x.Change.Action
@@ -328,22 +356,25 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	case text.After == "" && !text.Text:
 		text.action = plan.Delete
 	}
-	if x.Drift {
+	if x.Drift && !from.Inherited {
 		text.remark = undoesDrift
 	}
-	if edit.Of != "" {
-		b = e.block(edit.Of, edit.Of)
+	if edit.Of == "" {
+		e.add(b, x, text)
+		return
 	}
-	if b.whole && edit.Of != "" && text.action == plan.Create { // the line of the new block says enough
+	b = e.block(edit.Of, edit.Of)
+	if b.whole && text.action == plan.Create { // the line of the new block says enough
 		text = lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(edit.Of)}}
 	}
-	e.add(b, x, text)
+	e.join(b.line(text), x)
 }
 
 // follow places a change that has no edit of its own. It belongs to the other lines of its block, if there are any.
 func (e *editor) follow(x *shownItem) {
 	b := e.blocks[x.share.block()]
 	leaves := slices.IndexFunc(b.lines, func(l *line) bool { return l.action == plan.Delete && l.members })
+	namesake := slices.IndexFunc(b.lines, func(l *line) bool { return l.Field != "" && l.Field == x.attribute("") })
 	switch cause := e.cause(x); {
 	case x.Removal && leaves >= 0 && e.departs(x):
 		e.join(b.lines[leaves], x)
@@ -352,14 +383,17 @@ func (e *editor) follow(x *shownItem) {
 		}
 	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
+	case x.Removal && x.Change.Action == plan.Forget && namesake >= 0 && b.lines[namesake].action != plan.Forget:
+		e.join(b.lines[namesake], x)
 	case x.Removal && (x.Change.Action != plan.Delete || e.successors[x.Entry.ID] == nil):
 		e.add(b, x, x.whole())
 	case x.Removal:
 		e.join(e.successors[x.Entry.ID], x)
 	case cause != nil && !cause.pending:
 		e.join(cause, x)
-	case len(b.lines) > 0 && !x.Drift:
-		e.join(b.lines[0], x)
+	case b.first != nil && !x.Drift:
+		e.join(b.first, x)
+	case e.isGenerated(x) && e.describe(b, x):
 	default:
 		e.verbatim(b, x)
 	}
@@ -407,7 +441,7 @@ func (e *editor) finish(b *block) planfile.Block {
 		if b.whole && l.members && l.action == plan.Create && l.Field != "" && first >= 0 {
 			head := &b.Lines[first]
 			head.After = strings.TrimPrefix(head.After+"; "+l.Field+" "+diag.Listed(done.Hosts, listedHosts), "; ")
-			head.Hosts = nil
+			head.Hosts, head.Items = nil, slices.Compact(slices.Sorted(slices.Values(slices.Concat(head.Items, l.items))))
 			continue
 		}
 		b.Lines = append(b.Lines, done)

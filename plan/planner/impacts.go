@@ -17,14 +17,9 @@ func (v *overview) impacts() (all []planfile.Impact) {
 		object, detail, needs string
 	}
 	at, hosts := map[text]int{}, map[int]*hostSet{}
-	v.killed = map[plan.Addr]int{}
+	killed, apps := v.killed(), v.apps()
 	for _, x := range v.changes {
-		if x.Change.Risk.Level >= plan.Kills {
-			v.killed[x.share.block()] += x.Change.Risk.Tasks
-		}
-	}
-	for _, x := range v.changes {
-		for _, one := range v.impactsOf(x) {
+		for _, one := range v.impactsOf(x, killed[x.share.block()], apps) {
 			key := text{one.Kind, one.Object, one.Detail, one.Needs}
 			if _, known := at[key]; !known {
 				at[key], hosts[len(all)], all = len(all), &hostSet{}, append(all, one)
@@ -37,7 +32,7 @@ func (v *overview) impacts() (all []planfile.Impact) {
 	for n := range all {
 		all[n].Hosts = hosts[n].list
 	}
-	all = slices.Concat(all, v.appImpacts(), v.outages())
+	all = slices.Concat(all, v.appImpacts(apps), v.outages())
 	for _, group := range slices.Compact(slices.Sorted(slices.Values(v.laterRestarts))) {
 		when := inLaterPass
 		if slices.Contains(v.disturbed(), v.Rules(group)) {
@@ -49,6 +44,38 @@ func (v *overview) impacts() (all []planfile.Impact) {
 	return all
 }
 
+// killed counts the tasks that the plan kills, by block.
+func (v *overview) killed() map[plan.Addr]int {
+	tasks := map[plan.Addr]int{}
+	for _, x := range v.changes {
+		if x.Change.Risk.Level >= plan.Kills {
+			tasks[x.share.block()] += x.Change.Risk.Tasks
+		}
+	}
+	return tasks
+}
+
+// appBlocks has the blocks of apps, by plan.Words.Name.
+type appBlocks map[string][]plan.Addr
+
+func (v *overview) apps() appBlocks {
+	blocks := appBlocks{}
+	for _, r := range v.declared.Resources {
+		if r.Words.Name != "" {
+			blocks[r.Words.Name] = append(blocks[r.Words.Name], r.Addr)
+		}
+	}
+	return blocks
+}
+
+// of returns the block of an app, or else its name.
+func (blocks appBlocks) of(name string) string {
+	if len(blocks[name]) == 1 {
+		return string(blocks[name][0])
+	}
+	return name
+}
+
 func impact(kind plan.EffectKind, object, detail string) planfile.Impact {
 	return planfile.Impact{Kind: kind, Object: object, Detail: detail, Harm: planfile.HarmOf(kind, "")}
 }
@@ -57,14 +84,17 @@ func impact(kind plan.EffectKind, object, detail string) planfile.Impact {
 var isAddress = map[plan.EffectKind]bool{plan.Opens: true, plan.Closes: true, plan.Exposes: true,
 	plan.Protects: true}
 
-func (v *overview) impactsOf(x *shownItem) (out []planfile.Impact) {
+func (v *overview) impactsOf(x *shownItem, killed int, apps appBlocks) (out []planfile.Impact) {
 	if !x.Change.IsChange() {
 		return nil
 	}
 	for _, e := range x.Change.Effects {
 		one := planfile.Impact{Kind: e.Kind, Object: e.Object, Detail: e.Detail, Needs: e.Needs}
-		if !e.OnlyTransient {
+		if !e.OnlyTransient && !v.tidiesUp(x, e) {
 			one.Harm = planfile.HarmOf(e.Kind, e.Needs)
+		}
+		if e.Owner != "" {
+			one.Object, one.Detail = "data of "+apps.of(e.Owner), e.Detail+". It is in "+e.Object
 		}
 		if !isAddress[e.Kind] || e.Needs != "" {
 			one.Hosts = x.share.hosts()
@@ -74,7 +104,7 @@ func (v *overview) impactsOf(x *shownItem) (out []planfile.Impact) {
 	if users := x.Change.UsedBy; len(users) > 0 {
 		out = append(out, impact(plan.Breaks, diag.Listed(users, listedUsers), "it uses "+string(x.share.block())))
 	}
-	if one := v.risk(x); one.Kind != "" {
+	if one := v.risk(x, killed); one.Kind != "" {
 		one.Hosts = x.share.hosts()
 		out = append(out, one)
 	}
@@ -83,14 +113,22 @@ func (v *overview) impactsOf(x *shownItem) (out []planfile.Impact) {
 
 const listedUsers = 12
 
+// tidiesUp reports whether an effect only deletes what a member needed that leaves a block. The other members have the
+// data of the group, and all other data needs consent.
+func (v *overview) tidiesUp(x *shownItem, e plan.Effect) bool {
+	_, stays := v.instances[x.share.instance]
+	leaves := stays && !v.Options.Destroy && x.Removal && x.Group != "" && !x.share.declared
+	return leaves && e.Kind == plan.Deletes && e.Needs == ""
+}
+
 // risk returns the impact that the risk of a change stands for. It has no Kind if users notice nothing, or if the order
-// tells it.
-func (v *overview) risk(x *shownItem) planfile.Impact {
+// tells it. killed are the tasks of its whole block.
+func (v *overview) risk(x *shownItem, killed int) planfile.Impact {
 	risk, block, rolled := x.Change.Risk, string(x.share.block()), v.Rules(x.Group) != nil
 	several := len(v.lanes[partKey{x.share.block(), x.share.part}]) > 1
 	switch {
 	case risk.Tasks > 0 && risk.Level >= plan.Kills && (rolled || x.share.lane != ""):
-		return impact(planfile.Kills, "tasks of "+block, plan.CountTasks(v.killed[x.share.block()])+" in all")
+		return impact(planfile.Kills, "tasks of "+block, plan.CountTasks(killed)+" in all")
 	case risk.Level == plan.Kills && x.Change.Action == plan.Delete && x.Replacement == nil:
 		return impact(plan.Stops, block, "it has "+plan.CountTasks(risk.Tasks))
 	case risk.Level == plan.Kills && x.Change.Action != plan.Delete:
@@ -113,21 +151,11 @@ func (x *shownItem) stops() bool {
 }
 
 // appImpacts names the apps that rollouts take down, or below their budgets.
-func (v *overview) appImpacts() (out []planfile.Impact) {
-	blocks := map[string][]plan.Addr{}
-	for _, r := range v.declared.Resources {
-		if r.Words.Name != "" {
-			blocks[r.Words.Name] = append(blocks[r.Words.Name], r.Addr)
-		}
-	}
+func (v *overview) appImpacts(apps appBlocks) (out []planfile.Impact) {
 	for _, g := range v.Groups {
 		for _, a := range g.Apps {
-			name := a.Name
-			if len(blocks[name]) == 1 {
-				name = string(blocks[name][0])
-			}
 			if a.Why != "" {
-				out = append(out, appImpact(name, a))
+				out = append(out, appImpact(apps.of(a.Name), a))
 			}
 		}
 	}

@@ -286,7 +286,10 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	it.forgetGone()
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
 		it.digest = l.Digest(it.Spec)
-		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest
+		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest && !inherits(it.Change)
+		if found := l.Keyed(it.Change.Content.Before); found != "" && it.Entry.Content != "" {
+			it.Change.Drifted = found != it.Entry.Content
+		}
 		if it.Drift && (len(in.Late) > 0 || slices.ContainsFunc(in.Changed, func(t string) bool {
 			return intended(p.ix.At(t))
 		})) {
@@ -297,6 +300,11 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 			it.Drift = alone.IsChange() && !onlyRestarts
 		}
 	}
+}
+
+// inherits reports whether a change only follows other blocks.
+func inherits(c plan.Change) bool {
+	return len(c.Deltas) > 0 && !slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool { return !d.Inherited })
 }
 
 // Empty reports whether nothing would change on any lane.

@@ -16,7 +16,8 @@ type overview struct {
 	changes   []*shownItem // with the gates, in the plan's order
 	instances map[plan.Addr]plan.Instance
 	shares    map[shareKey]*share
-	killed    map[plan.Addr]int // tasks, by block
+	// members has the shares of groups, by the keys that these have without their groups.
+	members map[shareKey][]*share
 	// lanes has the hosts of each part of a block.
 	lanes map[partKey]map[string]bool
 }
@@ -38,6 +39,8 @@ type share struct {
 	existed bool
 	// These are about the processes of a member.
 	hasProcess, startsProcess, changesProcess bool
+	// joins says that the plan creates its resource with plan.Words.Joins.
+	joins bool
 }
 
 type shareKey struct {
@@ -51,13 +54,17 @@ type partKey struct {
 	part  string
 }
 
-// isNew reports whether the plan sets it up: it makes its processes or, if it has none, all that it has.
+// isNew reports whether the plan sets it up: its host joins, or the plan makes its processes or, if it has none, all
+// that it has.
 func (s *share) isNew() bool {
-	if s.hasProcess {
-		return s.startsProcess && !s.changesProcess
+	if s.hasProcess || s.joins {
+		return s.joins || s.startsProcess && !s.changesProcess
 	}
 	return s.declared && !s.existed
 }
+
+// host returns the key of what the instance has on the same host outside of groups.
+func (k shareKey) host() shareKey { return shareKey{instance: k.instance, lane: k.lane} }
 
 // block is the address under which the overview shows it. Instances for single hosts are shown together.
 func (k shareKey) block() plan.Addr {
@@ -80,7 +87,7 @@ func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview
 
 func (p *Plan) newOverview(items []*Item, out *planfile.Outline) *overview {
 	v := &overview{Plan: p, instances: map[plan.Addr]plan.Instance{}, shares: map[shareKey]*share{},
-		lanes: map[partKey]map[string]bool{}}
+		members: map[shareKey][]*share{}, lanes: map[partKey]map[string]bool{}}
 	for _, x := range p.declared.Instances {
 		v.instances[x.Addr] = x
 	}
@@ -99,7 +106,22 @@ func (p *Plan) newOverview(items []*Item, out *planfile.Outline) *overview {
 			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.claim())})
 		}
 	}
+	for _, x := range v.changes {
+		if len(x.Via) == 0 {
+			x.share = v.withMember(x.share)
+		}
+	}
 	return v
+}
+
+// withMember returns the member with which a share outside of groups comes to its host or leaves it, or else the share.
+func (v *overview) withMember(s *share) *share {
+	for _, member := range v.members[s.shareKey] {
+		if s.isNew() && member.isNew() || !s.declared && !member.declared {
+			return member
+		}
+	}
+	return s
 }
 
 // laterDepartures returns a line for each group whose members leave in a later pass.
@@ -161,6 +183,9 @@ func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
 	}
 	if v.shares[k] == nil {
 		v.shares[k] = &share{shareKey: k}
+		if k.group != "" && k.lane != "" {
+			v.members[k.host()] = append(v.members[k.host()], v.shares[k])
+		}
 	}
 	return v.shares[k]
 }
@@ -168,6 +193,7 @@ func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
 func (s *share) count(it *Item, goesBack bool) {
 	made := it.Change.Action == plan.Create && !it.Drift && !goesBack
 	s.existed = s.existed || !made && !it.New || it.Change.IsChange() && !made
+	s.joins = s.joins || made && it.Words.Joins != ""
 	if it.IsProcess() && s.group != "" {
 		s.hasProcess = true
 		s.startsProcess = s.startsProcess || made

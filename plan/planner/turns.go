@@ -47,9 +47,27 @@ func (a *actor) noticed() bool {
 			return false
 		}
 		return x.Change.Risk.Level > plan.Safe && (a.lane != "" || !x.Removal || x.IsProcess()) ||
-			x.Words.Name != "" || a.lane != "" && x.IsProcess()
+			x.Words.Name != "" || a.lane != "" && (x.IsProcess() || x.joins())
 	})
 }
+
+// disturbance returns its first change that restarts something, else the first that reloads, and else the last.
+func (a *actor) disturbance() (last *shownItem) {
+	for _, least := range []plan.Level{plan.Restart, plan.Reload} {
+		for _, x := range a.items {
+			if !x.Change.IsChange() {
+				continue
+			}
+			if last = x; x.Change.Risk.Level >= least {
+				return x
+			}
+		}
+	}
+	return last
+}
+
+// joins reports whether a change makes its host a member; see plan.Words.
+func (x *shownItem) joins() bool { return x.Words.Joins != "" && x.Change.Action == plan.Create }
 
 // actors returns those of the plan that matter for its order, as they begin.
 func (v *overview) actors() (all []*actor) {
@@ -78,14 +96,7 @@ func (v *overview) actors() (all []*actor) {
 	all = slices.DeleteFunc(all, func(a *actor) bool { return len(step) == 0 || !a.noticed() })
 	for _, a := range all {
 		slices.SortStableFunc(a.items, func(x, y *shownItem) int { return cmp.Compare(step[x.Item], step[y.Item]) })
-		for _, x := range a.items {
-			if x.Change.IsChange() {
-				a.first = step[x.Item]
-			}
-			if x.Change.Risk.Level > plan.Safe {
-				break
-			}
-		}
+		a.first = step[a.disturbance().Item]
 	}
 	slices.SortStableFunc(all, func(a, b *actor) int { return cmp.Compare(a.first, b.first) })
 	return all
@@ -111,15 +122,17 @@ func (v *overview) turns() (out []planfile.Turn) {
 		return nil
 	}
 	number, busyUntil := 0, 0
+	begun := map[string]bool{} // the lanes on which the turns of a number begin; each does one thing at a time
 	for i, run := range runs {
-		t := v.turn(run)
-		if i == 0 || run[0].first > runs[i-1][0].first {
+		t, lane := v.turn(run), run[0].disturbance().Lane
+		if i == 0 || run[0].first > runs[i-1][0].first || begun[lane] {
 			number++
+			clear(begun)
 			if run[0].first < busyUntil && run[0].role() == changes {
 				t.Remarks = append(t.Remarks, "begins before the row above has ended")
 			}
 		}
-		t.N, busyUntil = number, run[len(run)-1].first
+		t.N, busyUntil, begun[lane] = number, run[len(run)-1].first, true
 		out = append(out, t)
 	}
 	return out
@@ -142,7 +155,9 @@ func (v *overview) turn(run []*actor) (t planfile.Turn) {
 	}
 	t.Verbs = verbs(run)
 	if run[0].lane != "" {
-		t.Restarts = slices.Contains(t.Verbs, restart) || slices.Contains(t.Verbs, recreate)
+		t.Restarts = slices.ContainsFunc(t.Verbs, func(verb string) bool {
+			return strings.HasPrefix(verb, restart) || verb == recreate
+		})
 		v.remark(&t)
 	}
 	return t
@@ -193,7 +208,8 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 	if a.lane == "" {
 		return []string{a.verbOutsideGroups()}, nil
 	}
-	if role == arrives {
+	installs := slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.share.startsProcess })
+	if role == arrives && (installs || !slices.ContainsFunc(a.items, (*shownItem).joins)) {
 		say("install")
 	}
 	for _, x := range a.items {
@@ -205,7 +221,10 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 			tasks[verb] = max(tasks[verb], risk.Tasks)
 			say(verb)
 		}
-		if role == changes || x.Gate {
+		switch {
+		case x.joins() && !installs:
+			say(x.Words.Joins)
+		case role == changes, x.Gate, role == arrives && !installs && x.Disturbs():
 			say(x.verb())
 		}
 	}
@@ -229,7 +248,7 @@ func (a *actor) verbOutsideGroups() string {
 // verb is what an item of a member that stays does to it, "" if that isn't worth a word.
 func (x *shownItem) verb() string {
 	switch level := x.Change.Risk.Level; {
-	case x.Words.Verb != "":
+	case x.Words.Verb != "" && (level > plan.Safe || !x.IsProcess()):
 		return x.Words.Verb
 	case x.Gate:
 		return ""
@@ -241,7 +260,7 @@ func (x *shownItem) verb() string {
 		return recreate
 	case x.IsProcess() && level >= plan.Restart:
 		return restart
-	case level >= plan.Restart:
+	case level >= plan.Restart && x.Change.Risk.Tasks == 0:
 		return "change " + cmp.Or(x.name(), string(x.share.block()))
 	case x.IsProcess() && x.Group != "" && !x.Served && x.input != nil && len(x.input.Changed) == 0:
 		return "start"

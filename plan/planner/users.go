@@ -185,26 +185,53 @@ func (f fates) name(it *Item, users []plan.User) {
 	}
 }
 
-// inUse refuses changes that would end something in use without consent.
-func (p *Plan) inUse() diag.List {
-	var ds diag.List
+// inUse refuses changes that would end something in use without consent, with one error for each block.
+func (p *Plan) inUse() (ds diag.List) {
+	var blocks []string
+	refused := map[string][]*Item{}
 	for _, it := range p.Items {
-		c := it.Change
-		if len(c.UsedBy) == 0 || c.Refusal != nil || p.OptionsFor(it.Resource).Allows(plan.AllowInUse) {
+		if len(it.Change.UsedBy) == 0 || it.Change.Refusal != nil || p.OptionsFor(it.Resource).Allows(plan.AllowInUse) {
 			continue
 		}
-		var what []string
-		for _, e := range c.Ends {
-			if e.Users != nil {
-				what = append(what, e.ID)
-			}
+		block := it.Addr.Block()
+		if refused[block] == nil {
+			blocks = append(blocks, block)
 		}
-		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Still in use", Within: it.Within,
-			Host: it.HostName(), Subject: it.Source.Ptr(),
-			Detail: fmt.Sprintf("%s on %s would stop or remove %s, which is used by %s. Nothing was changed.\n\n"+
-				"Stop or move these users first. %s",
-				it.Addr, it.Where(), strings.Join(what, ", "), diag.Listed(c.UsedBy, 12),
-				p.howToAccept(it, plan.AllowInUse))})
+		refused[block] = append(refused[block], it)
+	}
+	for _, block := range blocks {
+		ds = append(ds, p.stillInUse(refused[block]))
 	}
 	return ds
+}
+
+func (p *Plan) stillInUse(items []*Item) diag.Diagnostic {
+	first := items[0]
+	d := diag.Diagnostic{Kind: diag.Refused, Summary: "Still in use", Within: first.Within, Host: first.HostName(),
+		Subject: first.Source.Ptr(), Detail: first.use() + " "}
+	var uses, flags []string
+	for _, it := range items {
+		uses, flags = append(uses, it.use()), append(flags, p.Flags(it, plan.AllowInUse))
+		if it.HostName() != d.Host {
+			d.Host = ""
+		}
+	}
+	if len(items) > 1 {
+		d.Detail = indented(uses, " (the plan lists all)") + "\n"
+	}
+	d.Detail += "Nothing was changed.\n\nStop or move these users first. " +
+		p.acceptWith(strings.Join(slices.Compact(flags), " "), first.Addr.Block(), plan.AllowInUse)
+	return d
+}
+
+// use says in a sentence what an item ends, and who uses that.
+func (it *Item) use() string {
+	var what []string
+	for _, e := range it.Change.Ends {
+		if e.Users != nil {
+			what = append(what, e.ID)
+		}
+	}
+	return fmt.Sprintf("%s on %s would stop or remove %s, which is used by %s.",
+		it.Addr, it.Where(), strings.Join(what, ", "), diag.Listed(it.Change.UsedBy, 12))
 }

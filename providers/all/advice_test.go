@@ -46,6 +46,19 @@ func TestFollowingEachAdviceEndsItsFinding(t *testing.T) {
 	}
 }
 
+func TestReportNamesAllObstaclesAtOnce(t *testing.T) {
+	all, ds := settingsIn(t, `to swarm
+in swarm
+app a "instances": 2, "constraints": [["zone", "LIKE", "eu-.*"]], `+
+		`"volumes": [{"containerPath": "/db", "hostPath": "/srv/db", "mode": "RW"}]
+in a volume "/db" {; data = "copy"; node = "m1"; }`)
+	for _, want := range []string{"have no patterns", "are for apps with one instance"} {
+		if !strings.Contains(listed(all), want) {
+			t.Errorf("the report lacks %q:\n%s%v", want, listed(all), ds)
+		}
+	}
+}
+
 func follow(t *testing.T, text, format string, byHand bool) {
 	ways := strings.Split(text, "follow: ")
 	text, ways = ways[0], ways[1:]

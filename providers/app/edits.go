@@ -1,6 +1,7 @@
 package app
 
 import (
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,6 +46,18 @@ func (t Term) IfWritten() Term {
 // Seconds is the Unit of a duration that a platform has in seconds.
 func Seconds(number string) string { return number + "s" }
 
+// CommandLine returns the Unit of a command that a platform has as a list in JSON. shell is what precedes a command line.
+func CommandLine(shell ...string) func(string) string {
+	return func(list string) string {
+		var words []string
+		_ = json.Unmarshal([]byte(list), &words) // any other text stays
+		if len(words) == 0 || !slices.Equal(words[:len(words)-1], shell) {
+			return list
+		}
+		return words[len(shell)]
+	}
+}
+
 var (
 	// routeRule matches the label with the addresses of a route.
 	routeRule = regexp.MustCompile(`^labels\.traefik\..*\.rule$`)
@@ -57,7 +70,7 @@ func address(rule string) string { return plainRule.ReplaceAllString(rule, "$1/$
 
 // explain translates the deltas of a resource by the terms of its platform. Fields that the block has in the platform's
 // own words, such as those in json, keep their names.
-func explain(r *plan.Resource) func(plan.Input, plan.Delta) ([]plan.Edit, bool) {
+func explain(r *plan.Resource) plan.Explainer {
 	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 		block := WrittenOf(r)
 		if block == nil || block.hasLabel(d.Field) {
@@ -114,6 +127,9 @@ func (d *Declaration) term(field string) (Term, bool) {
 
 // has reports whether the block has an attribute, or the nested block that it is in.
 func (d *Declaration) has(attribute string) bool {
+	if strings.HasPrefix(attribute, "labels.") {
+		return d.hasLabel(attribute)
+	}
 	name := attribute[:strings.IndexAny(attribute+".", ".[")]
 	_, written := d.In.Body.Attrs[name]
 	named := func(b providers.NestedBlock) bool { return b.Type == name }

@@ -110,6 +110,9 @@ func (d *Declaration) Translate(from Kind) (t Translation, ds diag.List) {
 	spec.describe(&all)
 	for _, s := range all.settings {
 		if row, stays := immovable[s.Feature]; stays && from.Block != "" {
+			if app, _ := spec.(*Spec); app != nil && app.Instances.V > 1 {
+				row.Advice = forSeveral[s.Feature]
+			}
 			s = s.Judged(row)
 			s.Loss = true
 		} else if _, listed := d.Kind.Takes[s.Feature]; listed {
@@ -222,6 +225,15 @@ var immovable = map[Feature]Equal{
 		Advise(`In a volume block with the path of each directory, set data = "copy" and node, or `+
 			`data = "disposable", or data = "shared" if all hosts see the same files. Shared files need `+
 			`overlap = false, unless two tasks may use them at once.`)),
+}
+
+// forSeveral replaces their advice for an app with several instances, whose data isn't copied.
+var forSeveral = map[Feature]Advice{
+	Persistent: Advise(`Replicate the data of each persistent volume with the app's own means and set ` +
+		`data = "disposable" in a volume block with its path, or scale to one instance and set data = "copy" and node.`),
+	LocalData: Advise(`Several instances can't have a copy. In a volume block with the path of the directory, set ` +
+		`data = "shared" if all hosts see the same files, or data = "disposable". Shared files need ` +
+		`overlap = false, unless two tasks may use them at once.`),
 }
 
 // find looks a setting up in the table of the platform, and returns the arguments that stand for it there.

@@ -87,8 +87,9 @@ func (d *Declaration) AsItRuns(from Kind) (t Translation, write []string, ds dia
 	return t, write, ds
 }
 
-// Try checks a translated block as a plan would.
-func (d *Declaration) Try(in *providers.Instance) (name string, ds diag.List) {
+// Try checks a translated block as a plan would. If findings have refused it, its platform isn't asked: that would say
+// the same in other words.
+func (d *Declaration) Try(in *providers.Instance, refused bool) (name string, ds diag.List) {
 	spec := newSpec(in.Type)
 	if ds = providers.Decode(in.Body, spec); ds.HasErrors() {
 		return "", ds
@@ -98,7 +99,7 @@ func (d *Declaration) Try(in *providers.Instance) (name string, ds diag.List) {
 		ds = s.check(in)
 	}
 	switch p, declared := d.Platform.(AppPlatform); {
-	case ds.HasErrors():
+	case ds.HasErrors(), refused:
 	case d.Kind.Check != nil:
 		return d.Kind.Check(in, spec)
 	case isApp && declared && d.Move == nil:

@@ -20,6 +20,8 @@ type Engine struct {
 	Socket   string
 	External bool // something else installs it
 	DataRoot string
+	// Within precedes the names of its attributes in plans: "docker." in the block of a swarm.
+	Within string
 	// Ready is the barrier that is done when the engines of a docker block answer.
 	Ready      string
 	Registries []string // insecure registries and mirrors
@@ -94,13 +96,16 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 		r.Preinstall, d.Needs = true, append(d.Needs, r.Key())
 	}
 	pkg := d.Install(e.source, e.source.Package(e.pkg, e.version))
+	pkg.Words.Explain = plan.Attributes(map[string]string{"version": e.Within + "version"})
 	if e.pkg == debianPackage {
 		pkg.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
 			return plan.Impossible(notDebian(facts[d.Host]))
 		}
 	}
 	if e.settings != nil {
-		e.auditSettings(d.Settings("daemon", *e.settings))
+		settings := d.Settings("daemon", *e.settings)
+		settings.Words.Explain = daemon.ExplainFile(e.Within + "daemon")
+		e.auditSettings(settings)
 	}
 	if e.dropIn != nil {
 		unit := d.Settings("unit", *e.dropIn)

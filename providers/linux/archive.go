@@ -162,7 +162,7 @@ func removeArchive(c plan.Orphan) plan.Spec {
 		case whole && len(added) > 0:
 			return setAside(c.ID, added, f)
 		case whole:
-			return deletion{dir: c.ID}.change()
+			return deletion{dir: c.ID, unpacked: true}.change()
 		}
 		stays := providers.Stays("the directory may hold other things")
 		if have, _ := list.In(f); have.Kind == steps.Regular {

@@ -68,6 +68,8 @@ type deletion struct {
 	of plan.Addr
 	// unasked is set if nobody asked for the deletion.
 	unasked bool
+	// unpacked says that it has only the files of an archive.
+	unpacked bool
 	// undone are the paths that a rollback takes back one by one.
 	undone []string
 }
@@ -95,6 +97,7 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 			return []plan.Effect{e}
 		}
 	}
+	e.OnlyTransient = d.unpacked
 	return []plan.Effect{e.Waived()}
 }
 
@@ -182,6 +185,8 @@ type DataLayout struct {
 	Own []string
 	// Volumes finds the data of the daemon's clients. Its Dir is relative, and "" for none.
 	Volumes steps.Search
+	// Owner returns the plan.Effect.Owner of such a volume. It is set with Volumes.
+	Owner func(dir string) string
 }
 
 var volumeDestroyed = plan.Rule{Kind: plan.Deletes,
@@ -213,7 +218,9 @@ func (l DataLayout) Remove(c plan.Orphan) plan.Spec {
 			return setAside(c.ID, precious, f)
 		}
 		for _, v := range volumes.Holders(f) {
-			out.Effects = append(out.Effects, volumeDestroyed.On(v, "a volume with data", ""))
+			e := volumeDestroyed.On(v, "a volume with data", "")
+			e.Owner = l.Owner(v)
+			out.Effects = append(out.Effects, e)
 		}
 		return out
 	}

@@ -216,11 +216,11 @@ func (s File) Diff(in plan.Input) plan.Change {
 			c.Why = append(c.Why, s.whyContent(have, in.Owned))
 			untouched := []string{"", have.Digest, s.WithHeading(have).Digest}
 			c.Drifted = in.Made() && !slices.Contains(untouched, in.Owned.Data["sha256"])
-			c.NoteFinders = s.certificateNotes()
+			c.NoteFinders, c.Content.Before = s.certificateNotes(), have.Digest
 		}
 		meta := metaDeltas(s.mode(), owner, group, have)
 		if len(c.Deltas) == 0 {
-			return s.metaOnly(meta, owner, group, s.Preserve(have, in))
+			return s.leaving(have.Digest, s.metaOnly(meta, owner, group, s.Preserve(have, in)))
 		}
 		c.Action = plan.Update
 		c.Deltas = append(c.Deltas, meta...)
@@ -236,6 +236,14 @@ func (s File) Diff(in plan.Input) plan.Change {
 	})
 	c.Notes = slices.Concat(c.Notes, s.windowsLines(have), s.readableSecret())
 	c.Risk = s.Risk
+	return s.leaving(s.digest(), c)
+}
+
+// leaving notes the digest that a secret file has after a change. The claims of other files have it.
+func (s File) leaving(digest string, c plan.Change) plan.Change {
+	if s.Secret.IsSet() {
+		c.Content.After = digest
+	}
 	return c
 }
 

@@ -55,8 +55,10 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 			"somebody else installed it, so apply stops before this step; remove it by hand first", ""))
 	}
 	if len(found.Automatic) > 0 {
-		effects = append(effects, dependenciesGo.On("automatically installed packages",
-			strings.Join(providers.SortedSet(found.Automatic), ", "), ""))
+		names := strings.Join(providers.SortedSet(found.Automatic), ", ")
+		e := dependenciesGo.On("automatically installed packages", names, "")
+		e.OnlyTransient = true
+		effects = append(effects, e)
 	}
 	if c.Purge && c.Name == dockerPackage && !deleted(q, lane, dockerDir) {
 		effects = append(effects, dockerVolumes{}.Effects(q, lane)...)

@@ -37,6 +37,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		VariablePrefix: f.Flags["env_vars_prefix"].Value, Scheduler: &f.Scheduler, Tenant: f.Tenant}
 	if f.former != "" && f.former != f.Role {
 		r := in.Resource("role", hosts[0], newRole{api: api, role: f.Role})
+		r.Words.Verb, r.Words.Explain = "give the apps the role", explainRole(in.Addr)
 		r.Via, r.In = hosts[1:], []string{f.Ready()}
 		for _, other := range x.Resources {
 			if other.Gate {

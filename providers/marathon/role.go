@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -62,6 +63,8 @@ func (r newRole) Diff(in plan.Input) plan.Change {
 		return plan.NoChange()
 	}
 	c := plan.Change{Action: plan.Update, Why: []string{"Marathon refuses to create or change an app while others have its former role, so they all get the new one together"}}
+	names := providers.Map(old, func(app withRole) string { return app.ID })
+	c.Notes = []string{"one deployment replaces the tasks of " + diag.Listed(names, 12)}
 	for _, app := range old {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: app.ID, Before: app.Role, After: r.role})
 		c.Risk.Tasks += app.Running
@@ -74,6 +77,14 @@ func (r newRole) Diff(in plan.Input) plan.Change {
 		Watch: r.Queries(), Next: steps.Ensure(r.done, r.request), Timeout: 10 * time.Minute,
 	}}
 	return c
+}
+
+// explainRole explains the deltas of all apps by the one attribute.
+func explainRole(block plan.Addr) plan.Explainer {
+	return func(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		d.Field = "role"
+		return []plan.Edit{{Delta: d, Of: block}}, true
+	}
 }
 
 // request gives the new role to all apps that have another one.

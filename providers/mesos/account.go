@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
@@ -52,8 +53,13 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 	for _, r := range ro.d.Resources() {
 		switch spec := r.Spec.(type) {
 		case linux.File:
-			if spec.Path == defaults || spec.Path == process.DefaultsPath {
+			switch {
+			case spec.Path == defaults, spec.Path == process.DefaultsPath:
 				a.File(r, spec, shell)
+			case spec.Path == cluster.CredentialsPath:
+				r.Words.Explain = explainCredentials(c.Cluster, spec)
+			case spec.Path == cluster.CredentialPath:
+				r.Words.Explain = explainCredential(ro.Daemons, spec)
 			}
 		case process.FlagDir:
 			if spec.Dir == flags.Dir {

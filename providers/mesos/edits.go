@@ -2,13 +2,17 @@ package mesos
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
@@ -56,7 +60,7 @@ func settingAttribute(d *cluster.Daemons, s setting.Setting) (daemon.Attribute, 
 
 // explainFlags explains the deltas of a flag directory. Where a flag has no file before or after, the running process
 // tells whether its value changes.
-func explainFlags(d *cluster.Daemons, own process.Daemon) func(plan.Input, plan.Delta) ([]plan.Edit, bool) {
+func explainFlags(d *cluster.Daemons, own process.Daemon) plan.Explainer {
 	return func(in plan.Input, delta plan.Delta) ([]plan.Edit, bool) {
 		name := delta.Field
 		live, _ := own.ProcessIn(in.Facts)
@@ -65,6 +69,8 @@ func explainFlags(d *cluster.Daemons, own process.Daemon) func(plan.Input, plan.
 		switch before, runs := running[name]; {
 		case strings.HasSuffix(name, ".mode"):
 			return nil, false
+		case delta.Before == "" && d.File(name).Secret.IsSet() && delta.After == d.File(name).Path:
+			return nil, true // the file explains it
 		case delta.Secret, delta.Before != "" && delta.After != "":
 		case runs && before == wanted[name]:
 			return nil, true
@@ -80,6 +86,45 @@ func explainFlags(d *cluster.Daemons, own process.Daemon) func(plan.Input, plan.
 		edits[0].Secret = settings.Withheld(own.Secret[name], delta.Before, delta.After)
 		return edits, true
 	}
+}
+
+// credential is an entry of a file of credentials.
+type credential struct{ Principal, Secret string }
+
+// explainCredentials explains the masters' file by the credential blocks.
+func explainCredentials(c *cluster.Cluster, file linux.File) plan.Explainer {
+	secrets := func(text []byte) (byPrincipal map[string]string, ok bool) {
+		var all struct{ Credentials []credential }
+		ok, byPrincipal = len(text) == 0 || json.Unmarshal(text, &all) == nil, map[string]string{}
+		for _, one := range all.Credentials {
+			byPrincipal[one.Principal] = one.Secret
+		}
+		return byPrincipal, ok
+	}
+	return daemon.ExplainContent(func(in plan.Input, _ plan.Delta) (edits []plan.Edit, ok bool) {
+		have, read := secretsInForce(c).In(in.Facts)
+		before, valid := secrets(have.Content)
+		after, _ := secrets([]byte(file.Secret.Reveal()))
+		for _, name := range providers.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
+			switch {
+			case before[name] == after[name]:
+			case before[name] == "":
+				edits = append(edits, plan.Edit{Delta: plan.Delta{Field: "credential", After: name}, Public: true})
+			case after[name] == "":
+				edits = append(edits, plan.Edit{Delta: plan.Delta{Field: "credential", Before: name}, Public: true})
+			default:
+				edits = append(edits, plan.Edit{Delta: plan.Delta{Field: fmt.Sprintf("credential %q.secret", name)}})
+			}
+		}
+		return edits, read && valid && !have.Truncated && edits != nil
+	})
+}
+
+// explainCredential explains the file of an agent.
+func explainCredential(d *cluster.Daemons, file linux.File) plan.Explainer {
+	var own credential
+	_ = json.Unmarshal([]byte(file.Secret.Reveal()), &own) // clusterform wrote it
+	return daemon.ExplainCredential(d.Part+".credential", own.Principal)
 }
 
 // withItems returns flags, and each attribute and resource under the name of its file. These two flags are sorted.

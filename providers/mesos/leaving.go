@@ -123,7 +123,7 @@ func orphans() map[string]func(plan.Orphan) plan.Spec {
 	all := maps.Clone(process.Orphans)
 	// A master and an agent on one host may share their directories. Beside volumes/roles/ROLE/ID
 	// are the volumes that a restore has set aside.
-	data := linux.DataLayout{Own: ownEntries, Volumes: steps.Search{Dir: "volumes", Depth: 3}}
+	data := linux.DataLayout{Own: ownEntries, Volumes: steps.Search{Dir: "volumes", Depth: 3}, Owner: agent.VolumeOwner}
 	for _, part := range []string{"master.work_dir", "master.log_dir", "agent.work_dir", "agent.log_dir"} {
 		all["mesos."+part] = data.Remove
 	}

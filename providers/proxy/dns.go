@@ -36,7 +36,11 @@ type recordBlock struct {
 	Addresses providers.Attr[providers.StringList] `cf:"addresses" doc:"IP addresses; default: those of the proxy"`
 }
 
-const dnsPort = 53
+const (
+	dnsPort     = 53
+	usualDomain = "mesos"
+	usualTTL    = 5 * time.Second
+)
 
 // nameServer is an expanded dns block.
 type nameServer struct {
@@ -57,9 +61,9 @@ func (p *proxy) answer(in *providers.Instance, b *dnsBlock) diag.List {
 	if b == nil {
 		return nil
 	}
-	ttl := b.TTL.Or(providers.Duration{Duration: 5 * time.Second}).Duration
+	ttl := b.TTL.Or(providers.Duration{Duration: usualTTL}).Duration
 	s := &nameServer{at: b.Range, hostNames: map[string]string{}, DNS: table.DNS{Networks: b.Networks.V,
-		Domain: b.Domain.Or("mesos"), Framework: b.Framework.Or(feed.UsualFramework), TTL: table.Seconds(ttl.Seconds())}}
+		Domain: b.Domain.Or(usualDomain), Framework: b.Framework.Or(feed.UsualFramework), TTL: table.Seconds(ttl.Seconds())}}
 	p.dns, p.settings.DNS = s, &s.DNS
 	for _, h := range in.World.Hosts {
 		s.hostNames[h.Address] = max(h.Name, s.hostNames[h.Address])
@@ -174,6 +178,7 @@ func (p *proxy) nameResources(in *providers.Instance, hosts []string) (out []*pl
 		coming, final := in.Resource("coming_names", host, names{}), in.Resource("names", host, names{})
 		coming.Needs = append([]string{plan.Key(in.Addr+".follower", host)}, p.needs...)
 		final.Needs = []string{coming.Key(), p.namedApps(), plan.Key(in.Addr+".routes", host)}
+		coming.Words.Generated, final.Words.Explain = true, explainName
 		s.coming, s.tables = append(s.coming, coming), append(s.tables, final)
 	}
 	s.forwards = map[string][]*plan.Resource{}

@@ -50,7 +50,7 @@ func loginPart(r table.Route, n int) string {
 
 // explain returns what turns a delta of the table into edits of the apps among all resources. It compares each table
 // once, however many hosts have it and however many routes differ.
-func (s routes) explain(all []*plan.Resource) func(plan.Input, plan.Delta) ([]plan.Edit, bool) {
+func (s routes) explain(all []*plan.Resource) plan.Explainer {
 	byDigest := map[string]map[string][]plan.Edit{}
 	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 		have, _ := s.present().In(in.Facts)

@@ -140,7 +140,7 @@ func (s names) describe(c *plan.Change, f plan.Facts) {
 		if d.Before != d.After {
 			deltas = append(deltas, d)
 		}
-		if d.Before != d.After && d.Before != "" && d.After != "" {
+		if gone, _ := targetsOnlyIn(d); gone != "" && d.After != "" {
 			moved = append(moved, name)
 		}
 	}

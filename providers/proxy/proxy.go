@@ -331,14 +331,16 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	haproxy := h.Run("")
 
 	d.Reads(d.Add("program", onhost.File{Path: followerPath}).Key(), followerPath)
-	d.Settings("settings", linux.File{Path: settingsPath, Content: jsonOf(p.settings)})
-	d.Settings("platforms", linux.File{Path: platformsPath,
+	settings := d.Settings("settings", linux.File{Path: settingsPath, Content: jsonOf(p.settings)})
+	platforms := d.Settings("platforms", linux.File{Path: platformsPath,
 		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})
+	settings.Words.Explain = daemon.ExplainContent(p.explainSettings)
+	platforms.Words.Explain, platforms.Asks = daemon.ExplainContent(p.explainPlatforms), []plan.Query{p.presentPlatforms()}
 	if p.settings.HTTPSPort != 0 {
 		p.describeCertificates(d)
 	}
 	start := "ExecStart=" + followerPath + " follow" + when(p.dns != nil, "\nFileDescriptorStoreMax=16")
-	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, start))
+	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, start)).Words.Generated = true
 	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
 	d.Service.Role = besideHAProxy{p}
 	d.Run("follower", haproxy.Key())

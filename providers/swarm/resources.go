@@ -3,6 +3,7 @@ package swarm
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -28,6 +29,9 @@ func (s *Swarm) managersReady() string { return s.Name + ".managers.ready" }
 // describe adds the resources and groups of the swarm to an expansion.
 func (s *Swarm) describe(in *providers.Instance, x *providers.Expansion, e *docker.Engine, policy rolling.Policy) {
 	s.engines = e
+	if e.Ready == "" {
+		e.Within = "docker."
+	}
 	inAPI := func(name string, spec plan.Spec, needs string, barriers ...string) *plan.Resource {
 		r := in.Resource(name, s.Managers[0], spec)
 		r.Via, r.Needs, r.In = s.Managers[1:], []string{needs}, barriers
@@ -39,11 +43,14 @@ func (s *Swarm) describe(in *providers.Instance, x *providers.Expansion, e *dock
 	if s.rules.force {
 		x.Resources = append(x.Resources, inAPI("recovery", recovery{s}, daemon.Engine(s.Managers[0]), s.recovered()))
 	}
-	x.Resources = append(x.Resources, inAPI("settings", settings{s}, s.managersReady(), s.Ready))
-	for _, o := range s.objects {
-		x.Resources = append(x.Resources, inAPI(fmt.Sprintf("%s[%q]", o.kind, o.name), o, s.managersReady(), s.Ready))
+	add := func(r *plan.Resource, explain plan.Explainer) {
+		r.Words.Explain, x.Resources = explain, append(x.Resources, r)
 	}
-	x.Resources = append(x.Resources, inAPI("unused", unused{s}, s.Ready))
+	add(inAPI("settings", settings{s}, s.managersReady(), s.Ready), explainSettings)
+	for _, o := range s.objects {
+		add(inAPI(nestedBlock(o.kind, o.name), o, s.managersReady(), s.Ready), o.explain)
+	}
+	add(inAPI("unused", unused{s}, s.Ready), s.explainUnused)
 	x.Groups = s.groups(in, policy, inAPI("tasks", taskList{s}, s.managersReady()))
 	x.Orphan = s.orphan
 	x.Gone = func(host string, ref plan.MemberRef) []*plan.Resource {
@@ -70,6 +77,7 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 	}
 	ready = slices.Clip(ready) // several resources append to it
 	d, m := daemon.New(in, n.Name, prefix, group, ""), member{s, n}
+	d.Part = strings.TrimPrefix(group, s.Name+".")
 	if e.Ready != "" {
 		e.TakesDown(n.Name, group)
 	} else if !e.External {
@@ -97,10 +105,12 @@ func (s *Swarm) nodeResources(in *providers.Instance, e *docker.Engine, n Node) 
 		}
 	}
 	node := last.Key()
+	last.Words.Joins, last.Words.Explain = "join", explainNode
 	last.In, last.Triggers, triggers = ready, triggers, append(slices.Clone(triggers), last.Key())
 	if n.Manager {
 		last.Needs = append(last.Needs, s.forgotten())
 		last = d.Add("role", role{m}, last.Key())
+		last.Words.Joins = "promote"
 		last.In, triggers = ready, append(triggers, last.Key())
 	}
 	g := d.Add("gate", gate{m, node})

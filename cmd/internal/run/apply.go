@@ -271,7 +271,7 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 	}
 	s.view.Diagnostics(append(ds, s.lanes.builders.Warnings()...))
 	s.view.Applied(view.Applied{Destroy: p.Options.Destroy, Rollback: p.Options.Rollback,
-		Maintenance: p.Options.Maintenance, Failed: ds.HasErrors(), Stopped: res.Stopped})
+		Maintenance: p.Options.Maintenance, Failed: ds.HasErrors(), Stopped: res.Stopped, Later: p.Later()})
 	return ds, false
 }
 

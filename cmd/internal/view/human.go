@@ -62,6 +62,8 @@ func (h *Human) Applied(a Applied) {
 		head, st = "Stopped: ", yellow
 	case a.Failed:
 		head, st = "Not complete: ", red
+	case a.Later:
+		head = "Pass complete: "
 	}
 	if a.Failed && c.failed+c.skipped+c.added+c.changed+c.removed+c.forgotten == 0 {
 		h.Out.Println("\n" + h.Out.paint(bold+st, head) + "nothing was changed.")

@@ -36,6 +36,8 @@ type Applied struct {
 	Failed      bool
 	// Stopped says that the user asked to stop and the rest was not started.
 	Stopped bool
+	// Later says that further passes remain.
+	Later bool
 }
 
 func (a Applied) operation() string {

@@ -141,8 +141,8 @@ func (o *party) judge(d, now *app.Declaration, routers []app.Router) (name strin
 		o.add(f.Setting)
 		refused = refused || f.Fit == app.Impossible && !f.Guess && f.Feature != app.LocalData
 	}
-	if !refused && !ds.HasErrors() { // the platform would say the same in other words
-		name, ds = d.Try(&t.In)
+	if !ds.HasErrors() {
+		name, ds = d.Try(&t.In, refused)
 	}
 	for _, e := range ds {
 		if e.Severity == diag.Error {

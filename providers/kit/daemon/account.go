@@ -93,12 +93,9 @@ func (a *Account) File(r *plan.Resource, file linux.File, read func(text string)
 	x.query = steps.File{Path: file.Path, Digest: true, Content: readContent, Unless: plan.Hash([]byte(x.text))}
 	a.files = append(a.files, x)
 	r.Asks = append(r.Asks, x.query)
-	r.Words.Explain = func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
-		if d.Field != "content" {
-			return nil, in.Owned == nil // the mode and the owner of a file that becomes clusterform's
-		}
+	r.Words.Explain = ExplainContent(func(in plan.Input, _ plan.Delta) ([]plan.Edit, bool) {
 		return a.explain(x, in.Facts)
-	}
+	})
 	a.part(r, file.Path, x.found, func(in plan.Input) bool { return asFound(in) || existed(in) && !x.ours(in.Facts) })
 }
 

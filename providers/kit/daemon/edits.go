@@ -11,7 +11,8 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Attribute is what a block calls a setting of its daemon. Unit writes a value as the block does, and may be nil.
+// Attribute is what a block calls a setting of its daemon. Name is "" for a setting that follows from others. Unit
+// writes a value as the block does, and may be nil.
 type Attribute struct {
 	Name string
 	Unit func(value string) string
@@ -19,6 +20,9 @@ type Attribute struct {
 
 // Edit returns the edit that gives the attribute another value. "" stands for no value.
 func (a Attribute) Edit(before, after string) []plan.Edit {
+	if a.Name == "" {
+		return nil
+	}
 	if a.Unit != nil && before != "" {
 		before = a.Unit(before)
 	}
@@ -72,22 +76,26 @@ func (a *Account) explain(x accountedFile, f plan.Facts) (edits []plan.Edit, ok 
 	}
 	inUse = append(inUse, found...)
 	ok = true
-	edit := func(s setting.Setting, before, after string) {
+	edit := func(s setting.Setting, before, after string, closed bool) {
 		attribute, known := a.Attribute(s)
-		edits, ok = append(edits, attribute.Edit(before, after)...), ok && known
+		ok = ok && known
+		for _, one := range attribute.Edit(before, after) {
+			one.Closed = closed
+			edits = append(edits, one)
+		}
 	}
 	for _, s := range wanted.Without(inUse.Contains) {
 		before, had := inUse.Last(s.Name)
 		own, _ := declared.Last(s.Name)
 		differs, chosen := had && !before.AnyValue && !s.AnyValue, !had && !own.Implied
 		if x.ours(f) || differs || chosen {
-			edit(s, valueOf(before, had), valueOf(s, true))
-			edits[len(edits)-1].Closed = had && !found.Contains(before) // from the process, or from another file
+			elsewhere := had && !found.Contains(before) // from the process, or from another file
+			edit(s, valueOf(before, had), valueOf(s, true), elsewhere)
 		}
 	}
 	for _, s := range found {
 		if !wanted.Has(s.Name) && !declared.Has(s.Name) && (x.ours(f) || !a.Stock(s)) {
-			edit(s, valueOf(s, true), "")
+			edit(s, valueOf(s, true), "", false)
 		}
 	}
 	return edits, ok
@@ -111,8 +119,32 @@ func valueOf(s setting.Setting, set bool) string {
 	return cmp.Or(s.Value, "(set)")
 }
 
+// ExplainContent explains the content of a file. The mode and the owner of a file that becomes clusterform's are no
+// edits.
+func ExplainContent(content plan.Explainer) plan.Explainer {
+	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		if d.Field != "content" {
+			return nil, in.Owned == nil
+		}
+		return content(in, d)
+	}
+}
+
+// ExplainFile explains a file whose content is one attribute.
+func ExplainFile(attribute string) plan.Explainer {
+	return ExplainContent(plan.Attributes(map[string]string{"content": attribute}))
+}
+
+// ExplainCredential explains a file with the secret of the principal that an attribute names.
+func ExplainCredential(attribute, principal string) plan.Explainer {
+	return ExplainContent(func(in plan.Input, _ plan.Delta) ([]plan.Edit, bool) {
+		edit := plan.Edit{Delta: plan.Delta{Field: attribute, After: principal}, Public: in.Owned == nil}
+		return []plan.Edit{edit}, true
+	})
+}
+
 // explainVersion explains the change of a package by the version that the block declares, "" for none.
-func explainVersion(pkg linux.Package, declared string) func(plan.Input, plan.Delta) ([]plan.Edit, bool) {
+func explainVersion(pkg linux.Package, declared string) plan.Explainer {
 	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 		installed := linux.UpstreamVersion(pkg.Installed(in.Facts))
 		if d.Field != "version" || declared == "" || installed == declared {

@@ -65,7 +65,10 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
-		d.Settings(name, own[name], slices.Concat(makers[path.Dir(own[name].Path)], etc)...)
+		r := d.Settings(name, own[name], slices.Concat(makers[path.Dir(own[name].Path)], etc)...)
+		if name == secretPart {
+			r.Words.Explain = daemon.ExplainCredential("credential", f.principal)
+		}
 	}
 	if store := f.stores[host]; store != nil {
 		d.Reads(store.Resource, store.Path)

@@ -77,7 +77,7 @@ func (m member) resources(in *providers.Instance) []*plan.Resource {
 		group, after = m.planesGroup(), m.forgotten()
 	}
 	d := daemon.New(in, m.Host, prefix, group, "kubelet")
-	d.Needs = []string{plan.Departed("", m.Host)}
+	d.Needs, d.Part = []string{plan.Departed("", m.Host)}, strings.TrimPrefix(group, m.Name+".")
 	var tools, triggers []string
 	for _, name := range m.packages() {
 		tools = append(tools, d.Package(fmt.Sprintf("package[%q]", name), nil, tool(name)).Key())
@@ -89,7 +89,7 @@ func (m member) resources(in *providers.Instance) []*plan.Resource {
 	}
 	kubeadm, kubectl := m.program(d, "kubeadm"), m.program(d, "kubectl")
 	upgraded := d.Add("settings", upgrade{m}, slices.Concat(triggers, []string{kubeadm.Key(), kubectl.Key(), after})...)
-	upgraded.Preinstall = true
+	upgraded.Preinstall, upgraded.Words.Verb, upgraded.Words.Explain = true, "run kubeadm", explainSettings
 	d.Needs = append(d.Needs, upgraded.Key())
 	d.Reads(upgraded.Key(), "/var/lib/kubelet/config.yaml")
 	parts := []string{m.routed(), network.Key(), after, d.RestartOn(m.program(d, "kubelet")).Key()}
@@ -107,6 +107,7 @@ func (m member) resources(in *providers.Instance) []*plan.Resource {
 	}
 	service := d.Run("service", joined.Key())
 	last := d.Add("labels", attributes{m}, service.Key())
+	last.Words.Explain = explainLabels
 	g := d.Add("gate", gate{m})
 	g.Gate, g.Return, g.Triggers = true, true, append(triggers, upgraded.Key(), joined.Key(), service.Key(), last.Key())
 	for _, r := range d.Resources() {
@@ -134,26 +135,30 @@ func tool(name string) linux.Package {
 func unitPath(service string) string { return "/etc/systemd/system/" + service + ".service" }
 
 // program adds kubeadm, kubectl or the kubelet. Replacing it disturbs no process.
-func (m member) program(d *daemon.Daemon, name string) *plan.Resource {
+func (m member) program(d *daemon.Daemon, name string) (r *plan.Resource) {
 	if m.programs == nil {
 		p := m.source.Package(name, m.version.String())
 		p.Hold, p.Risk = linux.On(), tool(name).Risk
-		return d.Package(name, m.source, p)
+		r = d.Package(name, m.source, p)
+	} else {
+		r = d.Add(name, linux.File{Path: "/usr/local/bin/" + name, Source: m.programs[name], Mode: 0o755}, d.Needs...)
 	}
-	r := d.Add(name, linux.File{Path: "/usr/local/bin/" + name, Source: m.programs[name], Mode: 0o755}, d.Needs...)
-	r.Preinstall = true
+	r.Preinstall, r.Words.Generated, r.Words.Verb = true, true, "install the programs"
 	return r
 }
 
 func (m member) describeRuntime(d *daemon.Daemon) *plan.Resource {
 	b := m.containerd
-	d.Install(m.runtime, m.runtime.Package(b.Package.Or("containerd"), b.Version.Or(m.version.release().containerd)))
-	d.Settings("config", linux.File{Path: "/etc/containerd/config.toml", Content: m.containerdConfig(), Parents: true})
+	pkg := m.runtime.Package(b.Package.Or("containerd"), b.Version.Or(m.version.release().containerd))
+	d.Install(m.runtime, pkg).Words.Explain = plan.Attributes(map[string]string{"version": "containerd.version"})
+	config := linux.File{Path: "/etc/containerd/config.toml", Content: m.containerdConfig(), Parents: true}
+	d.Settings("config", config).Words.Explain = daemon.ExplainContent(explainContainerd)
 	var hosts []string
 	for _, registry := range b.Insecure.V { // it reads these at each pull
 		file := linux.File{Path: registriesDir + "/" + registry + "/hosts.toml", Parents: true,
 			Content: fmt.Appendf(nil, "server = %q\n\n[host.%[1]q]\n", "http://"+registry)}
-		hosts = append(hosts, d.Add(fmt.Sprintf("registry[%q]", registry), file, d.Needs...).Key())
+		r := d.Add(fmt.Sprintf("registry[%q]", registry), file, d.Needs...)
+		r.Words.Explain, hosts = explainRegistry(registry), append(hosts, r.Key())
 	}
 	d.Service.Settle = time.Second
 	d.Service.Check = daemon.Check{What: "its plugin for Kubernetes runs",
@@ -161,7 +166,9 @@ func (m member) describeRuntime(d *daemon.Daemon) *plan.Resource {
 	d.Service.WithoutSystemd = func(s steps.SystemFact) string {
 		return "A node of Kubernetes needs systemd, and this host runs " + s.Init + ". Use another host."
 	}
-	return d.Run("", hosts...)
+	service := d.Run("", hosts...)
+	service.Words.Verb = "restart containerd"
+	return service
 }
 
 // describePlugins adds the network plugins of a node, and returns their keys.
@@ -188,7 +195,7 @@ func (m member) describeBalancer(d *daemon.Daemon) *plan.Resource {
 	lines := providers.Map(slices.Concat(planes[own:], planes[:own]), Node.APIAddress)
 	list := d.Add("servers", linux.File{Path: serversPath, Content: []byte(strings.Join(lines, "\n") + "\n"),
 		Parents: true})
-	list.Group, list.In = "", []string{m.routed()}
+	list.Group, list.In, list.Words.Generated = "", []string{m.routed()}, true
 	d.Reads(d.Add("program", onhost.File{Path: balancerPath}).Key(), balancerPath)
 	d.Unit(linux.File{Path: unitPath(d.Service.Name), Content: balancerUnit})
 	d.Service.Settle, d.Service.Check = 200*time.Millisecond, daemon.Check{Address: balancerAddress}
@@ -201,6 +208,7 @@ func (c *Cluster) Network(d *daemon.Daemon, needs ...string) *plan.Resource {
 	d.Needs = nil
 	d.Service.Name, d.Service.Settle = "clusterform-pods", 200*time.Millisecond
 	script := d.Settings("script", linux.File{Path: networkPath, Content: c.networkScript(d.Host), Parents: true})
+	script.Words.Generated = true
 	d.Service.ReloadOn, d.Service.ReloadWatch, d.Service.Watch = []string{script.Key()}, d.Service.Watch, nil
 	unit := d.Unit(linux.File{Path: unitPath(d.Service.Name), Content: networkUnit})
 	if c.Bridged {
@@ -208,6 +216,7 @@ func (c *Cluster) Network(d *daemon.Daemon, needs ...string) *plan.Resource {
 		d.Service.Role = neighbour{steps.Output{Script: withPath + "ip -o route get " + c.Nodes[0].Address}, isNode}
 	}
 	r := d.Run("", needs...)
+	r.Words.Verb = "set the routes to pods"
 	for _, part := range []*plan.Resource{script, unit, r} {
 		part.In = append(part.In, c.routed())
 	}

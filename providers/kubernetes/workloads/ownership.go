@@ -201,6 +201,7 @@ func (w workload) pruning(v view) (c plan.Consequences, transitions kubernetes.T
 	for _, o := range w.unwanted(v) {
 		const foreign = "somebody else has made it, or manages it"
 		e := partIsDeleted.On(o.Title(), "", "")
+		e.OnlyTransient = true
 		switch {
 		case stays(o):
 			c.Effects = append(c.Effects, foreignPartStays.On(o.Title(), foreign, ""))

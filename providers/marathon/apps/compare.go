@@ -387,6 +387,7 @@ func (a App) differs(s shown, in plan.Input) []plan.Delta {
 	out := differences(have, want, "")
 	for i := range out {
 		d := &out[i]
+		d.Inherited = d.Field == "role" && a.def["role"] == nil // Marathon accepts no other role than its own
 		name, isEnv := variableAt(d.Field)
 		if !isEnv {
 			continue

@@ -25,6 +25,16 @@ func volumesIn(root string) steps.Search {
 	return steps.Search{Dir: path.Join(root, "volumes/roles"), Depth: 2}
 }
 
+// VolumeOwner returns the app of the persistent volume in a directory, "" if its id doesn't name one. Marathon's ids are
+// APP#PATH#UUID, with underscores for the slashes of the app (its LocalVolumeId).
+func VolumeOwner(dir string) string {
+	parts := strings.Split(path.Base(dir), "#")
+	if len(parts) != 3 {
+		return ""
+	}
+	return "/" + strings.ReplaceAll(parts[0], "_", "/")
+}
+
 // findData makes the change of an agent name the data that its tasks lose. flags are those that it gets.
 func (a State) findData(c *plan.Change, flags map[string]string, now process.Running, in plan.Input) {
 	if c.Risk.Tasks > 0 {
@@ -69,7 +79,9 @@ func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.E
 			effects = append(effects, e.Assumed("no answer from "+lane))
 		}
 		for _, dir := range search.Holders(f) {
-			effects = append(effects, volumeStranded.On(dir, "a persistent volume with data; "+s.why, remedy))
+			e := volumeStranded.On(dir, "a persistent volume with data; "+s.why, remedy)
+			e.Owner = VolumeOwner(dir)
+			effects = append(effects, e)
 		}
 	}
 	return effects

@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -171,9 +172,18 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 			sensitive := once || !public && want[path] != nil
 			d = app.HideVariable(d, app.Secrecy{Sensitive: sensitive, Foreign: in.Owned == nil || !public})
 		}
+		d.Inherited = onlyRotated(have[path], want[path])
 		out = append(out, d)
 	}
 	return out
+}
+
+// valueOfFile matches what identifies the present value of a secret or a config in a reference to it.
+var valueOfFile = regexp.MustCompile(`("(?:Secret|Config)Name":"[^"]*)-\d+"|"(?:Secret|Config)ID":"[^"]*"`)
+
+// onlyRotated reports whether two lists have the same secrets or configs, apart from their values.
+func onlyRotated(have, want any) bool {
+	return valueOfFile.ReplaceAllString(encoded(have), "$1") == valueOfFile.ReplaceAllString(encoded(want), "$1")
 }
 
 // showsCredential reports whether a delta has an option of a driver that looks like a secret, such as the password of
