@@ -73,27 +73,27 @@ var handMadeAgent = handMade{
 	},
 }
 
-func (t *trial) setUp(host string, m handMade) {
-	at := t.w.site().addresses
+func (m handMade) setUp(w world, host string) {
+	at := w.site().addresses
 	fill := strings.NewReplacer("SELF", at[host], "ZK_URL", "zk://"+at["m1"]+":2181")
 	files := map[string]string{}
 	for path, text := range m.files {
 		files[path] = fill.Replace(text)
 	}
-	t.w.install(host, m.packages)
-	t.w.write(host, files)
-	t.w.systemctl(host, "disable", m.unwanted)
+	w.install(host, m.packages)
+	w.write(host, files)
+	w.systemctl(host, "disable", m.unwanted)
 	for _, service := range m.services {
-		t.w.systemctl(host, "restart", service)
+		w.systemctl(host, "restart", service)
 	}
 }
 
 // adopt makes a cluster by hand, and lets clusterform write its configuration and take ownership.
 // Neither may change anything.
 func (t *trial) adopt() {
-	t.setUp("m1", handMadeMaster)
+	handMadeMaster.setUp(t.w, "m1")
 	for _, h := range t.declared.agents {
-		t.setUp(h, handMadeAgent)
+		handMadeAgent.setUp(t.w, h)
 	}
 	t.onlyMain = true
 	t.look()

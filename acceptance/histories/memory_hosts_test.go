@@ -96,7 +96,8 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 		case steps.Process:
 			if p, runs := m.processes[q.Service]; runs {
 				pid, _ := strconv.Atoi(p.pid) // our own
-				return steps.ProcessFact{PID: pid, Args: append([]string{"/usr/sbin/" + q.Service}, p.args...)}
+				return steps.ProcessFact{PID: pid, Args: append([]string{"/usr/sbin/" + q.Service}, p.args...),
+					Mesos: p.flagVariables()}
 			}
 		}
 		return nil
@@ -207,7 +208,8 @@ func (m *machine) variables(paths ...string) map[string]string {
 // arguments returns the command line that the start wrapper of the packages makes.
 func (m *machine) arguments(service string) (args []string) {
 	set := m.variables("/etc/default/mesos", "/etc/default/"+service)
-	for _, name := range []string{"zk", "port", "cluster", "master", "isolation", "ip", "logs"} {
+	read := map[string]string{"mesos-master": "zk port cluster ip logs", "mesos-slave": "master isolation ip logs"}
+	for name := range strings.FieldsSeq(read[service]) {
 		if value := set[strings.ToUpper(name)]; value != "" {
 			args = append(args, "--"+strings.Replace(name, "logs", "log_dir", 1)+"="+value)
 		}
@@ -415,4 +417,15 @@ func (m *machine) showStart(script string) (f steps.OutputFact) {
 		}
 	}
 	return f
+}
+
+// flagVariables returns the variables of a daemon of Mesos that set flags.
+func (p process) flagVariables() map[string]string {
+	all := map[string]string{}
+	for _, variable := range p.environ {
+		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "MESOS_") {
+			all[name] = value
+		}
+	}
+	return all
 }

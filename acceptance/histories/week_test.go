@@ -7,10 +7,12 @@ import (
 	"encoding/pem"
 	"flag"
 	"fmt"
+	"maps"
 	"math/big"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -312,6 +314,36 @@ func TestUnusualSettings(t *testing.T) {
 		if out := w.output(authentication(w.start), "apply", "-auto-approve"); strings.Count(out, "Apply complete") != 1 {
 			t.Errorf("an apply of two passes says:\n%s", out)
 		}
+	})
+}
+
+// TestUnusualFirstChange adopts agents that have their flags in variables, as roles of Ansible write them.
+func TestUnusualFirstChange(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const shared, own = "/etc/default/mesos", "/etc/default/mesos-slave"
+		w, agent := week{memory: newMemory(t, hosts, nil)}, handMadeAgent
+		agent.files = map[string]string{own: "MASTER=`cat /etc/mesos/zk`"}
+		for _, path := range slices.Sorted(maps.Keys(handMadeAgent.files)) {
+			switch flag, isFlag := strings.CutPrefix(path, "/etc/mesos-slave/"); {
+			case isFlag && flag != "work_dir" && flag != "attributes/rack":
+				agent.files[own] += fmt.Sprintf("\nexport MESOS_%s=%q", strings.ToUpper(flag), handMadeAgent.files[path])
+			case path != own:
+				agent.files[path] = handMadeAgent.files[path]
+			}
+		}
+		agent.files[shared] += "\nZK=ZK_URL/mesos\nCLUSTER=prod\nexport MESOS_OPTION_PREFIX=MESOS_"
+		handMadeMaster.setUp(w, "m1")
+		agent.setUp(w, "a1")
+		agent.setUp(w, "a2")
+		w.output("", "adopt", "-from="+w.at.inventory, "-limit=m1,a1,a2")
+		w.output("", "apply", "-auto-approve")
+		adopted, err := os.ReadFile(filepath.Join(w.at.configurations, "test", "main.cf.hcl"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := w.output(in(`agents "default"`, `"r0"`, `"r1"`)(string(adopted)), "plan")
+		conformance.Golden(t, "testdata/week/adopted.txt", []byte(text), *rewrite)
 	})
 }
 

@@ -378,7 +378,7 @@ func (e *editor) follow(x *shownItem) {
 	switch cause := e.cause(x); {
 	case x.Removal && leaves >= 0 && e.departs(x):
 		e.join(b.lines[leaves], x)
-		if !x.gone {
+		if f, _ := x.Spec.(forget); !x.gone && f.why != blockRemoved {
 			b.note(strings.TrimPrefix(x.Path()+": "+strings.Join(x.Change.Why, "; "), ": "), x.share)
 		}
 	case x.Removal && e.departs(x):

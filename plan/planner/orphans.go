@@ -170,8 +170,11 @@ func (p *Plan) removal(c plan.Orphan) plan.Spec {
 			return s
 		}
 	}
-	return forget{c.Claim, "its block was removed"}
+	return forget{c.Claim, blockRemoved}
 }
+
+// blockRemoved is why a claim is forgotten that has no object of its own.
+const blockRemoved = "its block was removed"
 
 var dataForgotten = plan.Rule{Kind: plan.LeavesBehind,
 	When: "A daemon's data leaves the ledger and stays on the host, for example when the daemon gets another directory."}

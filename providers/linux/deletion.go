@@ -185,7 +185,7 @@ type DataLayout struct {
 	Own []string
 	// Volumes finds the data of the daemon's clients. Its Dir is relative, and "" for none.
 	Volumes steps.Search
-	// Owner returns the plan.Effect.Owner of such a volume. It is set with Volumes.
+	// Owner returns the plan.Effect.Owner of such a volume. May be nil.
 	Owner func(dir string) string
 }
 
@@ -219,7 +219,9 @@ func (l DataLayout) Remove(c plan.Orphan) plan.Spec {
 		}
 		for _, v := range volumes.Holders(f) {
 			e := volumeDestroyed.On(v, "a volume with data", "")
-			e.Owner = l.Owner(v)
+			if l.Owner != nil {
+				e.Owner = l.Owner(v)
+			}
 			out.Effects = append(out.Effects, e)
 		}
 		return out

@@ -10,7 +10,7 @@ import (
 
 // terms name the attributes behind the fields of a pod, as short writes them.
 var terms = []app.Term{
-	app.Means(`args`, "command", app.CommandLine("/bin/sh", "-c")),
+	app.Means(`args|command`, "command", app.CommandLine("/bin/sh", "-c")),
 	app.Means(`metadata\.annotations\.(.*)`, "labels.$1", nil).IfWritten(),
 	app.Means(`ports(\[[^\]]*\])\.(host|container)Port`, "port$1.$2", nil),
 	app.Means(`resources\.(requests|limits)\.memory`, "memory", inUnits),

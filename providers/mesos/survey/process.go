@@ -221,7 +221,7 @@ func (d *liveDaemon) makeDeclarable(v *version.Version) {
 		d.flags[name] = settings.CleanDir(name, d.flags[name])
 		if _, found := release.Flags().Lookup(d.of, name, v); !found.Accepted() {
 			d.take(name)
-			d.note(fmt.Sprintf("has the flag %s, which Mesos %s doesn't know, so it isn't declared. "+
+			d.note(fmt.Sprintf("has the flag %s, which %s doesn't know, so it isn't declared. "+
 				"A restart that drops it needs -allow=drops", name, release.Name(v)))
 		}
 	}
