@@ -61,10 +61,7 @@ const (
 func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
 		successors: map[string]*line{}, formerPaths: map[string]string{}, guessed: guesses{}}
-	running := map[plan.Addr]bool{}
-	for _, s := range v.shares {
-		running[s.block()] = running[s.block()] || s.declared && !s.isNew()
-	}
+	running := v.running()
 	for _, x := range v.changes {
 		if x.Change.IsChange() {
 			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
@@ -96,6 +93,20 @@ func (v *overview) edits() (out []planfile.Block) {
 		}
 	}
 	return foldInstances(out)
+}
+
+// running returns the blocks of which something is set up. The daemons of a block decide that before its objects in
+// their API, which may have defaults to change as soon as it answers.
+func (v *overview) running() map[plan.Addr]bool {
+	running, hasDaemons := map[plan.Addr]bool{}, map[plan.Addr]bool{}
+	for host := range v.members {
+		hasDaemons[host.block()] = true
+	}
+	for _, s := range v.shares {
+		isDefault := s.object != "" && !s.recorded && hasDaemons[s.block()]
+		running[s.block()] = running[s.block()] || s.declared && !s.isNew() && !isDefault
+	}
+	return running
 }
 
 func (e *editor) block(addr, instance plan.Addr) *block {

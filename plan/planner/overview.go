@@ -35,8 +35,8 @@ type share struct {
 	shareKey
 	part     string // see plan.Words
 	declared bool
-	// existed says that something of it is in the ledger, or is changed rather than made.
-	existed bool
+	// recorded says that something of it is in the ledger; existed, that something was there before the plan.
+	recorded, existed bool
 	// These are about the processes of a member.
 	hasProcess, startsProcess, changesProcess bool
 	// joins says that the plan creates its resource with plan.Words.Joins.
@@ -193,6 +193,7 @@ func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
 func (s *share) count(it *Item, goesBack bool) {
 	made := it.Change.Action == plan.Create && !it.Drift && !goesBack
 	s.existed = s.existed || !made && !it.New || it.Change.IsChange() && !made
+	s.recorded = s.recorded || !it.New
 	s.joins = s.joins || made && it.Words.Joins != ""
 	if it.IsProcess() && s.group != "" {
 		s.hasProcess = true

@@ -28,6 +28,7 @@ func TestOrdinaryEdits(tt *testing.T) {
 		plans = fmt.Appendf(plans, "-- %s --\n%s", name, conformance.RenderOverview(p))
 	}
 	show("first plan")
+	show("first plan with autolock", "labels =", autolock+"\nlabels =")
 	t.apply("docker \"main\" {\non = " + refs("m1 m2 m3 w1 w2") + "\n}")
 	show("first plan beside running engines")
 	t.apply(start)
