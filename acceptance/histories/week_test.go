@@ -311,7 +311,8 @@ func TestUnusualSettings(t *testing.T) {
 		plan("an app and its name", add(strings.ReplaceAll(blockOf(w.start, `app "blog"`), "blog", "docs")))
 		conformance.Golden(t, "testdata/week/settings.txtar", txtar.Format(&plans), *rewrite)
 
-		if out := w.output(authentication(w.start), "apply", "-auto-approve"); strings.Count(out, "Apply complete") != 1 {
+		out := w.output(authentication(w.start), "apply", "-auto-approve")
+		if strings.Count(out, "Apply complete") != 1 {
 			t.Errorf("an apply of two passes says:\n%s", out)
 		}
 	})

@@ -452,7 +452,8 @@ func (e *editor) finish(b *block) planfile.Block {
 		if b.whole && l.members && l.action == plan.Create && l.Field != "" && first >= 0 {
 			head := &b.Lines[first]
 			head.After = strings.TrimPrefix(head.After+"; "+l.Field+" "+diag.Listed(done.Hosts, listedHosts), "; ")
-			head.Hosts, head.Items = nil, slices.Compact(slices.Sorted(slices.Values(slices.Concat(head.Items, l.items))))
+			head.Hosts = nil
+			head.Items = slices.Compact(slices.Sorted(slices.Values(slices.Concat(head.Items, l.items))))
 			continue
 		}
 		b.Lines = append(b.Lines, done)

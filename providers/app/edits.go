@@ -46,7 +46,7 @@ func (t Term) IfWritten() Term {
 // Seconds is the Unit of a duration that a platform has in seconds.
 func Seconds(number string) string { return number + "s" }
 
-// CommandLine returns the Unit of a command that a platform has as a list in JSON. shell is what precedes a command line.
+// CommandLine returns the Unit of a command that a platform has as a list in JSON. shell precedes a command line.
 func CommandLine(shell ...string) func(string) string {
 	return func(list string) string {
 		var words []string

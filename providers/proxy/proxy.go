@@ -335,7 +335,8 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	platforms := d.Settings("platforms", linux.File{Path: platformsPath,
 		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})
 	settings.Words.Explain = daemon.ExplainContent(p.explainSettings)
-	platforms.Words.Explain, platforms.Asks = daemon.ExplainContent(p.explainPlatforms), []plan.Query{p.presentPlatforms()}
+	platforms.Words.Explain = daemon.ExplainContent(p.explainPlatforms)
+	platforms.Asks = append(platforms.Asks, p.presentPlatforms())
 	if p.settings.HTTPSPort != 0 {
 		p.describeCertificates(d)
 	}

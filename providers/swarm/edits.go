@@ -12,8 +12,8 @@ import (
 var explainSettings = plan.Attributes(map[string]string{"autolock": "autolock"})
 
 func explainNode(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
-	if d.Field == "availability" && (d.Before == drained || d.After == drained) {
-		return plan.Edited("drained", strconv.FormatBool(d.Before == drained), strconv.FormatBool(d.After == drained)), true
+	if before, after := d.Before == drained, d.After == drained; d.Field == "availability" && before != after {
+		return plan.Edited("drained", strconv.FormatBool(before), strconv.FormatBool(after)), true
 	}
 	return []plan.Edit{{Delta: d}}, strings.HasPrefix(d.Field, "labels.")
 }
@@ -41,5 +41,6 @@ func (s *Swarm) explainUnused(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 	if slices.Contains(s.Declared(kind), name) {
 		return nil, true
 	}
-	return []plan.Edit{{Delta: plan.Delta{Field: nestedBlock(kind, name), Before: d.Before}, Of: plan.Addr(s.Name)}}, true
+	d.Field = nestedBlock(kind, name)
+	return []plan.Edit{{Delta: d, Of: plan.Addr(s.Name)}}, true
 }

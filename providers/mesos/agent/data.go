@@ -25,8 +25,8 @@ func volumesIn(root string) steps.Search {
 	return steps.Search{Dir: path.Join(root, "volumes/roles"), Depth: 2}
 }
 
-// VolumeOwner returns the app of the persistent volume in a directory, "" if its id doesn't name one. Marathon's ids are
-// APP#PATH#UUID, with underscores for the slashes of the app (its LocalVolumeId).
+// VolumeOwner returns the app of the persistent volume in a directory, "" if its id doesn't name one. Marathon's ids
+// are APP#PATH#UUID, with underscores for the slashes of the app (its LocalVolumeId).
 func VolumeOwner(dir string) string {
 	parts := strings.Split(path.Base(dir), "#")
 	if len(parts) != 3 {

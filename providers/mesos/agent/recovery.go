@@ -87,7 +87,8 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 			c.Notes = append(c.Notes, "tasks of the containerizer docker may end when the agent stops (MESOS-10066); drain = \"always\" in the rollout block moves them first")
 		}
 		if stays != "" {
-			c.Notes = append(c.Notes, "tasks keep running while the agent restarts, which is gentler than a drain: "+stays)
+			c.Notes = append(c.Notes,
+				"tasks keep running while the agent restarts, which is gentler than a drain: "+stays)
 		}
 		window := a.Window.Announce(known.Machine, f)
 		if len(window) > 0 && a.Window.Apps != nil && a.Window.Apps.HasUndeclared(in.Lanes, id) {
