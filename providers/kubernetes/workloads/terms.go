@@ -28,7 +28,6 @@ var terms = []app.Term{
 	app.Means(`schedule`, "schedule.cron", nil),
 	app.Means(`timeZone`, "schedule.timezone", nil),
 	app.Means(`suspend`, "schedule.enabled", is("false")),
-	app.Means(`concurrencyPolicy`, "schedule.concurrent", is("Allow")),
 	app.Means(`startingDeadlineSeconds`, "schedule.starting_deadline", app.Seconds),
 }
 
