@@ -19,6 +19,7 @@ func TestStoredDataOfReleases(t *testing.T) {
 	t.Run("fbaaa79", func(t *testing.T) { readsWhole(t, "fbaaa79", 6, 10, 16) })
 	t.Run("e5a773d5", func(t *testing.T) { readsWhole(t, "e5a773d5", 3, 10, 24) })
 	t.Run("a40d71ae", func(t *testing.T) { readsWhole(t, "a40d71ae", 3, 18, 25) })
+	t.Run("c452f354", func(t *testing.T) { readsWhole(t, "c452f354", 3, 18, 49) })
 }
 
 // readsWhole checks the data of a release. Its ledgers list so many members, and own so many things.

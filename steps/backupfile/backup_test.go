@@ -178,6 +178,18 @@ func TestMemoryDoesNotGrowWithTheContent(t *testing.T) {
 	runtime.KeepAlive(content)
 }
 
+// The last build of 0.1.0 made this one, of a real ZooKeeper. Never write it again.
+func TestBackupOfLastRelease(t *testing.T) {
+	passphrase := strings.TrimSpace(string(check(os.ReadFile("testdata/passphrase"))))
+	keys := []age.Identity{check(age.NewScryptIdentity(passphrase))}
+	f := check(Open("testdata/c452f354.backup", keys, func(Entry) error { return nil }))
+	defer f.Close()
+	data := f.Of(Data)
+	if len(data) != 2 || len(f.Entries) != 5 || data[1].Report.Damage != nil || len(data[1].Report.IDs) == 0 {
+		t.Errorf("the entries are %+v", f.Entries)
+	}
+}
+
 // The release before backups were checked as data made this one, of a real ZooKeeper. Never write it again.
 func TestReleasedBackupIsCheckedAsData(t *testing.T) {
 	passphrase := strings.TrimSpace(string(check(os.ReadFile("testdata/passphrase"))))
