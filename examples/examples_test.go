@@ -127,7 +127,7 @@ func TestExamples(t *testing.T) {
 				hosts[n] = h
 			}
 			cache := t.TempDir()
-			builders := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}, {Name: "builder.local"}}, buildkit.Options{Env: func(k string) string { return map[string]string{"XDG_CACHE_HOME": cache, "HOME": cache}[k] }})
+			builders := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}, {Name: "builder.agent"}}, buildkit.Options{Env: func(k string) string { return map[string]string{"XDG_CACHE_HOME": cache, "HOME": cache}[k] }})
 			defer builders.Close()
 			clusters := kube.New(res.Desired, res.Secrets, forClusters{hosts})
 			p, ds := planner.Make(context.Background(), res.Desired, lanes{hosts, builders, clusters}, plan.Options{})

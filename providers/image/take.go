@@ -13,7 +13,7 @@ type takeBlock struct {
 	Programs providers.Attr[providers.StringList] `cf:"programs" doc:"names in the PATH of that stage, or absolute paths"`
 	Paths    providers.Attr[providers.StringList] `cf:"paths" doc:"absolute paths or patterns of files and directories; they keep their place"`
 	Packages providers.Attr[providers.StringList] `cf:"packages" doc:"installed packages of dpkg or apk, or of conda as conda/NAME, without documentation and translations"`
-	With     providers.Attr[providers.StringList] `cf:"with" doc:"extras: config, certificates, timezones, user, tmp, locale, charsets"`
+	With     providers.Attr[providers.StringList] `cf:"with" doc:"extras: config, certificates, timezones, user, tmp, locale, charsets, bytecode"`
 	Exclude  providers.Attr[providers.StringList] `cf:"exclude" doc:"absolute paths or patterns to leave out, with the libraries that only they need"`
 }
 

@@ -88,23 +88,12 @@ func explainFlags(d *cluster.Daemons, own process.Daemon) plan.Explainer {
 	}
 }
 
-// credential is an entry of a file of credentials.
-type credential struct{ Principal, Secret string }
-
 // explainCredentials explains the masters' file by the credential blocks.
 func explainCredentials(c *cluster.Cluster, file linux.File) plan.Explainer {
-	secrets := func(text []byte) (byPrincipal map[string]string, ok bool) {
-		var all struct{ Credentials []credential }
-		ok, byPrincipal = len(text) == 0 || json.Unmarshal(text, &all) == nil, map[string]string{}
-		for _, one := range all.Credentials {
-			byPrincipal[one.Principal] = one.Secret
-		}
-		return byPrincipal, ok
-	}
 	return daemon.ExplainContent(func(in plan.Input, _ plan.Delta) (edits []plan.Edit, ok bool) {
 		have, read := secretsInForce(c).In(in.Facts)
-		before, valid := secrets(have.Content)
-		after, _ := secrets([]byte(file.Secret.Reveal()))
+		before, valid := cluster.SecretsIn(have.Content)
+		after, _ := cluster.SecretsIn([]byte(file.Secret.Reveal()))
 		for _, name := range providers.SortedSet(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
 			switch {
 			case before[name] == after[name]:
@@ -122,7 +111,7 @@ func explainCredentials(c *cluster.Cluster, file linux.File) plan.Explainer {
 
 // explainCredential explains the file of an agent.
 func explainCredential(d *cluster.Daemons, file linux.File) plan.Explainer {
-	var own credential
+	var own struct{ Principal string }
 	_ = json.Unmarshal([]byte(file.Secret.Reveal()), &own) // clusterform wrote it
 	return daemon.ExplainCredential(d.Part+".credential", own.Principal)
 }

@@ -3,6 +3,8 @@ package cluster
 import (
 	"encoding/base64"
 	"encoding/json"
+	"maps"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -65,18 +67,27 @@ func (c *Cluster) credentialsText(of []credentialBlock) string {
 	return operator.Indented(map[string]any{"credentials": providers.Map(of, c.credentialText)})
 }
 
+// SecretsIn returns the secrets of a credentials file by their principals. A file without a text has none.
+func SecretsIn(file []byte) (secrets map[string]string, valid bool) {
+	var all struct{ Credentials []credentialJSON }
+	if len(file) > 0 && json.Unmarshal(file, &all) != nil {
+		return nil, false
+	}
+	secrets = map[string]string{}
+	for _, one := range all.Credentials {
+		secrets[one.Principal] = one.Secret
+	}
+	return secrets, true
+}
+
 // ChangedPrincipals returns the principals in a credentials file whose secret differs from the
 // declared one.
-func (c *Cluster) ChangedPrincipals(file []byte) []string {
-	var had struct{ Credentials []credentialJSON }
-	if json.Unmarshal(file, &had) != nil {
-		return nil
-	}
-	var out []string
-	for _, old := range had.Credentials {
-		if b := c.access.credential(old.Principal); b == nil || c.credentialText(*b) != old {
-			out = append(out, old.Principal)
+func (c *Cluster) ChangedPrincipals(file []byte) (changed []string) {
+	had, _ := SecretsIn(file)
+	for _, principal := range slices.Sorted(maps.Keys(had)) {
+		if b := c.access.credential(principal); b == nil || c.credentialText(*b).Secret != had[principal] {
+			changed = append(changed, principal)
 		}
 	}
-	return out
+	return changed
 }
