@@ -148,6 +148,35 @@ func (dockerVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	})
 }
 
+var dockerDirEmptied = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
+	When:   "Debian's package of Docker is purged, which empties `/var/lib/docker` even if the directory stays.",
+	Unless: "None if it has only Docker's own entries."}
+
+// dockerEntries are those that the engine makes in dockerDir, from version 1.10 to 28.
+var dockerEntries = []string{"aufs", "btrfs", "builder", "buildkit", "containerd", "containers", "devicemapper",
+	"engine-id", "fuse-overlayfs", "image", "lost+found", "network", "nuke-graph-directory.sh", "overlay", "overlay2",
+	"plugins", "rootfs", "runtimes", "swarm", "tmp", "trust", "vfs", "volumes", "zfs"}
+
+// purgedDockerDir returns what a purge takes out of a dockerDir that stays.
+func purgedDockerDir(q *plan.Inquiry, lane string) []plan.Effect {
+	list := steps.Listing{Path: dockerDir}
+	f, _ := q.Facts(lane, list)
+	have, _ := list.In(f) // dockerVolumes asks for consent if the directory can't be read
+	effects := dockerVolumes{}.Effects(q, lane)
+	if len(have.Entries) == 0 {
+		return effects
+	}
+	names := providers.Map(have.Entries, func(e steps.Entry) string { return e.Name })
+	foreign := providers.Filter(names, func(name string) bool { return !slices.Contains(dockerEntries, name) })
+	e := dockerDirEmptied.On("the contents of "+dockerDir, "purging "+dockerPackage+" empties it, with all images",
+		"Move your own files away first.")
+	if len(foreign) == 0 {
+		return append(effects, e.Waived())
+	}
+	e.Detail += " and " + relative(dockerDir, foreign)
+	return append(effects, e)
+}
+
 var oldDirectoryStays = plan.Rule{Kind: plan.LeavesBehind,
 	When: "A block with `remove_all` or `remove_home` gets another path or name, and the old directory isn't " +
 		"empty."}

@@ -61,7 +61,7 @@ func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 		effects = append(effects, e)
 	}
 	if c.Purge && c.Name == dockerPackage && !deleted(q, lane, dockerDir) {
-		effects = append(effects, dockerVolumes{}.Effects(q, lane)...)
+		effects = append(effects, purgedDockerDir(q, lane)...)
 	}
 	for _, dir := range providers.SortedSet(found.Directories) {
 		if dir == dockerDir || deleted(q, lane, dir) {

@@ -21,3 +21,18 @@ func TestPurgeSparesOlderSettings(t *testing.T) {
 		}
 	}
 }
+
+// The purge of Debian's package empties Docker's directory, also one that the plan leaves on the host.
+func TestPurgeEmptiesDockersDirectory(t *testing.T) {
+	purge := casualties{Name: dockerPackage, Purge: true}
+	volumes := steps.Search{Dir: dockerDir + "/volumes", Depth: 2}
+	for entry, consent := range map[string]string{"overlay2": "", "notes.txt": plan.AllowDataLoss} {
+		listing := steps.ListingFact{Exists: true, Entries: []steps.Entry{{Name: entry}}}
+		facts := plan.Facts{steps.Casualties(purge).Key(): steps.CasualtiesFact{}, volumes.Key(): steps.SearchFact{},
+			steps.Listing{Path: dockerDir}.Key(): listing}
+		effects := purge.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"h": facts}}, "h")
+		if len(effects) != 1 || effects[0].Kind != plan.Deletes || effects[0].Needs != consent {
+			t.Errorf("with %s: %+v", entry, effects)
+		}
+	}
+}
