@@ -135,8 +135,8 @@ func TestExamples(t *testing.T) {
 				t.Fatalf("planning: %v", ds)
 			}
 			want := len(res.Hosts) + len(res.Desired.APIs)
-			if strings.HasPrefix(name, "image-") || name == "apps" {
-				want++ // the builder
+			if strings.HasPrefix(name, "image-") { // the builder; that of apps counts in place of its host
+				want++
 			}
 			if s := p.Summary(); s.Add == 0 || s.Hosts != want {
 				t.Errorf("the plan adds %d on %d of %d hosts", s.Add, s.Hosts, want)

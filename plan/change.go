@@ -180,6 +180,8 @@ type Change struct {
 	// Notes are things worth knowing that are not part of the change: an
 	// unknown entry in an exclusive directory, an unhealthy service.
 	Notes []string
+	// Downtime says why apps don't serve during the change, by their Words.Name, if the rules of its group don't tell.
+	Downtime map[string]string
 	// NoteFinders add further notes once all changes are decided.
 	NoteFinders []NoteFinder
 	// Refusal rejects the plan; nil if nothing does.

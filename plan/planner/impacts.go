@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -100,6 +101,9 @@ func (v *overview) impactsOf(x *shownItem, killed int, apps appBlocks) (out []pl
 			one.Hosts = x.share.hosts()
 		}
 		out = append(out, one)
+	}
+	for _, name := range slices.Sorted(maps.Keys(x.Change.Downtime)) {
+		out = append(out, impact(planfile.Downtime, apps.of(name), x.Change.Downtime[name]))
 	}
 	if users := x.Change.UsedBy; len(users) > 0 {
 		out = append(out, impact(plan.Breaks, diag.Listed(users, listedUsers), "it uses "+string(x.share.block())))

@@ -49,14 +49,20 @@ var hazards = []struct {
 		false},
 }
 
+// downtimes has the reason why a service with a hazard doesn't serve, unless it has tasks on other nodes.
+var downtimes = map[hazard]string{
+	gap:    "while it moves, because its task stops before the successor runs",
+	noNode: "while its node is out of service, because no other node can run it",
+}
+
 // weigh says what the drain of a node costs if only some others remain. It returns the names of the services that may
 // find no node.
 func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) (endangered []string) {
 	p := w.placeOn(remaining)
 	var tasks, killed int
-	affected := map[hazard][]string{}
+	affected, down := map[hazard][]string{}, map[string]string{}
 	for _, x := range w.services {
-		here, _ := w.serving(x, id)
+		here, elsewhere := w.serving(x, id)
 		if tasks += here; here == 0 {
 			continue
 		}
@@ -67,6 +73,9 @@ func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) 
 		found := append(w.restartHazards(x, id, p), w.roomHazards(x, id, p, f)...)
 		for _, h := range found {
 			affected[h] = append(affected[h], x.Spec.Name+h.detail(f))
+			if why := downtimes[h]; why != "" && elsewhere == 0 {
+				down[x.Spec.Name] = why
+			}
 		}
 		if slices.ContainsFunc(found, func(h hazard) bool { return hazards[h].kills }) {
 			killed += here
@@ -77,6 +86,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) 
 			c.Notes = append(c.Notes, row.note+": "+diag.Listed(services, 8))
 		}
 	}
+	c.Downtime = down
 	if c.Risk.Tasks = tasks; tasks == 0 {
 		c.Risk.Level = plan.Restart
 	}

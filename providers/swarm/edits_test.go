@@ -48,5 +48,7 @@ func TestOrdinaryEdits(tt *testing.T) {
 	show("autolock", "labels =", autolock+"\nlabels =")
 	show("another network", `"back" {}`, `"front" { encrypted = true }`)
 	show("secret and config", password, "open-sesame", "hello", "welcome")
+	t.serve("db", "w2").order = "stop-first"
+	show("restart of a node whose service has downtime", `"info"`, `"warn"`)
 	conformance.Golden(tt, "testdata/edits.txtar", plans, *update)
 }

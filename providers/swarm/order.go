@@ -14,7 +14,8 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 	shared := []*plan.Resource{tasks}
 	managers := &plan.Group{Name: s.managersGroup(), Source: in.Range, What: "quorum", Size: len(s.Managers),
 		Shared: shared, First: true, Together: true, Pause: policy.Pause, Serving: s.manages, Decide: s.orderManagers,
-		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(true) }}
+		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(true) },
+		Outage: "but the tasks of other nodes keep running"}
 	workers := &plan.Group{Name: s.workersGroup(), Source: in.Range, What: "available workers", Size: size,
 		Shared: shared, First: true, Reads: []string{managers.Name}, Pause: policy.Pause, Budget: policy.Failures,
 		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(false) }}

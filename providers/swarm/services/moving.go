@@ -159,7 +159,8 @@ var takes = map[app.Feature]app.Equal{
 	app.HostPort: differs("With a fixed port, an update stops each task before its successor starts. On a " +
 		"host of both platforms, only one of them can have the port."),
 	app.HarmlessCheck: app.Work("Swarm replaces every task that fails its check.",
-		app.Advise("Set the failures of the health check to a large number.")),
+		app.Advise("Set the failures of the health check to a large number. A health block replaces the whole check, "+
+			"so repeat its other settings there.")),
 	app.HostVolume: differs("The directory must exist on every node: Swarm doesn't create it."),
 	app.Persistent: differs("It is a local volume of its node, without a limit of its size."),
 	app.Copied:     differs(app.CopyEffects),
