@@ -42,10 +42,18 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	}
 	down() // what a killed run left
 	t.Cleanup(down)
+	// With an empty cache, the image must be built. Go keeps its own.
+	cache := t.TempDir()
+	where, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	goCache := strings.TrimSpace(string(where))
 	quickstart := func() string {
 		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", "env --chdir="+t.TempDir(),
 			"./acceptance/quickstart", "-name", name)
-		cmd.Dir, cmd.Env = root, append(os.Environ(), harness.PlanForm+"=")
+		cmd.Dir = root
+		cmd.Env = append(os.Environ(), harness.PlanForm+"=", "XDG_CACHE_HOME="+cache, "GOCACHE="+goCache)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -65,7 +73,8 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	if again := quickstart(); strings.Count(again, "Nothing to do") != 2 {
 		t.Errorf("the second run has something to do:\n%s", again)
 	}
-	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "apps")}
+	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "apps"),
+		Env: []string{"XDG_CACHE_HOME=" + cache}}
 	if err := os.CopyFS(d.Path, os.DirFS(found[1])); err != nil {
 		t.Fatal(err)
 	}

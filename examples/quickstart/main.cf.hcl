@@ -87,7 +87,7 @@ file "motd" {
   for_each = merge(host.m, host.a)
   on       = each.value
   path     = "/etc/motd"
-  content  = "${each.key} of the Mesos cluster ${mesos.prod.name}\n"
+  content  = "A host of the Mesos cluster ${mesos.prod.name}\n"
 }
 
 output "leader" {

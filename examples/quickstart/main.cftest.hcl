@@ -53,7 +53,7 @@ run "somebody changes a file" {
 
 run "repairs only that file" {
   assert {
-    condition     = plan.changes[*].address == ["file.motd[\"a1\"]"] && host.a["a1"].file["/etc/motd"].content == "a1 of the Mesos cluster prod\n"
+    condition     = plan.changes[*].address == ["file.motd[\"a1\"]"] && host.a["a1"].file["/etc/motd"].content == "A host of the Mesos cluster prod\n"
     error_message = "Only the message of a1 was changed."
   }
 }

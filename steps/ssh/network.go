@@ -121,9 +121,9 @@ func (h *lane) retryRefused(ctx context.Context, qs []plan.Query, f plan.Facts) 
 	return err
 }
 
-// dialSocket connects to a unix socket on a host. sshd opens it as the login user. If that fails, the
+// DialSocket connects to a unix socket on a host. sshd opens it as the login user. If that fails, the
 // socket's command connects instead, with sudo where the host has that.
-func (l *Lanes) dialSocket(ctx context.Context, s steps.Socket) (net.Conn, error) {
+func (l *Lanes) DialSocket(ctx context.Context, s steps.Socket) (net.Conn, error) {
 	if err := l.guard(ctx, s); err != nil {
 		return nil, err
 	}

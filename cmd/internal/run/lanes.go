@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"path/filepath"
 	"slices"
 	"sort"
@@ -14,8 +15,10 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit"
+	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/image"
+	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -101,7 +104,7 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 	connected, ok := hosts.(connector)
 	clusters := kube.New(res.Desired, res.Secrets, connected)
 	if ok {
-		b.Dial = connected.Dial
+		b.Dial = dialBuilders(connected)
 		connected.DelegateTo(clusters.Aside)
 	}
 	if o.Testing {
@@ -113,6 +116,7 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 
 // connector is implemented by hosts that forward connections, and work for other lanes.
 type connector interface {
+	DialSocket(context.Context, steps.Socket) (net.Conn, error)
 	kube.Hosts
 	DelegateTo(api.Aside)
 }
@@ -139,4 +143,15 @@ func Images(res *eval.Result) []*image.Handle {
 	}
 	sort.Slice(out, func(i, j int) bool { return out[i].Product.Recipe.Addr < out[j].Product.Recipe.Addr })
 	return out
+}
+
+// dialBuilders connects to the sockets of builders. Docker's client reaches its socket with sudo.
+func dialBuilders(hosts connector) func(ctx context.Context, host, network, path string) (net.Conn, error) {
+	return func(ctx context.Context, host, _, path string) (net.Conn, error) {
+		socket := steps.Socket{Host: host, Path: path}
+		if builder.IsDockerSocket(path) {
+			socket.Command = "docker --host " + steps.Quote("unix://"+path) + " system dial-stdio"
+		}
+		return hosts.DialSocket(ctx, socket)
+	}
 }

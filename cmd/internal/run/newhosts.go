@@ -41,6 +41,10 @@ func (newHosts) Dial(context.Context, string, string, string) (net.Conn, error) 
 	return nil, ErrNoHost
 }
 
+func (h newHosts) DialSocket(ctx context.Context, s steps.Socket) (net.Conn, error) {
+	return h.Dial(ctx, s.Host, "unix", s.Path)
+}
+
 func (newHosts) DelegateTo(api.Aside) {}
 
 type newHost struct{}

@@ -117,7 +117,7 @@ func (e *NotFound) Explain() string { return e.Error() + "\n\n" + e.remedy() }
 func (e *NotFound) remedy() string {
 	if e.host != "" {
 		return fmt.Sprintf("Start buildkitd on %s, or use its Docker with socket = %q in the builder block. "+
-			"The user of the SSH login must be able to open the socket", e.host, "/var/run/docker.sock")
+			"The SSH login must be able to open the socket; for Docker, sudo is enough", e.host, "/var/run/docker.sock")
 	}
 	for _, a := range slices.Backward(e.tried) { // Docker comes last, and its socket has a group
 		if a.closed != "" {
@@ -362,7 +362,7 @@ func (f *Finder) overSSH(ctx context.Context) (*Conn, error) {
 	if f.Dial == nil {
 		return nil, errors.New("hosts are unreachable from here")
 	}
-	if isDockerSocket(f.Decl.Socket) {
+	if IsDockerSocket(f.Decl.Socket) {
 		return inDocker(ctx, f.Decl.Socket, func(ctx context.Context) (net.Conn, error) {
 			return f.Dial(ctx, f.Decl.Host, "unix", f.Decl.Socket)
 		})

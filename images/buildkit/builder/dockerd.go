@@ -40,7 +40,7 @@ func (f *Finder) dockerd(ctx context.Context, e engine) (*Conn, error) {
 // another builder. Unlike Connect, it starts nothing.
 func (f *Finder) Docker() *docker.API {
 	if d := f.Decl; d.Host != "" {
-		if f.Dial == nil || !isDockerSocket(d.Socket) {
+		if f.Dial == nil || !IsDockerSocket(d.Socket) {
 			return nil
 		}
 		return docker.New(func(ctx context.Context) (net.Conn, error) { return f.Dial(ctx, d.Host, "unix", d.Socket) })
@@ -80,7 +80,8 @@ func (f *Finder) engineIn(address string) (_ engine, ok bool) {
 	return engine{}, false
 }
 
-func isDockerSocket(path string) bool { return strings.HasSuffix(path, "/docker.sock") }
+// IsDockerSocket tells the socket of Docker from that of a buildkitd.
+func IsDockerSocket(path string) bool { return strings.HasSuffix(path, "/docker.sock") }
 
 // missingSocket reports whether an address names a unix socket that doesn't exist.
 func missingSocket(address string) bool {
