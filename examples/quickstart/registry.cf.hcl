@@ -1,6 +1,6 @@
 # A registry for the images of your apps, on the first master. It has neither TLS nor a
 # password: use it in a trusted network only. If you already have a registry, remove this
-# file, and insecure-registries from main.cf.hcl.
+# file, and insecure-registries from main.cf.hcl. The builder of Docker 20.10 needs http:// there.
 
 locals {
   registry_host = host.m[sort(keys(var.masters))[0]]
