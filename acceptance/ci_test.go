@@ -80,6 +80,9 @@ func TestCIRunsEveryCheck(t *testing.T) {
 
 // Some checks run in the background, where a failure is easily lost.
 func TestCIFailsWithEachCheck(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	for _, check := range checks {
 		if _, err := runCI(t, check); err == nil {
 			t.Errorf("CI passes although %s fails", check)

@@ -45,6 +45,9 @@ var notAdopted = map[string]string{
 // TestAdopt applies each example to hosts in memory, forgets that clusterform did it, and
 // adopts the hosts: the new configuration must ask for nothing that isn't there.
 func TestAdopt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	for _, name := range examples.Names() {
 		text, err := fs.ReadFile(examples.FS, name+"/main.cf.hcl")
 		if err != nil {

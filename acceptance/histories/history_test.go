@@ -220,12 +220,18 @@ func inMemory(t *testing.T) player {
 func TestHistories(t *testing.T) {
 	usual := amount{histories: 16, steps: 30, attempts: 100, first: halfAdopted,
 		begin: (*testing.T).Parallel, quiet: true}
+	if testing.Short() {
+		usual.histories = 2
+	}
 	runHistories(t, usual, inMemory(t))
 }
 
 // TestKnownHistories replays short histories that have shown faults. Seeds give other histories
 // whenever a table changes.
 func TestKnownHistories(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	if *replay != "" || *howMany > 0 {
 		t.Skip("the flags select other histories")
 	}

@@ -89,6 +89,9 @@ func secretsStayHidden(t *trial, o *outcome) string {
 }
 
 func TestHistoriesOfSecrets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	if *replay != "" || *howMany > 0 {
 		t.Skip("the flags select other histories")
 	}

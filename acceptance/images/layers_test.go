@@ -178,7 +178,7 @@ output "refs" { value = [image.app.ref, image.file.ref, image.template.ref] }
 	old.Binary = released
 	must(t, old, 0, "image", "build")
 	refs := must(t, old, 0, "output", "refs").Stdout
-	if layers, _ := blobsOf(t, d, "out"); len(layers) != 1 || strings.Count(refs, "@sha256:") != 3 {
+	if layers, _ := blobsOf(t, d, "out"); len(layers) != 2 || strings.Count(refs, "@sha256:") != 3 { // with workdir
 		t.Fatalf("the release built the layers %v, and the references %s", layers, refs)
 	}
 

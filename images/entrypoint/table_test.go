@@ -129,6 +129,9 @@ func TestGNUOnTheTable(t *testing.T) {
 }
 
 func TestFormsOnTheTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	cases := loadCases(t)
 	for name, start := range forms(t) {
 		t.Run(name, func(t *testing.T) {

@@ -143,6 +143,9 @@ func (w *watcher) event(e Event) {
 // both rules allow it, all others are done. After the causes are fixed, the next run completes
 // the rollout.
 func TestRandomFailuresWithinABudget(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	went, stopped, refused := 0, 0, 0
 	for seed := range int64(400) {
 		rnd := rand.New(rand.NewSource(seed))

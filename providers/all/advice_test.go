@@ -22,6 +22,9 @@ import (
 
 // The head of testdata/advice.txtar explains its cases.
 func TestFollowingEachAdviceEndsItsFinding(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	cases, err := txtar.ParseFile("testdata/advice.txtar")
 	if err != nil {
 		t.Fatal(err)

@@ -236,7 +236,11 @@ func hostNames(n, from int) []string {
 // engine: also with a run that is killed at every operation and continued by the next one, and with
 // a host lost at every operation.
 func TestEveryChangeOfMasters(t *testing.T) {
-	for before := 1; before <= 7; before++ {
+	largest := 7
+	if testing.Short() {
+		largest = 2
+	}
+	for before := 1; before <= largest; before++ {
 		t.Run(fmt.Sprint(before), func(t *testing.T) {
 			t.Parallel()
 			// Waits take no real time here.

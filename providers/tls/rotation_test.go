@@ -187,6 +187,9 @@ const allPasses = "peers trust both authorities, certificates of the new authori
 // However the authority changes and wherever the run is killed, peers always accept each other, and
 // in the end nobody trusts the old authority.
 func TestRotation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	h := conformance.NewHost()
 	given := func() string {
 		ca := authority(t, h, "given")

@@ -162,7 +162,11 @@ func ensembleDesired(t *testing.T, version int, hosts []string) *plan.Desired {
 // the quorum of the ensemble that runs at that time. Then a host is lost at every operation:
 // runs go on without it where that is safe, and finish when it is back.
 func TestEveryChangeOfAnEnsemble(t *testing.T) {
-	for before := 1; before <= 7; before++ {
+	largest := 7
+	if testing.Short() {
+		largest = 2
+	}
+	for before := 1; before <= largest; before++ {
 		t.Run(fmt.Sprint(before), func(t *testing.T) {
 			t.Parallel()
 			// The test's own clock runs ahead when everybody waits.

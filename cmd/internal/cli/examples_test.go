@@ -21,6 +21,9 @@ import (
 // TestTestsOfExamples runs the tests that examples come with, as far as they need no hosts:
 // the others are checked up to the point where hosts would be made.
 func TestTestsOfExamples(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	for _, name := range examples.Names() {
 		dir := filepath.Join("..", "..", "..", "examples", name)
 		if files, err := config.ListTests(os.DirFS(dir)); err != nil || len(files) == 0 {

@@ -65,8 +65,18 @@ func (c *checkedLines) Write(b []byte) (int, error) {
 }
 
 func TestScripts(t *testing.T) {
+	scripts, err := filepath.Glob("testdata/script/*.txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if testing.Short() {
+		short := []string{"init.txtar", "overview.txtar", "rollback.txtar", "run.txtar", "saved.txtar"}
+		scripts = slices.DeleteFunc(scripts, func(file string) bool {
+			return !slices.Contains(short, filepath.Base(file))
+		})
+	}
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Files:               scripts,
 		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",
 		RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {

@@ -117,6 +117,9 @@ func writeFiles(t *testing.T, files map[string]string) {
 // TestAsAnsibleReads compares generated inventories with what ansible-inventory makes of them. Its
 // output must also give the same hosts.
 func TestAsAnsibleReads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	if _, err := exec.LookPath("ansible-inventory"); err != nil {
 		t.Skip("ansible-inventory is not installed")
 	}
