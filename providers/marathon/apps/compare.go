@@ -2,19 +2,15 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/steps"
@@ -41,122 +37,6 @@ func (a App) Queries() []plan.Query {
 	}
 	if a.foreign() {
 		out = append(out, a.ask(infoPath))
-	}
-	return out
-}
-
-// declare records that an app is declared. Otherwise an app whose Marathon's block was renamed
-// would be removed, as if its own block were gone. declare returns another app that can't exist
-// beside this one, "" for none: no app can have the name of a group.
-func (m *Marathons) declare(a App) (other string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.declared == nil {
-		m.declared, m.apps = map[string]string{}, map[string]App{}
-	}
-	for _, s := range a.API.Servers {
-		base := s.URL + list
-		if in := m.declared[base+a.id]; in != "" && in != a.id {
-			other = in
-		}
-		m.declared[base+a.id], m.apps[base+a.id] = a.id, a
-		for group := path.Dir(a.id); group != "/"; group = path.Dir(group) {
-			if m.declared[base+group] == group {
-				other = group
-			} else {
-				m.declared[base+group] = a.id
-			}
-		}
-	}
-	return other
-}
-
-// ring records the dependencies of a declared app. It returns one that depends on the app itself,
-// directly or not, and "" for none.
-func (m *Marathons) ring(a App) string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.needs == nil {
-		m.needs = map[string]map[string][]string{}
-	}
-	needs := m.needs[a.Platform.Name]
-	if needs == nil {
-		needs = map[string][]string{}
-		m.needs[a.Platform.Name] = needs
-	}
-	list, _ := a.def["dependencies"].([]any)
-	needs[a.id] = providers.SortedSet(providers.Map(list, func(id any) string { return absolute(text(id)) }))
-	passed := map[string]bool{}
-	var leads func(id string) bool
-	leads = func(id string) bool {
-		if id == a.id || passed[id] {
-			return id == a.id
-		}
-		passed[id] = true
-		return slices.ContainsFunc(needs[id], leads)
-	}
-	id, _ := providers.First(needs[a.id], leads)
-	return id
-}
-
-// declares reports whether an app that is to be removed is declared on a Marathon whose block has
-// another name than in its claim.
-func (m *Marathons) declares(a App) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.ContainsFunc(a.API.Servers, func(s steps.Server) bool {
-		return m.declared[s.URL+list+a.id] == a.id && m.apps[s.URL+list+a.id].Platform.Name != a.was
-	})
-}
-
-// declaredElsewhere reports whether an app that is to be removed is declared on the same Marathon at
-// another address. A version is the millisecond of an app's last change, so it identifies the app.
-func (a App) declaredElsewhere(s shown, lanes map[string]plan.Facts) bool {
-	for _, other := range a.seen.named(a.id) {
-		// Blocks that install Marathon never share one, and a move changes both sides at the same moment.
-		if a.Scheduler != nil && other.Scheduler != nil && a.Platform.Name != other.Platform.Name {
-			continue
-		}
-		for _, facts := range lanes {
-			there, _, _ := other.read(facts)
-			if other.Platform.Name != a.was && there.def != nil && there.Version == s.Version {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// named returns the declared apps with an id, on all Marathons.
-func (m *Marathons) named(id string) (apps []App) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, a := range m.apps {
-		if a.id == id {
-			apps = append(apps, a)
-		}
-	}
-	return apps
-}
-
-// app returns a declared app, the zero value if no block declares it.
-func (m *Marathons) app(p Platform, id string) App {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if url := p.API.Servers[0].URL + list + id; m.declared[url] == id {
-		return m.apps[url]
-	}
-	return App{}
-}
-
-// all returns the declared apps of a Marathon, in no order.
-func (m *Marathons) all(p Platform) (out []App) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for url, a := range m.apps {
-		if url == p.API.Servers[0].URL+list+a.id && m.declared[url] == a.id {
-			out = append(out, a)
-		}
 	}
 	return out
 }
@@ -192,93 +72,6 @@ func (a App) taken(f plan.Facts) string {
 		return fmt.Sprintf("Marathon has a group %s, and no app can have the name of a group. Groups stay when their last app is removed. Use another name, or delete the group (DELETE /v2/groups%[1]s).", a.id)
 	}
 	return ""
-}
-
-// overview is an answer about all groups.
-type overview struct {
-	first *byte // of the answer's body
-	apps  map[string]json.RawMessage
-	pods  map[string]json.RawMessage
-	// groups say whether they enforce their role.
-	groups map[string]bool
-	// deployments are the owners of the apps that each concerns.
-	deployments map[string][]string
-	// roles are the apps by their role, except those with the role of their top group.
-	roles map[string][]placed
-	err   error
-}
-
-// placed is an app with the configuration that owns it, "" for none.
-type placed struct{ id, owner string }
-
-type group struct {
-	ID          string
-	EnforceRole bool
-	Apps        []json.RawMessage
-	Pods        []json.RawMessage
-	Groups      []group
-}
-
-// overview reads the answer to all or each. It is empty if Marathon didn't answer.
-func (p Platform) overview(f plan.Facts, q steps.Ask) overview {
-	answer, _ := q.In(f)
-	if problem(answer) != "" {
-		return overview{}
-	}
-	return p.seen.read(q, answer.Body)
-}
-
-func (m *Marathons) read(q steps.Ask, body []byte) overview {
-	if len(body) == 0 {
-		return overview{err: errors.New("it is empty")}
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	got, ok := m.lists[q.Key()]
-	if ok && got.first == &body[0] {
-		return got
-	}
-	got = overview{first: &body[0], apps: map[string]json.RawMessage{}, pods: map[string]json.RawMessage{}, groups: map[string]bool{}, deployments: map[string][]string{}, roles: map[string][]placed{}}
-	var root group
-	got.err = json.Unmarshal(body, &root)
-	got.add(root)
-	if m.lists == nil {
-		m.lists = map[string]overview{}
-	}
-	m.lists[q.Key()] = got
-	return got
-}
-
-func (o *overview) add(g group) {
-	o.groups[g.ID] = g.EnforceRole
-	for _, raw := range g.Apps {
-		var one struct {
-			ID, Role    string
-			Deployments []struct{ ID string }
-			Labels      map[string]any
-		}
-		if err := json.Unmarshal(raw, &one); err != nil {
-			o.err = err
-		}
-		o.apps[one.ID] = raw
-		owner, _ := one.Labels[ownerLabel].(string)
-		if one.Role != "" && one.Role != topGroup(one.ID) {
-			o.roles[one.Role] = append(o.roles[one.Role], placed{one.ID, owner})
-		}
-		for _, d := range one.Deployments {
-			o.deployments[d.ID] = append(o.deployments[d.ID], owner)
-		}
-	}
-	for _, raw := range g.Pods {
-		var one struct{ ID string }
-		if err := json.Unmarshal(raw, &one); err != nil {
-			o.err = err
-		}
-		o.pods[one.ID] = raw
-	}
-	for _, below := range g.Groups {
-		o.add(below)
-	}
 }
 
 // read is the app as Marathon has it.
