@@ -31,28 +31,27 @@ const (
 var hazards = []struct {
 	note  string
 	kills bool
+	// downtime says why a service doesn't serve, unless it has tasks on other nodes.
+	downtime string
 }{
-	gap:    {"these services stop all their tasks before a successor runs, so they have downtime", false},
-	noNode: {"no other node can run these services, so they stop", true},
-	noRoom: {"these services may find no room on the other nodes, and then stop", true},
-	heldBack: {"these services may find no room on the other nodes; the drain then fails, or stops them if it may " +
-		"kill tasks", false},
-	thinnedOut:  {"the other nodes may have no room for all tasks of these services, so fewer of them run", false},
-	notReplaced: {"these services have the restart condition none, so Swarm doesn't replace their tasks", true},
-	badVersion: {"these services have an unfinished update, so their tasks come back with a version that may " +
-		"fail; first let it finish, or run docker service rollback", true},
-	unchecked: {"these services declare no health check, so their tasks may stop even if the new ones fail", false},
-	rollbackLost: {"these services move by a forced update, so docker service rollback no longer brings back their " +
-		"previous version", false},
-	newerImage: {"these services use the tag latest without a digest, so their new tasks may get a newer image", false},
-	lastAttempt: {"the drain counts as a restart, so tasks of these services stay down if they have no attempt left",
-		false},
-}
-
-// downtimes has the reason why a service with a hazard doesn't serve, unless it has tasks on other nodes.
-var downtimes = map[hazard]string{
-	gap:    "while it moves, because its task stops before the successor runs",
-	noNode: "while its node is out of service, because no other node can run it",
+	gap: {note: "these services stop all their tasks before a successor runs, so they have downtime",
+		downtime: "while it moves, because its task stops before the successor runs"},
+	noNode: {note: "no other node can run these services, so they stop", kills: true,
+		downtime: "while its node is out of service, because no other node can run it"},
+	noRoom: {note: "these services may find no room on the other nodes, and then stop", kills: true},
+	heldBack: {note: "these services may find no room on the other nodes; the drain then fails, or stops them if it " +
+		"may kill tasks"},
+	thinnedOut: {note: "the other nodes may have no room for all tasks of these services, so fewer of them run"},
+	notReplaced: {note: "these services have the restart condition none, so Swarm doesn't replace their tasks",
+		kills: true},
+	badVersion: {note: "these services have an unfinished update, so their tasks come back with a version that may " +
+		"fail; first let it finish, or run docker service rollback", kills: true},
+	unchecked: {note: "these services declare no health check, so their tasks may stop even if the new ones fail"},
+	rollbackLost: {note: "these services move by a forced update, so docker service rollback no longer brings back " +
+		"their previous version"},
+	newerImage: {note: "these services use the tag latest without a digest, so their new tasks may get a newer image"},
+	lastAttempt: {note: "the drain counts as a restart, so tasks of these services stay down if they have no " +
+		"attempt left"},
 }
 
 // weigh says what the drain of a node costs if only some others remain. It returns the names of the services that may
@@ -73,7 +72,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) 
 		found := append(w.restartHazards(x, id, p), w.roomHazards(x, id, p, f)...)
 		for _, h := range found {
 			affected[h] = append(affected[h], x.Spec.Name+h.detail(f))
-			if why := downtimes[h]; why != "" && elsewhere == 0 {
+			if why := hazards[h].downtime; why != "" && elsewhere == 0 {
 				down[x.Spec.Name] = why
 			}
 		}
