@@ -16,7 +16,7 @@ type pkg struct {
 	files      []string // as the database names them
 	sums       *node    // dpkg's list of checksums; may be nil
 	record     *node    // in conda-meta; nil for other packages
-	automatic  bool     // conda installed it only as a dependency
+	automatic  bool     // installed only as a dependency; see markAutomatic
 }
 
 // database is the installed packages of a stage.

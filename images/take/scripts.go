@@ -64,8 +64,7 @@ func (a *advisor) usesOf(script, dir string, seen map[*node]bool) (out []Access)
 }
 
 // toolPackages have the small programs that shell scripts are made of.
-var toolPackages = []string{"busybox", "coreutils", "debianutils", "diffutils", "findutils", "gawk", "gettext-base",
-	"grep", "gzip", "mawk", "sed", "tar"}
+var toolPackages = slices.Concat(toolbox, []string{"debianutils", "diffutils", "gawk", "gettext-base", "mawk"})
 
 // toolsOfPackages takes the tools that the shell scripts of whole packages use. It returns their other
 // programs, which may be large.

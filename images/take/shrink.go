@@ -159,15 +159,10 @@ func (a *advisor) chosenPackages() (chosen []*pkg) {
 			}
 		}
 	}
-	automatic := map[string]bool{}
-	for _, paragraph := range paragraphs(a.text("/var/lib/apt/extended_states")) {
-		automatic[field(paragraph, "Package")] = field(paragraph, "Auto-Installed") == "1"
-	}
-	world := a.packages.named(a.text("/etc/apk/world"))
+	a.markAutomatic()
 	for _, p := range a.packages.packages {
 		isExtra := slices.ContainsFunc(extras, func(e extra) bool { return e.pkg == p.name })
-		unnamed := a.packages.apk != "" && !p.isConda() && !slices.Contains(world, p)
-		if p.automatic || automatic[p.name] || isExtra || unnamed {
+		if p.automatic || isExtra {
 			continue
 		}
 		if chosen = append(chosen, p); !slices.ContainsFunc(p.files, a.isWorking) {
@@ -175,6 +170,24 @@ func (a *advisor) chosenPackages() (chosen []*pkg) {
 		}
 	}
 	return slices.DeleteFunc(chosen, func(p *pkg) bool { return slices.Contains(base, p) })
+}
+
+// markAutomatic reads which packages apt and apk installed only as dependencies. conda's records say that themselves.
+func (a *advisor) markAutomatic() {
+	byApt := map[string]bool{}
+	for _, paragraph := range paragraphs(a.text("/var/lib/apt/extended_states")) {
+		byApt[field(paragraph, "Package")] = field(paragraph, "Auto-Installed") == "1"
+	}
+	world := a.packages.named(a.text("/etc/apk/world"))
+	for _, p := range a.packages.packages {
+		switch {
+		case p.isConda():
+		case a.packages.apk != "":
+			p.automatic = !slices.Contains(world, p)
+		default:
+			p.automatic = byApt[p.name]
+		}
+	}
 }
 
 // isWorking reports whether a packaged file can serve an app.
