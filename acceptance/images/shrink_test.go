@@ -232,6 +232,6 @@ func TestShrinkInDocker(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, d, "debian.cf.hcl", strings.Replace(string(text), `"zcat"`, `"ls"`, 1))
-	want(t, must(t, d, 7, "image", "build").Stderr, `Add them to take:\s+programs = \["zcat"\]`)
+	write(t, d, "debian.cf.hcl", strings.Replace(string(text), `"gzip", `, "", 1))
+	want(t, must(t, d, 7, "image", "build").Stderr, `Add them to take:\s+programs = \["gzip", "zcat"\]`)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/moby/buildkit/client/llb"
 	"github.com/moby/buildkit/exporter/containerimage/exptypes"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
-	"github.com/moby/buildkit/solver/pb"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 	fsutil "github.com/tonistiigi/fsutil/types"
 	"golang.org/x/sync/errgroup"
@@ -164,17 +163,13 @@ func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shar
 		}
 		return ref.ReadFile(ctx, gateway.ReadRequest{Filename: file})
 	}
-	caps := gw.BuildOpts().LLBCaps
-	g.graph.SmallSteps = caps.Supports(pb.CapFileCopyIncludeExcludePatterns) != nil // before BuildKit 0.9
+	g.graph.SmallSteps = competes(gw)
 	g.graph.Open = func(files llb.State, p ocispecs.Platform) (take.Files, error) {
 		ref, err := evaluate(ctx, gw, files, p, imports)
 		if err != nil || ref == nil {
 			return nil, err
 		}
-		if g.graph.SmallSteps {
-			return &serialFiles{files: stageFiles{ctx, ref}}, nil
-		}
-		return stageFiles{ctx, ref}, nil
+		return filesOf(ctx, gw, ref), nil
 	}
 	g.graph.Dockerfile = func(x *images.Recipe, p ocispecs.Platform) (llb.State, []byte, []byte, error) {
 		return l.foreign(ctx, gw, g, s, x, p)

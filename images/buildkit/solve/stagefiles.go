@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
+	"github.com/moby/buildkit/solver/pb"
 
 	"github.com/clusterform/clusterform/images/take"
 )
@@ -17,8 +18,22 @@ type stageFiles struct {
 	ref gateway.Reference
 }
 
-// serialFiles sends one request at a time. In Docker 20.10, requests for one stage compete as the copies
-// of a step do (see images.Graph.SmallSteps).
+// filesOf returns the files of a stage, which any number of goroutines may read.
+func filesOf(ctx context.Context, gw gateway.Client, ref gateway.Reference) take.Files {
+	if competes(gw) {
+		return &serialFiles{files: stageFiles{ctx, ref}}
+	}
+	return stageFiles{ctx, ref}
+}
+
+// competes reports whether the builder fails if many requests or copies use one stage at once.
+// BuildKit before 0.9 does, which Docker 20.10 has.
+func competes(gw gateway.Client) bool {
+	caps := gw.BuildOpts().LLBCaps
+	return caps.Supports(pb.CapFileCopyIncludeExcludePatterns) != nil
+}
+
+// serialFiles sends one request at a time.
 type serialFiles struct {
 	mu    sync.Mutex
 	files take.Files

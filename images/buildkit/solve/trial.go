@@ -113,7 +113,7 @@ func (x *trial) open(ctx context.Context, files llb.State, p ocispecs.Platform) 
 	if err != nil || ref == nil {
 		return nil, err
 	}
-	return stageFiles{ctx, ref}, nil
+	return filesOf(ctx, x.gw, ref), nil
 }
 
 // textOf returns a file, or "" if it can't be read.
