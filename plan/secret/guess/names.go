@@ -3,6 +3,7 @@ package guess
 import (
 	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 )
 
@@ -40,10 +41,27 @@ var publicNames = anyOf(
 
 // loginLabel matches the labels with passwords or their hashes, for marathon-lb, Traefik 1 and 2, Docker Flow Proxy
 // and caddy-docker-proxy.
-var loginLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
+var loginLabel = anyOf(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
 	`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)|com\.df\.users\b|caddy(_\d+)?\.\S*basic_?auth`)
 
-func anyOf(rows ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(rows, "|")) }
+// namePattern remembers its answers, because these patterns are slow and all hosts have the same few names.
+type namePattern struct {
+	rows    *regexp.Regexp
+	answers sync.Map
+}
+
+func anyOf(rows ...string) *namePattern {
+	return &namePattern{rows: regexp.MustCompile(strings.Join(rows, "|"))}
+}
+
+func (p *namePattern) MatchString(name string) bool {
+	if answer, known := p.answers.Load(name); known {
+		return answer.(bool)
+	}
+	answer := p.rows.MatchString(name)
+	p.answers.Store(strings.Clone(name), answer) // the name may be part of a large file
+	return answer
+}
 
 // byName reports whether a setting has the name of a secret, and a value that can be one.
 func byName(name, value string) bool {

@@ -9,15 +9,15 @@ import (
 // Baselines and saved plans have digests of both, and another mode would restart a daemon. So these patterns never
 // change, and nothing new may use them.
 var (
-	releasedName = regexp.MustCompile(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$|erlang_cookie`)
+	releasedName = anyOf(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$|erlang_cookie`)
 	releasedText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|` +
 		`(^|,)(pass=|user(name)?=[^,]*%)|://[^/@\s]*:[^/@\s]+@`)
 	releasedNoSecret = regexp.MustCompile(
 		`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
-	releasedLabel = regexp.MustCompile(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
+	releasedLabel = anyOf(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
 		`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)|com\.df\.users\b|caddy(_\d+)?\.\S*basic_?auth`)
 	releasedHash       = regexp.MustCompile(`(\$(1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,}`)
-	releasedDaemonName = regexp.MustCompile(`(?i)superDigest|pass(phrase)?$|pwd$|key$`)
+	releasedDaemonName = anyOf(`(?i)superDigest|pass(phrase)?$|pwd$|key$`)
 )
 
 // Released is Setting as released versions guessed it.
