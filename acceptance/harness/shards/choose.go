@@ -22,14 +22,15 @@ func (t Table) Rotating() []string {
 	return slices.DeleteFunc(t.Shards(), func(name string) bool { return number(name) == 0 })
 }
 
-// Batches returns the suites of each call of go test. All parallel suites share the first one.
-func (t Table) Batches() []Table {
-	batches := []Table{nil}
+// Batches returns the suites of each call of go test. All parallel suites share the last one: they need both
+// processors, while other work can run beside the others.
+func (t Table) Batches() (batches []Table) {
+	var parallel Table
 	var last *Process
 	for _, s := range t {
 		switch {
 		case s.Parallel:
-			batches[0] = append(batches[0], s)
+			parallel = append(parallel, s)
 		case s.Process == last:
 			batches[len(batches)-1] = append(batches[len(batches)-1], s)
 		default:
@@ -37,7 +38,10 @@ func (t Table) Batches() []Table {
 			last = s.Process
 		}
 	}
-	return slices.DeleteFunc(batches, func(b Table) bool { return len(b) == 0 })
+	if parallel != nil {
+		batches = append(batches, parallel)
+	}
+	return batches
 }
 
 // Estimate is the time that the suites take together, with empty caches.

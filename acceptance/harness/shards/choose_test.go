@@ -78,7 +78,7 @@ func TestParallelSuitesShareOneBatch(t *testing.T) {
 	for _, batch := range sample(t).Batches() {
 		got = append(got, fmt.Sprint(batch.Packages(), batch.Names()))
 	}
-	want := []string{"[hosts swarm] [Core Walk Kill Faults Apps Jobs VM Swarm]", "[images] [Build Push]"}
+	want := []string{"[images] [Build Push]", "[hosts swarm] [Core Walk Kill Faults Apps Jobs VM Swarm]"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the batches are %q, want %q", got, want)
 	}
