@@ -55,8 +55,7 @@ jobs:
           go-version-file: go.mod
       - name: Allow user namespaces, for the builder without root
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - name: Install micromamba, with which suites install Kubernetes, Python, SOPS, Vault and OpenTofu
-        if: contains(fromJSON('["12", "19", "20", "22", "24", "25", "26", "28", "31", "short"]'), matrix.shard)
+      - name: Install micromamba, with which suites install what Ubuntu lacks
         uses: mamba-org/setup-micromamba@v2
       - run: sudo --preserve-env=CI,CLUSTERFORM_ACCEPTANCE_LONG env "PATH=$PATH" sh acceptance/check shard "$SHARD"
         env:
