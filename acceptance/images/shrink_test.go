@@ -117,7 +117,7 @@ func TestUnknownUser(t *testing.T) {
 // shop is a Dockerfile with every kind of setting. Its script needs other programs for other arguments.
 func shop() map[string]string {
 	return map[string]string{"Dockerfile": "FROM " + shared.Bases() + `/debian:12
-RUN useradd -m -u 1000 shop && install -d -o shop /data && mkdir /opt/reports && echo a >/opt/reports/a
+RUN useradd -m -u 1000 shop && install -d -o shop /data && mkdir /opt/reports && truncate -s 6M /opt/reports/a
 ENV MODE=production
 WORKDIR /srv/shop
 COPY --chmod=755 run.sh .

@@ -100,6 +100,11 @@ func isForeignJar(n *node) bool {
 
 // packaged reports whether a package lists a file. Settings and state don't count: users change them.
 func (s *selection) packaged(n *node) bool {
+	changes := within(n, func(dir *node) bool { return dir.path == "/etc" || dir.path == "/var" })
+	return s.isListed(n) && !changes
+}
+
+func (s *selection) isListed(n *node) bool {
 	if s.listed == nil {
 		s.listed = map[string]bool{}
 		for _, p := range s.packages.packages {
@@ -108,6 +113,5 @@ func (s *selection) packaged(n *node) bool {
 			}
 		}
 	}
-	changes := within(n, func(dir *node) bool { return dir.path == "/etc" || dir.path == "/var" })
-	return s.listed[withoutUsr(n.path)] && !changes
+	return s.listed[withoutUsr(n.path)]
 }

@@ -29,9 +29,7 @@ func (a *advisor) takeToolbox() {
 		if p.name == "busybox" { // no package lists the links to it
 			continue
 		}
-		a.out.Programs.List = slices.DeleteFunc(a.out.Programs.List, func(name string) bool {
-			return slices.ContainsFunc(p.files, func(file string) bool { return withoutUsr(file) == "/bin/"+name })
-		})
+		a.out.Programs.List = slices.DeleteFunc(a.out.Programs.List, p.hasProgram)
 	}
 }
 
@@ -64,13 +62,14 @@ func (a *advisor) usesOf(script, dir string, seen map[*node]bool) (out []Access)
 }
 
 // toolPackages have the small programs that shell scripts are made of.
-var toolPackages = slices.Concat(toolbox, []string{"debianutils", "diffutils", "gawk", "gettext-base", "mawk"})
+var toolPackages = slices.Concat(toolbox,
+	[]string{"bash", "dash", "debianutils", "diffutils", "gawk", "gettext-base", "hostname", "mawk"})
 
-// toolsOfPackages takes the tools that the shell scripts of whole packages use. It returns their other
+// toolsOfScripts takes the tools that the app's own scripts and those of whole packages use. It returns their other
 // programs, which may be large.
-func (a *advisor) toolsOfPackages() (others []string) {
-	var uses []Access
+func (a *advisor) toolsOfScripts() (others []string) {
 	isTool, seen := map[*node]bool{}, map[*node]bool{}
+	uses := a.usesOfOwnScripts(seen)
 	for _, p := range a.packages.packages {
 		isWhole, hasTools := slices.Contains(a.out.Packages.List, p.name), slices.Contains(toolPackages, p.name)
 		if !isWhole && !hasTools {
@@ -94,6 +93,25 @@ func (a *advisor) toolsOfPackages() (others []string) {
 		}
 	}
 	return others
+}
+
+// usesOfOwnScripts returns the interpreters and commands of the taken scripts that no package manager installed.
+func (a *advisor) usesOfOwnScripts(seen map[*node]bool) (uses []Access) {
+	for _, n := range a.sorted() {
+		if !n.Mode.IsRegular() || a.isListed(n) || within(n, isInstallDir) || within(n, isEnvironment) {
+			continue
+		}
+		isScript := mayBeObject(n) && n.object() == nil
+		if isScript {
+			for _, name := range a.interpreters(n) {
+				uses = append(uses, Access{Use: Executes, Path: a.which(name)})
+			}
+		}
+		if isScript && a.isShellScript(n) || path.Ext(n.Name) == ".sh" {
+			uses = append(uses, a.usesOf(a.content(n), n.parent.path, seen)...)
+		}
+	}
+	return uses
 }
 
 func (s *selection) isShellScript(n *node) bool {

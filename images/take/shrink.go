@@ -32,6 +32,7 @@ func (o Original) Shrink() (keep, unused *Request, err error) {
 	a.addExtras(Config, "certificates", "timezones")
 	accesses := slices.Concat(o.Accesses, a.implied(o))
 	a.cover(accesses, true)
+	a.takeAdded()
 	chosen := a.chosenPackages()
 	a.completePackages(accesses, chosen)
 	a.librariesOf(chosen)
@@ -43,14 +44,28 @@ func (o Original) Shrink() (keep, unused *Request, err error) {
 	if slices.ContainsFunc(a.sorted(), func(n *node) bool { return a.queued[n] && convertsText(n) }) {
 		a.addExtras("charsets")
 	}
-	others := a.toolsOfPackages()
+	others := a.toolsOfScripts()
 	a.takeToolbox()
 	interpreters := a.settleLeftovers()
+	a.takeLogins()
 
 	unused = a.unused(chosen)
-	others = slices.DeleteFunc(others, func(name string) bool { return a.present(a.find(a.which(name))) })
+	others = slices.DeleteFunc(others, func(name string) bool {
+		return a.present(a.find(a.which(name))) || a.provides(unused.Packages.List, name)
+	})
 	unused.Programs.List = slices.Compact(slices.Sorted(slices.Values(append(others, interpreters...))))
 	return a.advice(), unused, a.err
+}
+
+// provides reports whether one of the named packages has a program.
+func (a *advisor) provides(packages []string, program string) bool {
+	return slices.ContainsFunc(a.packages.packages, func(p *pkg) bool {
+		return slices.Contains(packages, p.name) && p.hasProgram(program)
+	})
+}
+
+func (p *pkg) hasProgram(name string) bool {
+	return slices.ContainsFunc(p.files, func(file string) bool { return withoutUsr(file) == "/bin/"+name })
 }
 
 // settleLeftovers decides what each build would otherwise warn of. It keeps data, plugins and shells. It excludes
@@ -197,6 +212,8 @@ func (a *advisor) isWorking(file string) bool {
 	return n != nil && n.Mode.IsRegular() && !forPeople
 }
 
+func (a *advisor) lacksWorking(file string) bool { return a.isWorking(file) && a.lacks(file) }
+
 // completePackages takes whole packages: those of the programs that ran, and the chosen ones in use.
 func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 	ran := map[string]bool{}
@@ -205,7 +222,6 @@ func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 			ran[withoutUsr(n.path)] = true
 		}
 	}
-	lacking := func(file string) bool { return a.isWorking(file) && a.lacks(file) }
 	used, _ := a.usedPackages()
 	for _, p := range used {
 		runs := slices.ContainsFunc(p.files, func(file string) bool { return ran[withoutUsr(file)] })
@@ -217,7 +233,7 @@ func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 			continue
 		}
 		for _, part := range a.packages.parts(p) {
-			if !part.isBase() && slices.ContainsFunc(part.files, lacking) {
+			if !part.isBase() && slices.ContainsFunc(part.files, a.lacksWorking) {
 				a.addPackage(part)
 			}
 		}
@@ -229,15 +245,12 @@ func (a *advisor) addPackage(p *pkg) {
 	a.withoutBroken(func() { a.wholePackage(p.name) })
 }
 
-// ownPlaces are where people put the files of their apps.
-var ownPlaces = []string{"/*", "/{opt,srv}/*", "/usr/local/{bin,etc,lib,sbin,share}/*", "/usr/src/*", "/var/www"}
-
-// unused returns the chosen packages and the places of apps that nothing is taken of, and a missing toolbox.
+// unused returns the wanted packages and the added places that nothing is taken of, and a missing toolbox.
 func (a *advisor) unused(chosen []*pkg) *Request {
 	var out Request
 	used, _ := a.usedPackages()
-	for _, p := range chosen {
-		if !slices.Contains(used, p) && slices.ContainsFunc(p.files, a.isWorking) {
+	for _, p := range slices.Concat(chosen, a.helpersOf(chosen, used)) {
+		if !slices.Contains(used, p) && slices.ContainsFunc(p.files, a.lacksWorking) {
 			out.Packages.List = appendOnce(out.Packages.List, p.name)
 		}
 	}
@@ -246,18 +259,26 @@ func (a *advisor) unused(chosen []*pkg) *Request {
 			out.Packages.List = appendOnce(out.Packages.List, p.name)
 		}
 	}
-	for _, pattern := range ownPlaces {
-		for _, file := range a.glob(pattern) {
-			n := a.find(file)
-			if n == nil || n.path == "/root" || matches(sharedDirs, n.path) || minimal.Covers(incidental, file) {
-				continue
-			}
-			if !matches(prefixDirs, withoutUsr(n.path)) && !a.present(n) && sizeOf(n) > 0 {
-				out.Paths.List = append(out.Paths.List, literal.Replace(file))
-			}
+	for _, n := range a.addedPlaces() {
+		if !a.present(n) {
+			out.Paths.List = append(out.Paths.List, literal.Replace(n.path))
 		}
 	}
 	return &out
+}
+
+// helpersOf returns the packages with programs that the chosen packages in use depend on.
+func (a *advisor) helpersOf(chosen, used []*pkg) (helpers []*pkg) {
+	isProgram := func(file string) bool { return matches([]string{"/{,usr/}bin/*"}, file) && a.lacksWorking(file) }
+	for _, p := range chosen {
+		for _, d := range a.packages.dependencies(p) {
+			serves := slices.Contains(used, p) && !d.isBase() && !slices.Contains(installers, d.name)
+			if serves && slices.ContainsFunc(d.files, isProgram) {
+				helpers = append(helpers, d)
+			}
+		}
+	}
+	return helpers
 }
 
 // Contents is what an image has, in short.

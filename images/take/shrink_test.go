@@ -19,7 +19,8 @@ func TestShrink(t *testing.T) {
 			installed("zip", "Priority: optional") + installed("libz1", "Priority: optional") +
 			installed("libunused1", "Priority: optional"),
 		dpkgInfo + "/coreutils.list": "/usr/bin/id\n/usr/bin/wrapper\n", dpkgInfo + "/zip.list": "/usr/bin/zip\n",
-		dpkgInfo + "/web.list": "/usr/bin/web\n/usr/bin/webctl\n", dpkgInfo + "/libunused1.list": lib + "libunused.so.1\n",
+		dpkgInfo + "/web.list":         "/usr/bin/web\n/usr/bin/webctl\n",
+		dpkgInfo + "/libunused1.list":  lib + "libunused.so.1\n/etc/web\n/etc/enabled\n/usr/lib/web\n/var/log/web\n",
 		dpkgInfo + "/libz1.list":       lib + "libz.so.1.2\n",
 		"/var/lib/apt/extended_states": installed("libunused1", "Auto-Installed: 1"),
 	})
@@ -30,8 +31,9 @@ func TestShrink(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantLines(t, keep, `programs = ["web"] packages = ["coreutils", "web"] `+
-		`paths = ["/app", "/usr/share/modules"] with = ["config", "timezones"]`)
-	wantLines(t, unused, `programs = ["zip"] packages = ["zip"] paths = ["/opt/env", "/srv/\\{a\\}"]`)
+		`paths = ["/app", "/home/web", "/srv/\\{a\\}", "/usr/bin/web-setup", "/usr/share/modules"] `+
+		`with = ["config", "timezones"]`)
+	wantLines(t, unused, `packages = ["zip"]`)
 
 	small, _ := made(t, fat, mustSelect(t, *keep.Completed(start), stage(fat), Target{User: "web"}))
 	for _, file := range []string{"/usr/bin/start", "/usr/bin/webctl", "/app/other.html", "/etc/passwd", "/tmp"} {
@@ -59,8 +61,10 @@ func TestShrinkConda(t *testing.T) {
 // Probes use a small part of an app. Each case is something that a later request needs.
 func TestShrinkKeepsWhatNoProbeUses(t *testing.T) {
 	base := debian.plus(memory{"/usr/bin/app": program(""), "/usr/bin/gzip": program(""),
+		dpkgInfo + "/dash.list": "/bin/sh\n", dpkgInfo + "/perl-base.list": "/usr/bin/perl\n",
 		dpkgInfo + "/gzip.list": "/bin/gzip\n", dpkgInfo + "/app.list": "/usr/bin/app\n/usr/bin/app-tool\n"})
-	status := installed("gzip", "Essential: yes") + installed("app", "Depends: libz-dev")
+	status := installed("gzip", "Essential: yes") + installed("dash", "Essential: yes") +
+		installed("perl-base", "Essential: yes") + installed("app", "Depends: libz-dev, zip")
 	for name, c := range map[string]struct {
 		files        memory
 		more         string // in the status of dpkg
@@ -75,6 +79,26 @@ func TestShrinkKeepsWhatNoProbeUses(t *testing.T) {
 		"a library that a module loads by name": {more: installed("libz-dev", "Priority: required"),
 			files: memory{lib + "libz.so": "-> libz.so.1", dpkgInfo + "/libz-dev.list": lib + "libz.so\n"},
 			keep:  `paths = ["` + lib + `libz.so"] with = ["config"]`, unused: `packages = ["gzip"]`},
+		"what somebody added": {
+			files: memory{"/etc/shop/users": "u", "/var/lib/shop/uploads": "/", "/home/git/.ssh/authorized_keys": "k",
+				"/etc/passwd-": "p", "/root/.bashrc": "b", "/usr/local/share/fonts": "/",
+				"/srv/maps/world": strings.Repeat("w", smallPlace+1)},
+			keep:   `paths = ["/etc/shop", "/home/git", "/var/lib/shop"] with = ["config"]`,
+			unused: `packages = ["gzip"] paths = ["/srv/maps"]`},
+		"the commands of a script that didn't run": {
+			files: memory{"/opt/jobs/pack.sh": "flock x; gzip y\n", "/usr/bin/flock": program(""),
+				dpkgInfo + "/util-linux.list": "/usr/bin/flock\n"},
+			more:   installed("util-linux", "Essential: yes"),
+			keep:   `programs = ["gzip"] paths = ["/opt/jobs"] with = ["config"]`,
+			unused: `programs = ["flock"] packages = ["gzip"]`},
+		"a program that the package depends on": {more: installed("zip", ""),
+			files: memory{"/usr/bin/zip": program(""), dpkgInfo + "/zip.list": "/usr/bin/zip\n",
+				"/var/lib/apt/extended_states": installed("zip", "Auto-Installed: 1")},
+			keep: `with = ["config"]`, unused: `packages = ["zip", "gzip"]`},
+		"logins": {
+			files: memory{"/usr/bin/app": so{interp: ld, needs: "libc.so.6", symbols: "getpwnam setuid"}.file(),
+				"/etc/pam.d/app": "a", "/etc/passwd": "git:x:1000:1000::/:/bin/sh\n", "/etc/shadow": "git:!:\n"},
+			keep: `programs = ["sh"] paths = ["/etc/pam.d", "/etc/shadow"] with = ["config"]`, unused: `packages = ["gzip"]`},
 		"a large interpreter is named once": {
 			files:  memory{"/usr/bin/app-tool": "#!/usr/bin/perl\n", "/usr/bin/perl": program("")},
 			keep:   `packages = ["app"] with = ["config"] exclude = ["/usr/bin/perl"]`,
