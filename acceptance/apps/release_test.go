@@ -16,9 +16,6 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// releaseWithProxy is the first release that has proxies and swarms.
-const releaseWithProxy = "a40d71ae"
-
 const releasedServiceHCL = `
 app "service" {
   platform  = swarm.main
@@ -44,17 +41,82 @@ app "service" {
 const lastingProcesses = `systemctl show -p Id -p MainPID zookeeper mesos-master mesos-slave marathon docker
 pgrep -lx perl || true`
 
-// TestAcceptanceAfterRelease continues a platform that a released clusterform has made, while clients use it.
-func TestAcceptanceAfterRelease(t *testing.T) {
-	suite.InTurn(t)
-	released, err := harness.BuildRelease(t.Context(), suite.InProject("."), releaseWithProxy)
+// buildRelease returns the program of a release.
+func buildRelease(t *testing.T, commit string) string {
+	t.Helper()
+	released, err := harness.BuildRelease(t.Context(), suite.InProject("."), commit)
 	if errors.Is(err, harness.ErrNoCommit) {
 		t.Skip(err)
 	} else if err != nil {
 		t.Fatal(err)
 	}
+	return released
+}
+
+// upgrade applies an unchanged configuration with today's program, which must restart no daemon or task.
+// It returns the output.
+func upgrade(t *testing.T, s *lab.State, d harness.Dir) string {
+	t.Helper()
+	processes := func() (all string) {
+		for _, h := range s.Hosts {
+			all += suite.On(t, s, h.Name, lastingProcesses)
+		}
+		return all
+	}
+	before := processes()
+	out := suite.Must(t, d, 0, "apply", "-auto-approve").Stdout
+	t.Log(out)
+	if after := processes(); after != before {
+		t.Errorf("the new program restarted daemons or tasks. Before:\n%s\nAfter:\n%s", before, after)
+	}
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	return out
+}
+
+// TestAcceptanceAfterEarlyRelease continues the clusters of the releases that had no proxies.
+func TestAcceptanceAfterEarlyRelease(t *testing.T) {
+	t.Parallel()
+	withoutMarathon, _, _ := strings.Cut(mesostest.AppsClusterHCL, `marathon "main"`)
+	for commit, cluster := range map[string]string{
+		"fbaaa79": withoutMarathon,
+		"e5a773d5": mesostest.AppsClusterHCL + `app "web" {
+  platform = marathon.main
+  command  = "exec perl -e sleep"
+  memory   = "16MiB"
+}`,
+	} {
+		t.Run(commit, func(t *testing.T) {
+			suite.InTurn(t)
+			released := buildRelease(t, commit)
+			s := suite.NewLabFrom(t, suite.LabSpec(t, "acc"+commit, suite.JavaBase, lab.HostSpec{Name: "m1"}))
+			mesos, marathon := mesostest.StandIns(t)
+			d := suite.NewDir(t, map[string]string{
+				"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+				"main.cf.hcl":  fmt.Sprintf(cluster, mesos, marathon),
+			})
+			suite.Must(t, harness.Dir{Binary: released, Path: d.Path}, 0, "apply", "-auto-approve")
+			upgrade(t, s, d)
+		})
+	}
+}
+
+// TestAcceptanceAfterRelease continues the platforms of the later releases, while clients use them.
+func TestAcceptanceAfterRelease(t *testing.T) {
+	t.Parallel()
+	for commit, change := range map[string]string{
+		"a40d71ae": `its\s+tasks\s+leave\s+clusterform-tasks`,
+		"c452f354": `follower`,
+	} {
+		t.Run(commit, func(t *testing.T) { afterRelease(t, commit, change) })
+	}
+}
+
+// afterRelease wants the pattern change in the first apply of today's program.
+func afterRelease(t *testing.T, commit, change string) {
+	suite.InTurn(t)
+	released := buildRelease(t, commit)
 	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}
-	s := suite.NewLabFrom(t, suite.LabSpec(t, "accrelease", suite.JavaBase, hosts...))
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "acc"+commit, suite.JavaBase, hosts...))
 	mesos, marathon := mesostest.StandIns(t)
 	image := fixture.ShellImage(t, s)
 	registry, _, _ := strings.Cut(image, "/")
@@ -75,13 +137,7 @@ func TestAcceptanceAfterRelease(t *testing.T) {
 	for _, name := range []string{"web", "labelled", "service"} {
 		clients[name] = askRoute(t, suite.Address(t, s, "p"), name+".example.com")
 	}
-	processes := func() string { return suite.On(t, s, "m1", lastingProcesses) + suite.On(t, s, "p", lastingProcesses) }
-	before := processes()
-	suite.Want(t, suite.Must(t, d, 0, "apply", "-auto-approve").Stdout, `its\s+tasks\s+leave\s+clusterform-tasks`)
-	if after := processes(); after != before {
-		t.Errorf("the new program restarted daemons or tasks. Before:\n%s\nAfter:\n%s", before, after)
-	}
-	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.Want(t, upgrade(t, s, d), change)
 	for name, client := range clients {
 		client.Saw(t, "the upgrade", name+"-1")
 	}
