@@ -100,6 +100,9 @@ func (h *seenHost) plan(t *testing.T, sh []string) string {
 }
 
 func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	replace := func(t *testing.T, path, content string) {
 		t.Helper()
 		was, err := os.Stat(path)

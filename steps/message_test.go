@@ -96,6 +96,9 @@ func TestItems(t *testing.T) {
 
 // A message that arrives in part must not be executed in part, wherever it ends.
 func TestPartialMessageNeverRuns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		var m Message

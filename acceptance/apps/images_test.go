@@ -91,6 +91,9 @@ image "exposed" {
 
 // An app works with the image block that it runs, or validate says why not. Apps that work stay as they are.
 func TestAppsKnowTheirImage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	const (
 		site      = "image = image.site[\"listens\"]\n"
 		works     = site + "env = { UPSTREAM = \"a\" }\n"

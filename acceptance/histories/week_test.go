@@ -214,6 +214,9 @@ func TestOrdinaryChanges(t *testing.T) {
 
 // TestUnusualPlans has what the ordinary changes lack: downtime, drift, rollbacks and removals.
 func TestUnusualPlans(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var plans txtar.Archive
@@ -269,6 +272,9 @@ var authentication = both(in(`agents "default"`, "\n", "\n credential = \"agent\
 
 // TestUnusualSettings has the settings that reach hosts as secrets, as JSON, or through another block.
 func TestUnusualSettings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var plans txtar.Archive
@@ -320,6 +326,9 @@ func TestUnusualSettings(t *testing.T) {
 
 // TestUnusualFirstChange adopts agents that have their flags in variables, as roles of Ansible write them.
 func TestUnusualFirstChange(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const shared, own = "/etc/default/mesos", "/etc/default/mesos-slave"
@@ -349,6 +358,9 @@ func TestUnusualFirstChange(t *testing.T) {
 }
 
 func TestPlanOfManyAgentsIsShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	t.Parallel()
 	many := 40
 	if os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" {

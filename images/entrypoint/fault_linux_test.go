@@ -261,6 +261,9 @@ func TestSpecFile(t *testing.T) {
 }
 
 func TestHugeTemplate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	const lines = 1_000_000
 	line := "a line of some fifty bytes, $A and ${A} and $uri\x00\r\n"
 	spec := one(t, strings.Repeat(line, lines), entrypoint.Variable{Name: "A"})

@@ -26,6 +26,9 @@ type embedded struct {
 // Go's own packages for each. It needs the toolchain that built the embedded ones, since
 // another gives other bytes.
 func TestTheSourceGivesTheEmbeddedPrograms(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too slow with -short")
+	}
 	t.Chdir("../../..")
 	t.Run("entrypoint", embedded{"./images/entrypoint", "./images/entrypoint/program", "binaries",
 		entrypoint.Platforms(), entrypoint.Binary, true}.test)
