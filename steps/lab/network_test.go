@@ -155,3 +155,20 @@ func TestResolvConf(t *testing.T) {
 		t.Errorf("a loopback server reaches no host, yet got %q", text)
 	}
 }
+
+func TestExistingHostsGainNoAbility(t *testing.T) {
+	s := State{Hosts: []Host{{Name: "plain"}, {Name: "docker", Engine: true}}}
+	for _, c := range []struct {
+		wanted  HostSpec
+		refused bool
+	}{
+		{HostSpec{Name: "plain", Containers: true}, true},
+		{HostSpec{Name: "docker", Kubelet: true}, true},
+		{HostSpec{Name: "docker"}, false},
+		{HostSpec{Name: "new", Kubelet: true}, false},
+	} {
+		if ds := s.unable([]HostSpec{c.wanted}); ds.HasErrors() != c.refused {
+			t.Errorf("%+v: %v", c.wanted, ds)
+		}
+	}
+}

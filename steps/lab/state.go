@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // Users of every host besides root.
@@ -90,6 +92,17 @@ func (s *State) save() error {
 		return err
 	}
 	return replaceFile(stateFile(s.Dir), append(data, '\n'), 0o644)
+}
+
+// unable refuses the existing hosts that were made without an ability that is now wanted.
+func (s *State) unable(wanted []HostSpec) (ds diag.List) {
+	for _, w := range wanted {
+		if h, exists := s.Host(w.Name); exists && (w.Containers && !h.Engine || w.Kubelet && !h.Kubelet) {
+			ds = append(ds, failHost(w.Name, "Host can't run containers", "Host %q exists, and was made without "+
+				"this ability. Take the lab down first.", w.Name)...)
+		}
+	}
+	return ds
 }
 
 // merge adds the hosts of a Spec that the state does not have yet.

@@ -87,7 +87,7 @@ func prepare(ctx context.Context, spec Spec, note func(host, stage, detail strin
 		s = newState(spec, network)
 	}
 	addresses, ds := allocate(network, s.Hosts, spec.Hosts)
-	if ds.HasErrors() {
+	if ds = append(ds, s.unable(spec.Hosts)...); ds.HasErrors() {
 		return nil, ds
 	}
 	if err := s.driver().base(ctx, spec, s, func(stage, detail string) { note("", stage, detail) }); err != nil {

@@ -126,6 +126,9 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 			return last, nil
 		}
 		if ds.HasErrors() {
+			if how.Saved != nil {
+				s.view.Say("If this run changed anything, " + how.File + " is stale now. To continue, make a new plan.")
+			}
 			return nil, ds
 		}
 	}

@@ -108,7 +108,10 @@ func ofFrameworks(list []message.Registered) []plan.Report {
 		r := plan.Report{Kind: "framework", Name: f.Name}
 		if !f.Connected {
 			state = "disconnected"
-			r.Findings = []plan.Finding{{Problem: "isn't connected to the masters, which end its tasks after its failover_timeout", Remedy: "Start its scheduler again"}}
+			r.Findings = []plan.Finding{{
+				Problem: "isn't connected to the masters, which end its tasks after its failover_timeout",
+				Remedy: "Start its scheduler again. If that is gone, end its tasks: POST frameworkId=" + f.ID.Value +
+					" to /master/teardown"}}
 		}
 		r.Facts = []plan.ReportField{{Name: "state", Value: state, Text: state}, {Name: "principal", Value: f.Principal,
 			Text: "principal " + cmp.Or(f.Principal, "none")}, {Name: "id", Value: f.ID.Value}}
