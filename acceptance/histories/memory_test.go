@@ -147,8 +147,11 @@ func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
 		case <-ctx.Done():
 		}
 	}()
-	dashes := slices.Index(append(slices.Clone(c.args), "--"), "--")
-	code := inprocess.Run(ctx, s, interrupts, out, slices.Insert(slices.Clone(c.args), dashes, dir)...)
+	args := slices.Clone(c.args)
+	if args[0] != "apply" || filepath.Ext(args[len(args)-1]) != ".plan" { // a saved plan knows its directory
+		args = slices.Insert(args, slices.Index(append(slices.Clone(args), "--"), "--"), dir)
+	}
+	code := inprocess.Run(ctx, s, interrupts, out, args...)
 	if s.killed.Load() {
 		return -1
 	}

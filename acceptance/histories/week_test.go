@@ -388,3 +388,21 @@ func TestPlanOfManyAgentsIsShort(t *testing.T) {
 		t.Errorf("an upgrade of %d agents has %d lines, and one of 10 has %d", many, lines[many], lines[10])
 	}
 }
+
+// A saved plan can't be applied again after a part of it was carried out.
+func TestFailedSavedPlanAdvisesANewOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, hosts)
+		w.output(w.start, "apply", "-auto-approve")
+		flag := fmt.Sprintf("%s = %q", brokenFlag, brokenValue)
+		edited := in(`agents "default"`, "systemd_enable_support", flag+", systemd_enable_support")(w.start)
+		saved := filepath.Join(t.TempDir(), "saved.plan")
+		w.output(edited, "plan", "-out="+saved)
+		var out bytes.Buffer
+		code := w.run(command{name: "test", hcl: edited, args: []string{"apply", saved}}, nil, &out)
+		if code == 0 || !strings.Contains(out.String(), "To continue, make a new plan.") {
+			t.Errorf("exit code %d\n%s", code, &out)
+		}
+	})
+}

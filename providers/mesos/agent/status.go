@@ -110,8 +110,8 @@ func ofFrameworks(list []message.Registered) []plan.Report {
 			state = "disconnected"
 			r.Findings = []plan.Finding{{
 				Problem: "isn't connected to the masters, which end its tasks after its failover_timeout",
-				Remedy: "Start its scheduler again. If that is gone, end its tasks: POST frameworkId=" + f.ID.Value +
-					" to /master/teardown"}}
+				Remedy: "Start its scheduler again. Only if it will never return, end all its tasks: POST frameworkId=" +
+					f.ID.Value + " to /master/teardown"}}
 		}
 		r.Facts = []plan.ReportField{{Name: "state", Value: state, Text: state}, {Name: "principal", Value: f.Principal,
 			Text: "principal " + cmp.Or(f.Principal, "none")}, {Name: "id", Value: f.ID.Value}}
