@@ -11,7 +11,8 @@ import (
 
 var (
 	// ownPlaces are where people put the files of their apps. Source: the Filesystem Hierarchy Standard 3.0.
-	ownPlaces = []string{"/*", "/{home,opt,root,srv}/*", "/usr/local/{bin,etc,lib,sbin,share}/*", "/usr/src/*", "/var/www"}
+	ownPlaces = []string{"/*", "/{home,opt,root,srv}/*", "/usr/local/{bin,etc,lib,sbin,share}/*", "/usr/src/*",
+		"/var/www"}
 	// packagePlaces also have such files, among those of packages.
 	packagePlaces = []string{"/{etc,run,var}/*", "/var/{cache,lib,log,spool}/*", "/usr/{bin,lib,sbin,share}/*"}
 	// byproducts are what the installations of Debian and Alpine, and the tools of a build, leave in these places.

@@ -229,7 +229,8 @@ func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 			continue
 		}
 		// conda doesn't split a runtime into packages, so the table of runtimes knows better what it needs.
-		if p.isConda() && slices.ContainsFunc(p.files, func(file string) bool { return minimal.RuntimesOf(file) != nil }) {
+		isRuntime := func(file string) bool { return minimal.RuntimesOf(file) != nil }
+		if p.isConda() && slices.ContainsFunc(p.files, isRuntime) {
 			continue
 		}
 		for _, part := range a.packages.parts(p) {

@@ -98,7 +98,8 @@ func TestShrinkKeepsWhatNoProbeUses(t *testing.T) {
 		"logins": {
 			files: memory{"/usr/bin/app": so{interp: ld, needs: "libc.so.6", symbols: "getpwnam setuid"}.file(),
 				"/etc/pam.d/app": "a", "/etc/passwd": "git:x:1000:1000::/:/bin/sh\n", "/etc/shadow": "git:!:\n"},
-			keep: `programs = ["sh"] paths = ["/etc/pam.d", "/etc/shadow"] with = ["config"]`, unused: `packages = ["gzip"]`},
+			keep:   `programs = ["sh"] paths = ["/etc/pam.d", "/etc/shadow"] with = ["config"]`,
+			unused: `packages = ["gzip"]`},
 		"a large interpreter is named once": {
 			files:  memory{"/usr/bin/app-tool": "#!/usr/bin/perl\n", "/usr/bin/perl": program("")},
 			keep:   `packages = ["app"] with = ["config"] exclude = ["/usr/bin/perl"]`,

@@ -36,7 +36,9 @@ func (l Lacks) Suggest() (*Request, error) {
 	a.cover(l.Accesses, l.Failed)
 	// glibc reads its list of character sets for every app with a locale. Without the list it opens no module, so
 	// only a run with all files shows whether an app needs one.
-	listsCharsets := func(x Access) bool { return matches([]string{charsetList}, x.Path) && !a.excluded(path.Dir(x.Path)) }
+	listsCharsets := func(x Access) bool {
+		return matches([]string{charsetList}, x.Path) && !a.excluded(path.Dir(x.Path))
+	}
 	converts := func(x Access) bool { n := a.find(x.Path); return n != nil && mayBeObject(n) && convertsText(n) }
 	if slices.ContainsFunc(l.Accesses, listsCharsets) && slices.ContainsFunc(l.Loaded, converts) {
 		a.addExtras("charsets")

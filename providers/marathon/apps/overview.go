@@ -52,7 +52,8 @@ func (m *Marathons) read(q steps.Ask, body []byte) overview {
 	if ok && got.first == &body[0] {
 		return got
 	}
-	got = overview{first: &body[0], apps: map[string]json.RawMessage{}, pods: map[string]json.RawMessage{}, groups: map[string]bool{}, deployments: map[string][]string{}, roles: map[string][]placed{}}
+	got = overview{first: &body[0], apps: map[string]json.RawMessage{}, pods: map[string]json.RawMessage{},
+		groups: map[string]bool{}, deployments: map[string][]string{}, roles: map[string][]placed{}}
 	var root group
 	got.err = json.Unmarshal(body, &root)
 	got.add(root)
