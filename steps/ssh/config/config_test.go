@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -101,6 +102,9 @@ func TestSameAsOpenSSH(t *testing.T) {
 	bin, err := exec.LookPath("ssh")
 	if err != nil {
 		t.Skip("ssh is not installed: nothing to compare with")
+	}
+	if account, err := user.Current(); err == nil {
+		t.Setenv("HOME", account.HomeDir) // OpenSSH ignores the variable
 	}
 	for name, text := range files {
 		t.Run(name, func(t *testing.T) {
