@@ -36,6 +36,7 @@ func (a *advisor) takeAdded() {
 	}
 }
 
+// addedPlaces returns the entries of ownPlaces and packagePlaces that somebody added.
 func (a *advisor) addedPlaces() (places []*node) {
 	add := func(patterns []string, isAdded func(*node) bool) {
 		for _, pattern := range patterns {
@@ -77,9 +78,10 @@ func (a *advisor) takeLogins() {
 		}
 	}
 	table := a.text("/etc/passwd")
+	system := systemUsers(table)
 	for line := range strings.Lines(table) {
 		f := strings.Split(strings.TrimSpace(line), ":")
-		if len(f) == 7 && !slices.Contains(systemUsers(table), f[0]) {
+		if len(f) == 7 && !slices.Contains(system, f[0]) {
 			a.cover([]Access{{Use: Executes, Path: f[6]}}, true)
 		}
 	}

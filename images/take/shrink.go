@@ -222,6 +222,7 @@ func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 			ran[withoutUsr(n.path)] = true
 		}
 	}
+	isRuntime := func(file string) bool { return minimal.RuntimesOf(file) != nil }
 	used, _ := a.usedPackages()
 	for _, p := range used {
 		runs := slices.ContainsFunc(p.files, func(file string) bool { return ran[withoutUsr(file)] })
@@ -229,7 +230,6 @@ func (a *advisor) completePackages(accesses []Access, chosen []*pkg) {
 			continue
 		}
 		// conda doesn't split a runtime into packages, so the table of runtimes knows better what it needs.
-		isRuntime := func(file string) bool { return minimal.RuntimesOf(file) != nil }
 		if p.isConda() && slices.ContainsFunc(p.files, isRuntime) {
 			continue
 		}

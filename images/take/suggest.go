@@ -80,7 +80,7 @@ var incidental = []string{
 	"/{dev,proc,sys}", "/etc/{hosts,hostname,resolv.conf,mtab,machine-id}", // from the container's runtime
 	"/etc/{ld.so.cache,nsswitch.conf,host.conf,gai.conf,locale.alias,inputrc,selinux,timezone}",
 	charsetList, "/usr/share/locale", "/**/__pycache__",
-	"/etc/{shadow,gshadow}", // never advise to ship passwords
+	"/etc/{shadow,gshadow}", // only an image with PAM gets passwords; see takeLogins
 }
 
 // tried are files that matter only to an app that fails without them.
