@@ -160,6 +160,14 @@ rm -r /var/lib/zookeeper/* /srv/zookeeper-log /var/lib/mesos /var/lib/clusterfor
 	suite.Want(t, suite.On(t, l.s, "a1", "cd /var/lib/mesos/volumes; cat before-restore-*/newer*/orders roles/apps/older*/orders"),
 		"^order\norder\n$")
 
+	// A new leader waits for a lost agent, while Marathon still lists its tasks.
+	suite.On(t, l.s, "a1", "systemctl stop mesos-slave")
+	suite.On(t, l.s, "n1", "systemctl restart mesos-master")
+	l.await("a status that doesn't trust Marathon", func() bool {
+		return strings.Contains(l.run(2, nil, "status"), "web: 3 tasks on unregistered agents")
+	})
+	suite.On(t, l.s, "a1", "systemctl start mesos-slave")
+
 	// The daemons have started by themselves, without their data.
 	suite.On(t, l.s, "n1", `systemctl stop marathon mesos-master zookeeper
 rm -r /var/lib/zookeeper/version-2 /srv/zookeeper-log/* /var/lib/mesos/*
@@ -169,4 +177,5 @@ systemctl start zookeeper mesos-master marathon`)
 		return mesostest.GetJSON("http://"+suite.Address(t, l.s, "n1")+":8080/v2/info", &info) == nil && info.FrameworkID != ""
 	})
 	suite.Want(t, l.run(7, nil, "plan"), "leaves behind the running tasks of /web", "clusterform restore")
+	suite.Want(t, l.run(2, nil, "status"), "web: not deployed Run clusterform plan.* restore a backup")
 }

@@ -48,6 +48,9 @@ type State struct {
 	Paused bool
 	// Unhealthy says what is wrong with its tasks, "" for nothing.
 	Unhealthy string
+	// Unconfirmed counts the tasks that the platform lists as running on hosts that aren't in its cluster. Running
+	// leaves them out.
+	Unconfirmed int
 	// Declared says, if its block is gone, that another block declares it now. Abandoned says that
 	// the block of its platform is gone, too.
 	Declared, Abandoned bool

@@ -42,16 +42,8 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 		}
 		a := r.Spec.(app.Resource).App
 		st := a.Compare(plan.Input{Facts: facts[r.Lane], Owned: &plan.Claim{}})
-		row := view.App{Address: string(r.Addr), Name: a.Name(), Running: st.Running, Wanted: st.Wanted, State: "healthy"}
-		switch {
-		case st.Problem() != "":
-			row.State = st.Problem()
-		case st.Deployment.ID != "":
-			row.State = "changing: deployment " + st.Deployment.ID
-		case st.Unhealthy != "":
-			row.State = st.Unhealthy
-		}
-		row.Well = row.State == "healthy"
+		row := view.App{Address: string(r.Addr), Name: a.Name(), Running: st.Running, Wanted: st.Wanted}
+		row.State, row.Remedy = health(r.Addr, st)
 		if st.Exists && o.config.Differs(st.Deltas) {
 			row.State += ", differs from the configuration"
 		}
@@ -59,6 +51,25 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 		out = append(out, row)
 	}
 	return out
+}
+
+// health says how an app is, and what to do unless it is well.
+func health(addr plan.Addr, st app.State) (state, remedy string) {
+	logs := "Read the logs of its tasks: clusterform app logs " + strings.TrimPrefix(string(addr), "app.")
+	switch {
+	case st.Unread != "":
+		return st.Problem(), "Look at its platform first"
+	case !st.Exists:
+		return st.Problem(), "Run clusterform plan. If its platform has lost its state, restore a backup first"
+	case st.Unconfirmed > 0:
+		return plan.CountTasks(st.Unconfirmed) + " on unregistered agents",
+			"Bring the agents back, or wait: by default, the masters give them up after ten minutes"
+	case st.Deployment.ID != "":
+		return "changing: deployment " + st.Deployment.ID, logs
+	case st.Unhealthy != "":
+		return st.Unhealthy, logs
+	}
+	return "healthy", ""
 }
 
 // Export writes the apps and jobs with these addresses, or all, in the format of another tool.

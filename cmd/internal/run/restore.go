@@ -101,8 +101,8 @@ func (s *Session) awaitApps(ctx context.Context, r backup.Restore) diag.List {
 		}
 		if time.Now().After(limit) || !fleet.Sleep(ctx, 2*time.Second, nil) {
 			ds := Problem("Apps don't serve yet", "The data is restored, but:\n    %s\n\nDon't restore "+
-				"again. The tasks of a lost host count as running until their platform gives the host up, which can "+
-				"take ten minutes. After that, find the cause with clusterform status.", strings.Join(told, "\n    "))
+				"again. The tasks of a lost host are replaced when their platform gives the host up, which can "+
+				"take ten minutes. Find the cause with clusterform status.", strings.Join(told, "\n    "))
 			for _, cause := range Ended(ctx, nil) { // its text would advise running the command again
 				ds[0].Kind = cause.Kind
 			}

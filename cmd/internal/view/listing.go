@@ -68,7 +68,7 @@ type App struct {
 	Address, Name, State string
 	Running, Wanted      int
 	URLs                 []string
-	Well                 bool
+	Remedy               string // "" if it is well
 }
 
 func (a App) object() map[string]any {

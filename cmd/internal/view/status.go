@@ -16,8 +16,8 @@ func (a App) Report() plan.Report {
 		{Name: "running", Value: a.Running, Text: fmt.Sprintf("%d of %d running", a.Running, a.Wanted)},
 		{Name: "state", Value: a.State, Text: a.State},
 	}}
-	if !a.Well {
-		r.Findings = []plan.Finding{{Problem: a.State, Remedy: "Read the logs of its tasks: clusterform app logs " + r.Name}}
+	if a.Remedy != "" {
+		r.Findings = []plan.Finding{{Problem: a.State, Remedy: a.Remedy}}
 	}
 	return r
 }

@@ -21,7 +21,8 @@ func TestReports(t *testing.T) {
 		agent("a1", "1 of 2 CPUs free"), agent("a2", "1 of 2 CPUs free"), agent("a3", "0.25 of 2 CPUs free"),
 		{Kind: "master", Name: "m1", Host: "m1"}, {Kind: "master", Name: "m2", Host: "m2", Unknown: true},
 		{Kind: "certificate", Name: "/etc/x.pem", Host: "a1", Facts: used("9 days left"), Findings: []plan.Finding{{Problem: "expires in 9 days"}}},
-		App{Address: "app.web", State: "1 of 2 healthy", Running: 1, Wanted: 2}.Report(),
+		App{Address: "app.web", State: "1 of 2 healthy", Running: 1, Wanted: 2,
+			Remedy: "Read the logs of its tasks: clusterform app logs web"}.Report(),
 		{Kind: "last change", Name: "2026-05-01T12:00:00Z", Facts: used("by ops@laptop")},
 	}
 	s, out := paper(100)

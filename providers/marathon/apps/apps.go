@@ -43,6 +43,8 @@ type Marathons struct {
 	// needs has the dependencies of each declared app, by the address of its marathon block.
 	needs map[string]map[string][]string
 	lists map[string]overview // the last answers about all apps, by question
+	// agents is the last answer of the masters.
+	agents roster
 }
 
 // Of returns the provider of the marathon block, changed so that m remembers the declared

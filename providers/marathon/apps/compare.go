@@ -241,6 +241,8 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Version, out.Healthy = s.Version, s.Version
 	if _, exact := a.one().In(in.Facts); exact {
 		out.Healthy = s.lastHealthy(in.Interrupted)
+		out.Unconfirmed = a.unconfirmed(in.Facts, s)
+		out.Running -= out.Unconfirmed
 	} else if out.Unhealthy != "" && (in.Interrupted || s.TasksRunning == 0) || len(s.Deployments) > 0 {
 		out.Healthy = recordOf(s.def).healthy
 	}

@@ -2,10 +2,12 @@ package apps
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -42,5 +44,25 @@ func TestEndedTasks(t *testing.T) {
 	}
 	if want := `a1 "" outdated=true; a1 "" outdated=false; a1 "2nd" outdated=false; `; got != want || err != nil {
 		t.Errorf("got %s (%v), want %s", got, err, want)
+	}
+}
+
+// Marathon's word for a task only counts if the masters have its agent, or don't say which agents they have.
+func TestUnconfirmedTasks(t *testing.T) {
+	for agents, want := range map[string]int{
+		`{"slaves": [{"id": "S1"}, {"id": "S2", "active": false}]}`:      0,
+		`{"slaves": [{"id": "S1"}], "recovered_slaves": [{"id": "S2"}]}`: 1,
+		`{"slaves": []}`: 2,
+		`no JSON`:        0,
+	} {
+		a, facts := onAgents(t, `{"id": "/web", "cmd": "serve", "instances": 2}`, agents, mesos.DeclaredAgents{})
+		shown := running(a.def)
+		shown["tasks"] = []object{{"slaveId": "S1", "state": "TASK_RUNNING"}, {"slaveId": "S2", "state": "TASK_RUNNING"},
+			{"slaveId": "S3", "state": "TASK_UNREACHABLE"}}
+		maps.Copy(facts, listed(shown))
+		facts[a.one().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"app": shown})}
+		if s := a.Compare(plan.Input{Facts: facts}); s.Unconfirmed != want || s.Running != 2-want {
+			t.Errorf("%s: %d unconfirmed and %d running", agents, s.Unconfirmed, s.Running)
+		}
 	}
 }
