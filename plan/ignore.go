@@ -19,6 +19,9 @@ func (in Input) Made() bool { return in.Owned != nil && !in.Interrupted && !in.F
 func (r *Resource) Compare(in Input) Change {
 	in.Ignored = r.IgnoreChanges
 	c := r.baselined(in)
+	if r.Weigh != nil && len(c.Ops) > 0 && c.Refusal == nil {
+		r.Weigh(&c, in)
+	}
 	if r.Verify != nil && len(c.Ops) > 0 {
 		c.Ops = slices.Concat(c.Ops, r.Verify(in))
 	}

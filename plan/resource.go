@@ -212,10 +212,13 @@ type Resource struct {
 	// Verify returns operations that follow those of a change, and fail it if it brought something
 	// unfit. It is for what no plan can read, such as the files of a download. It is pure, and may be nil.
 	Verify func(Input) []Operation
+	// Weigh completes a change with what it costs another block, and with the operations that must surround it. It is
+	// pure, and may be nil. A partial plan keeps the gates with Return that such a resource triggers.
+	Weigh func(*Change, Input)
 	// Audit accounts for the settings of an object that clusterform didn't make, given its change. It
 	// is pure, and may be nil.
 	Audit func(Input, Change) Audit
-	// Asks are the queries about the resource's own lane that Refuse and Audit need in addition to
+	// Asks are the queries about the resource's own lane that Refuse, Weigh and Audit need in addition to
 	// those of Spec.
 	Asks []Query
 	// Preinstall: creating it disturbs nobody, so it need not wait for its member's batch: the first

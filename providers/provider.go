@@ -232,6 +232,9 @@ type Expansion struct {
 	// It is asked before Provider.Orphans and returns nil for what is not its
 	// own.
 	Orphan func(plan.Orphan) plan.Spec
+	// Interleaved are the addresses of blocks that change host by host together with this one. Its resources don't wait
+	// for all of such a block, but name the parts that they need.
+	Interleaved []string
 }
 
 // Deferred is an attribute that is read from a host.

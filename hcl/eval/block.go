@@ -243,10 +243,14 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 		if in.suffix != "" {
 			barriers = append(barriers, string(addr))
 		}
+		needs := b.needs
+		if len(x.Interleaved) > 0 {
+			needs = providers.Filter(needs, func(name string) bool { return !slices.Contains(x.Interleaved, name) })
+		}
 		general := func(list []*plan.Resource) {
 			for _, res := range list {
 				res.In = join(res.In, barriers)
-				res.Needs = join(res.Needs, b.needs)
+				res.Needs = join(res.Needs, needs)
 				res.PreventDestroy = res.PreventDestroy || meta.PreventDestroy
 				res.IgnoreChanges = join(res.IgnoreChanges, meta.IgnoreChanges)
 				res.Baseline, res.BaselineKey = r.baseline[res.Key()].Digest, r.baselineKey

@@ -101,6 +101,9 @@ func (w *walker) queriesOf(b *rollout.Batch) map[string][]plan.Query {
 			continue
 		}
 		out[it.Lane] = append(out[it.Lane], it.Spec.Queries()...)
+		if it.Weigh != nil {
+			out[it.Lane] = append(out[it.Lane], it.Asks...)
+		}
 		for _, r := range w.p.Shared(w.p.Node(n)) {
 			if lane := r.FirstLane(w.answers); lane != "" {
 				out[lane] = append(out[lane], r.Spec.Queries()...)

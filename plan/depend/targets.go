@@ -62,14 +62,20 @@ func selectWithout(o plan.Options, rs []*plan.Resource, out []bool) (kept []*pla
 		return rs, nil
 	}
 	limit, hit := LimitOf(o), map[string]bool{}
-	want := asked(o, rs)
+	want, weighed := asked(o, rs), map[string]bool{}
+	for i, r := range rs {
+		if r.Weigh != nil && want[i] && !out[i] {
+			weighed[r.Key()] = true
+		}
+	}
 	for i, r := range rs {
 		for _, t := range o.Targets {
 			if addr, not := strings.CutPrefix(t, "!"); names(addr, r) && (not || !out[i]) {
 				hit[t] = true
 			}
 		}
-		if want[i] && !out[i] && limit.Has(r.Lane, r.Spec.Claim()) {
+		returns := r.Return && slices.ContainsFunc(r.Triggers, func(key string) bool { return weighed[key] })
+		if (want[i] && !out[i] || returns && !o.Destroy) && limit.Has(r.Lane, r.Spec.Claim()) {
 			kept = append(kept, r)
 		}
 	}

@@ -49,6 +49,9 @@ func (p *Plan) rollouts() diag.List {
 		}
 	}
 	for _, g := range p.Desired.Groups {
+		order.prefer([][]string{groups[g.Name].sharedAndDown()})
+	}
+	for _, g := range p.Desired.Groups {
 		ms := groups[g.Name]
 		d := ms.decide(p.Read.Facts)
 		for lane, m := range ms.lane {

@@ -81,6 +81,13 @@ func (rank hostOrder) prefer(batches [][]string) {
 	}
 }
 
+// sharedAndDown returns such hosts whose members don't serve. Their group begins with them, so the others must too.
+func (ms *members) sharedAndDown() []string {
+	return slices.DeleteFunc(slices.Clone(ms.names), func(lane string) bool {
+		return !ms.lane[lane].shared || ms.lane[lane].Serving
+	})
+}
+
 // impose puts such hosts into their order, within the places that they have in a group's batches.
 // Members that don't serve keep their places, which matter for the quorum.
 func (rank hostOrder) impose(ms *members, batches [][]string) {

@@ -199,7 +199,7 @@ func (x container) Queries() []plan.Query { return x.service.HealthQueries() }
 
 // EngineRestarts implements Client: the next engine waits until the container is back. A container
 // that wasn't healthy before can't fail the engine's step.
-func (x container) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
+func (x container) EngineRestarts(c *plan.Change, in plan.Input) {
 	have, _ := steps.Service{Name: x.service.Name}.In(in.Facts)
 	if !daemon.Starts(c.Ops) || !have.Running() && !have.Linked() {
 		return

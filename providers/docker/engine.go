@@ -35,15 +35,15 @@ type Engine struct {
 	hosts                 []string
 	clients               map[string]map[string]Client // by host and name
 	services              map[string]*plan.Resource    // by host
+	parts                 map[string][]*plan.Resource  // by host: the package, the settings and the service
 }
 
 // Client depends on the engine of its host.
 type Client interface {
 	Queries() []plan.Query
 	// EngineRestarts adds to a restart of the engine what it costs the client, and the operations
-	// that wait until the client works again. endsContainers is false if the engine is down, or has
-	// live-restore.
-	EngineRestarts(c *plan.Change, in plan.Input, endsContainers bool)
+	// that wait until the client works again.
+	EngineRestarts(c *plan.Change, in plan.Input)
 }
 
 // Use adds a client on a host. It replaces an earlier client of the same name.
@@ -64,6 +64,9 @@ func (e *Engine) TakesDown(host, group string) {
 
 // Service returns the service of the engine on a host; nil if the engine is external.
 func (e *Engine) Service(host string) *plan.Resource { return e.services[host] }
+
+// Parts returns the package, the settings and the service of the engine on a host.
+func (e *Engine) Parts(host string) []*plan.Resource { return e.parts[host] }
 
 // API returns the socket of the engine's API, without a host. Connecting to it doesn't start a
 // stopped engine.
@@ -115,7 +118,8 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 	}
 	d.Service.Name, d.Service.Role = e.service, restart{e, d.Host}
 	r := d.Run("")
-	e.services[d.Host] = r
+	all := d.Resources()
+	e.services[d.Host], e.parts[d.Host] = r, slices.Clone(all[slices.Index(all, pkg):])
 	r.In = append(r.In, daemon.Engine(d.Host))
 	return r
 }
@@ -197,11 +201,8 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 	clients, ends := r.clients[r.host], have.Running() && (!r.LiveRestore || string(live.Stdout) == "false\n")
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
 		was := *c
-		clients[name].EngineRestarts(c, in, ends)
-		// One client must not hide what the restart costs another, or agree in its place.
-		if was.Risk.Level > c.Risk.Level || was.Risk.Level == plan.Kills && !was.Agreed {
-			c.Risk, c.Agreed, c.Agree = was.Risk, was.Agreed, was.Agree
-		}
+		clients[name].EngineRestarts(c, in)
+		KeepRisk(c, was)
 	}
 	if have.Loaded && (r.settings != nil || r.dropIn != nil) {
 		c.Finders = append(c.Finders, relocation{r.Engine}, driverChange{r.Engine})
@@ -213,9 +214,16 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 	}
 	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
 	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {
-		return clients[n] != nil || swarmTask.MatchString(n)
+		return clients[n] != nil || swarmTask.MatchString(n) || mesosContainer.MatchString(n)
 	})
 	if len(others) > 0 && ends {
 		c.Notes = append(c.Notes, "restarting the engine stops these containers: "+strings.Join(others, ", "))
+	}
+}
+
+// KeepRisk keeps one client from hiding what a restart costs another, or from agreeing in its place.
+func KeepRisk(c *plan.Change, was plan.Change) {
+	if was.Risk.Level > c.Risk.Level || was.Risk.Level == plan.Kills && !was.Agreed {
+		c.Risk, c.Agreed, c.Agree = was.Risk, was.Agreed, was.Agree
 	}
 }

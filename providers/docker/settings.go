@@ -64,7 +64,8 @@ func ineffective(at diag.Range, name string) diag.List {
 func (s *Settings) Engine(in *providers.Instance) (*Engine, diag.List) {
 	e := &Engine{Socket: s.Socket.Or(DefaultSocket), External: s.External.V, service: s.Service.Or(defaultService),
 		pkg: s.Package.Or(debianPackage), version: s.Version.V, DataRoot: defaultRoot,
-		clients: map[string]map[string]Client{}, services: map[string]*plan.Resource{}}
+		clients: map[string]map[string]Client{}, services: map[string]*plan.Resource{},
+		parts: map[string][]*plan.Resource{}}
 	var ds diag.List
 	if !path.IsAbs(e.Socket) || path.Clean(e.Socket) != e.Socket || !unitWord.MatchString(e.Socket) {
 		ds = diag.Errorf(s.Socket.At, "Path is not absolute",

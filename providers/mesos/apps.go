@@ -40,7 +40,11 @@ func denials(declared []*plan.Resource) plan.JointEffects {
 func (c *deployment) appCosts(ms []plan.Member, lanes map[string]plan.Facts) ([]rollout.AppCost, diag.List) {
 	var changes []workload.Change
 	for _, m := range ms {
-		if x, changing := agent.ChangeOf(m, lanes); changing {
+		x, changing := agent.ChangeOf(m, lanes)
+		if a, usesDocker := c.about.dockerAgents[m.Lane]; usesDocker && !changing && m.Moves {
+			x, changing = agent.EngineChange(a.service.Spec, m, lanes), true
+		}
+		if changing {
 			x.Drains = x.Drains && release.Draining.In(c.Version)
 			changes = append(changes, x)
 		}

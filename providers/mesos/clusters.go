@@ -20,6 +20,8 @@ type Cluster struct {
 	Canary   *Canary // nil for agents alone
 
 	apps *workload.Cluster // nil if the masters can't be asked
+	// dockerAgents are by host.
+	dockerAgents map[string]dockerAgent
 }
 
 // Clusters are the clusters of a configuration, in its order.

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
@@ -21,6 +22,7 @@ type watch struct {
 	version steps.HTTP // of masters; those know the versions of agents
 	marker  steps.File // of agents that a run took out of service
 	agent   agent.Connection
+	engine  *docker.Engine // may be nil
 	ports   reach.Ports
 	host    *process.Preflight
 }
@@ -31,7 +33,7 @@ var (
 )
 
 func (c *deployment) watched(ro role, host *process.Preflight) watch {
-	return watch{host: host, of: ro.Of, agent: ro.connection,
+	return watch{host: host, of: ro.Of, agent: ro.connection, engine: ro.engine,
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
 
@@ -66,6 +68,9 @@ func (g gate) StatusQueries() []plan.Query {
 	if g.watch.of == release.Master {
 		return append(qs, g.watch.version)
 	}
+	if e := g.watch.engine; e != nil {
+		qs = append(qs, e.Strays())
+	}
 	return append(qs, g.watch.marker, g.watch.agent.Latest)
 }
 
@@ -90,6 +95,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 				Remedy: "Check that it and the masters reach each other: clusterform doctor. " +
 					"Then read its log: journalctl -u " + g.wait.Logs}}
 		}
+		r.Findings = append(r.Findings, strays(g.watch.engine, in.Facts)...)
 		return []plan.Report{r}
 	}
 	role := "down"

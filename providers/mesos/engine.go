@@ -1,41 +1,163 @@
 package mesos
 
 import (
-	"fmt"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
-	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// engine adds the Docker engine that an agents block declares, or else makes the agent a client of
-// a docker block. It returns what the agent must wait for.
-func (c *deployment) engine(r *hostResources, e *docker.Engine, a agent.State) string {
-	prefix, group, _ := c.member(release.Agent, r.node)
-	if e.Use(r.node.Host.Name, group, dockerTasks{a.Metrics, a.MayKill}); e.Ready != "" {
-		return e.Ready
+// A restart of Docker ends the tasks of the containerizer docker, even if live-restore keeps their containers. So the
+// step of an engine is a step of its agent.
+
+// engineOf returns the engine that the agent on a host calls, as far as the blocks before this one tell; nil for none.
+func (c *deployment) engineOf(g *cluster.Group, host string) *docker.Engine {
+	if g.Engine != nil || !g.HasContainerizer("docker") {
+		return g.Engine
 	}
-	return e.Describe(r.empty.Fork(prefix+"docker_", group, "")).Key()
+	socket := cmp.Or(g.Flags["docker_socket"].Value, docker.DefaultSocket)
+	for handle := range maps.Values(c.handles) {
+		if e, ok := handle.(*docker.Engine); ok && e.Service(host) != nil && e.Listens(socket) {
+			return e
+		}
+	}
+	return docker.Undeclared(socket)
 }
 
-// dockerTasks is the docker.Client of an agent: a restart of the engine ends the containers of tasks.
-type dockerTasks struct {
-	metrics steps.HTTP
-	mayKill bool // the rollout block agrees to lose tasks
+// engine adds the engine if the agents block declares it, and returns what the agent must wait for.
+func (c *deployment) engine(r *hostResources, e *docker.Engine) []string {
+	switch prefix, group, _ := c.member(release.Agent, r.node); {
+	case e == nil || e.External:
+		return nil
+	case e.Ready == "":
+		e.Describe(r.empty.Fork(prefix+"docker_", group, ""))
+	}
+	return []string{e.Service(r.node.Host.Name).Key()}
 }
 
-func (t dockerTasks) Queries() []plan.Query { return []plan.Query{t.metrics} }
+// dockerAgent is an agent that calls an engine.
+type dockerAgent struct {
+	engine *docker.Engine
+	// service is that of the agent, and gate the last one behind it.
+	service, gate *plan.Resource
+	mastersReady  string
+}
 
-func (t dockerTasks) EngineRestarts(c *plan.Change, in plan.Input, endsContainers bool) {
-	if n := operator.HealthOf(in.Facts, t.metrics).Tasks(); n > 0 && endsContainers {
-		c.Risk, c.Agreed, c.Agree = plan.Risk{Level: plan.Kills, Tasks: n}, t.mayKill, agent.AgreeToKills
-		c.Notes = append(c.Notes, fmt.Sprintf("restarting the engine ends its containers, possibly those of all %s "+
-			"here; \"live-restore\" = true in daemon keeps them in future restarts", providers.Count(n, "task")))
+// engineBlocks returns the addresses of the docker blocks whose engines the agents call.
+func (c *deployment) engineBlocks() (blocks []string) {
+	for host, a := range c.about.dockerAgents {
+		if a.engine.Ready != "" {
+			instance := a.engine.Service(host).Addr.Instance()
+			parts := instance.Parts()
+			parts[len(parts)-1] = plan.WithoutKey(parts[len(parts)-1])
+			blocks = append(blocks, string(instance), strings.Join(parts, "."))
+		}
 	}
+	return providers.SortedSet(blocks)
+}
+
+// settleEngines tells the resources of other blocks what a restart of Docker costs the agents.
+func settleEngines(all []*plan.Resource) {
+	for _, c := range Clusters(&plan.Desired{Resources: all}) {
+		onHost := map[string][]*plan.Resource{}
+		for _, r := range all {
+			if _, uses := c.dockerAgents[r.Lane]; uses {
+				onHost[r.Lane] = append(onHost[r.Lane], r)
+			}
+		}
+		for host, a := range c.dockerAgents {
+			a.settle(onHost[host])
+		}
+	}
+}
+
+func (a dockerAgent) settle(onHost []*plan.Resource) {
+	// Masters that run from an image may need this engine first.
+	pulls := slices.ContainsFunc(onHost, func(r *plan.Resource) bool {
+		return slices.Contains(r.Follows, daemon.Engine(r.Lane))
+	})
+	for _, r := range onHost {
+		e := docker.EngineOf(r)
+		if e == nil || !e.Listens(a.engine.Socket) {
+			continue
+		}
+		if a.engine = e; e.Ready != "" {
+			a.adopt()
+		}
+		if !pulls {
+			r.Follows = append(slices.Clip(r.Follows), a.mastersReady)
+		}
+	}
+	for _, r := range onHost {
+		if r.Weigh == nil && a.engine.MayStop(r.Spec) {
+			a.weigh(r, agent.State.LoseDocker)
+		}
+	}
+}
+
+// adopt makes the parts of a declared engine change in the step of the agent, whose gate returns it to service.
+func (a dockerAgent) adopt() {
+	for _, r := range a.engine.Parts(a.service.Lane) {
+		if r.Group != a.service.Group {
+			r.OtherGroups = append(r.OtherGroups, a.service.Group)
+		}
+		if !a.engine.MayStop(r.Spec) {
+			continue
+		}
+		a.weigh(r, agent.State.EvacuateDocker)
+		if !slices.Contains(a.service.Needs, r.Key()) {
+			a.service.Needs = append(slices.Clip(a.service.Needs), r.Key())
+		}
+		if a.gate.Return {
+			a.gate.Triggers = append(a.gate.Triggers, r.Key())
+		}
+	}
+}
+
+// weigh adds a cost to each change of a resource that stops the engine. live-restore may leave containers behind.
+func (a dockerAgent) weigh(r *plan.Resource, cost func(agent.State, process.Daemon, plan.Input) plan.Change) {
+	d, _ := daemon.RoleOf[process.Daemon](a.service.Spec)
+	r.Asks = slices.Concat(r.Asks, d.Queries(), []plan.Query{a.engine.Unit(), steps.System{}})
+	r.Weigh = func(c *plan.Change, in plan.Input) {
+		stops := a.engine.Stops(c.Ops, in.Facts)
+		if stops || daemon.Starts(c.Ops) && c.Action != plan.Create {
+			c.Ops = append(c.Ops, a.engine.StopStrays())
+		}
+		if !stops {
+			return
+		}
+		x := cost(d.Role.(agent.State), d, in)
+		docker.KeepRisk(&x, *c)
+		c.Risk, c.Agreed, c.Agree, c.Refusal = x.Risk, x.Agreed, x.Agree, x.Refusal
+		c.Ops, c.Finders = slices.Concat(x.Ops, c.Ops), append(c.Finders, x.Finders...)
+		c.Why, c.Notes = append(c.Why, x.Why...), append(c.Notes, x.Notes...)
+	}
+}
+
+// strays reports the containers that run on an agent without a task. e may be nil.
+func strays(e *docker.Engine, f plan.Facts) []plan.Finding {
+	if e == nil {
+		return nil
+	}
+	answer, _ := e.Strays().In(f)
+	names := providers.SortedSet(strings.Fields(string(answer.Stdout)))
+	if len(names) == 0 {
+		return nil
+	}
+	return []plan.Finding{{Problem: "Docker runs containers of Mesos that have no task: " + diag.Listed(names, 3),
+		Remedy: "Their tasks have ended, as at a restart of Docker, and may now run twice. " +
+			"Stop them on the host: docker stop " + strings.Join(names, " ")}}
 }
 
 // dockerThere refuses agents with the docker containerizer on hosts without a Docker engine: the

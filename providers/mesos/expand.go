@@ -35,7 +35,10 @@ func Provider() providers.Provider {
 		}).Recognised(survey.Clusters)},
 		Orphans: orphans(),
 		Effects: denials,
-		Settle:  minimum.Settle,
+		Settle: func(all []*plan.Resource) diag.List {
+			settleEngines(all)
+			return minimum.Settle(all)
+		},
 	}
 }
 
@@ -115,7 +118,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	}
 	x.Sequence = c.sequence(&x)
 	x.Gone = c.gone()
-	x.Aliases = c.Aliases()
+	x.Aliases, x.Interleaved = c.Aliases(), c.engineBlocks()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps, declared: &c.declared}
 	h.installations = c.installations
@@ -141,7 +144,7 @@ func (c *deployment) onHosts() providers.Expansion {
 		}
 		x.Resources = append(x.Resources, r)
 	}
-	c.installations = map[string]*Installation{}
+	c.installations, c.about.dockerAgents = map[string]*Installation{}, map[string]dockerAgent{}
 	onHost := map[string]*hostResources{}
 	var all []*hostResources
 	of := func(d *cluster.Daemons, n cluster.Node) *hostResources {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
@@ -92,8 +93,9 @@ type role struct {
 	before []string // what must be done before the daemon starts
 
 	noWayBack func(plan.Facts) string // see process.Daemon
-	// connection is that of an agent.
+	// connection is that of an agent, and engine the Docker that it calls, if any.
 	connection agent.Connection
+	engine     *docker.Engine
 }
 
 func (c *deployment) newRole(r *hostResources, of *cluster.Daemons, n cluster.Node) role {
@@ -151,17 +153,16 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	ro.connection = c.connection(g, n)
 	ro.is, ro.gate, ro.before = state, c.agentGate(n, g, window), []string{c.mastersReady()}
 	ro.d.Service.Worker = state.Worker(string(c.in.Addr), c.mastersGroup(), g.Service, g.Foreign)
-	switch {
-	case g.NeedsEngine:
+	if g.NeedsEngine {
 		ro.d.Add("docker_there", dockerThere{})
-	case g.Engine != nil:
-		ro.before = append(ro.before, c.engine(r, g.Engine, state))
 	}
+	ro.engine = c.engineOf(g, n.Host.Name)
+	ro.before = append(ro.before, c.engine(r, ro.engine)...)
 	if g.Networks != nil {
 		ro.networks(g.Networks)
 	}
 	ro.libraries()
-	_, gate := c.run(r, ro)
+	svc, gate := c.run(r, ro)
 	test := c.agentTest(g, n)
 	switch {
 	case window != nil:
@@ -169,11 +170,15 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 		gate = ro.d.Gate("back", back, ro.ready, gate.Key())
 	case test != nil:
 		gate = ro.d.Gate("task", trial(test), ro.ready, gate.Key())
-	default:
-		return
 	}
-	if gate.Return = true; test != nil {
+	if gate.Return = window != nil || test != nil; test != nil {
 		gate.Words.Verb = "test"
+	}
+	if e := ro.engine; e != nil {
+		a := dockerAgent{e, svc, gate, c.mastersReady()}
+		if c.about.dockerAgents[n.Host.Name] = a; e.Ready == "" {
+			a.adopt() // settleEngines does that for a docker block
+		}
 	}
 }
 

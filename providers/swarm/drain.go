@@ -178,7 +178,7 @@ type engineClient struct{ m member }
 
 func (e engineClient) Queries() []plan.Query { return e.m.ask(e.m.Manager) }
 
-func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input, _ bool) {
+func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input) {
 	if daemon.Starts(c.Ops) {
 		before, after := e.m.aroundRestart(c, in)
 		c.Ops = slices.Concat(before, c.Ops, after)

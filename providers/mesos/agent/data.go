@@ -106,6 +106,8 @@ type hostData struct {
 	metrics steps.HTTP
 	window  *Window           // may be nil
 	flags   map[string]string // those that the agent gets, nil if it keeps its own
+	// onlyDocker: its other tasks stay.
+	onlyDocker bool
 }
 
 func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
@@ -118,7 +120,8 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 	writers := map[string][]string{}
 	for _, t := range answer.Get.Launched {
 		dirs := providers.Filter(t.Container.Writable(), mayBeData)
-		if len(dirs) == 0 || tasks[taskID{t.Framework.Value, t.ID.Value}].ended {
+		stays := d.onlyDocker && !t.Container.InDocker()
+		if len(dirs) == 0 || stays || tasks[taskID{t.Framework.Value, t.ID.Value}].ended {
 			continue
 		}
 		var app workload.App

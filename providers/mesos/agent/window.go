@@ -32,7 +32,7 @@ type Window struct {
 
 // Ways of being out of service, as written into the marker.
 const (
-	Drained     = "drained"     // DRAIN_AGENT, and the agent comes back as it was
+	Drained     = "drained"     // DRAIN_AGENT or DEACTIVATE_AGENT, and the agent comes back as it was
 	Replacing   = "replacing"   // the same, and it comes back as another one
 	Maintenance = "maintenance" // its machine is only in the maintenance schedule
 	Vacating    = "vacating"    // the same, and it comes back without the tasks it had

@@ -195,12 +195,17 @@ func (n *census) count() {
 	for _, g := range n.agents {
 		stays[g.ID] = g.Drain.State == ""
 	}
+	inDocker := map[string]bool{}
+	for _, t := range n.alive {
+		inDocker[t.ID.Value] = t.Container.InDocker()
+	}
 	slices.SortStableFunc(n.apps, func(a, b App) int { return strings.Compare(a.Name, b.Name) })
 	for i := range n.apps {
 		a := &n.apps[i]
 		n.index[a.key()] = i
 		slices.SortFunc(a.Tasks, func(a, b Task) int { return strings.Compare(a.ID, b.ID) })
 		for j, t := range a.Tasks {
+			a.inDocker = a.inDocker || inDocker[t.ID]
 			if n.noAgents == "" && !stays[t.Agent] {
 				a.Tasks[j].Health = Failing
 			}

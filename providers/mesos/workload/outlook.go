@@ -25,6 +25,8 @@ type Change struct {
 	Flags map[string]string
 	// Moves says that its tasks end, Drains that the masters drain it first.
 	Moves, Drains bool
+	// Same says that the agent itself stays as it is, OnlyDocker that its tasks outside Docker do.
+	Same, OnlyDocker bool
 	// ClosesAPI says that it will reject executors that call its operator API, and doesn't now.
 	ClosesAPI bool
 }
@@ -102,7 +104,7 @@ func (n *census) warnings(budgeted []string, at diag.Range) (ds diag.List) {
 func (n *census) cost(a App, moving map[string]Change) (cost rollout.AppCost, loses bool) {
 	on := map[string]int{}
 	for _, t := range a.with(Serving) {
-		if _, moves := moving[t.Agent]; moves {
+		if x, moves := moving[t.Agent]; moves && (a.inDocker || !x.OnlyDocker) {
 			on[t.Agent]++
 		}
 	}
@@ -181,6 +183,9 @@ func changed(agents []Agent, changes []Change) []Agent {
 	}
 	var out []Agent
 	for _, x := range changes {
+		if x.Same {
+			continue
+		}
 		was := byID[x.ID]
 		delete(byID, x.ID)
 		if x.Flags != nil {

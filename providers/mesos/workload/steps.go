@@ -34,11 +34,13 @@ type Step struct {
 	host    string
 	agent   string
 	timeout time.Duration // for one task to move
+	// onlyDocker: apps outside Docker keep their tasks.
+	onlyDocker bool
 }
 
 // Step begins the change of the agent with this id, from what was read last.
 func (c *Cluster) Step(lanes map[string]plan.Facts, host, agent string, timeout time.Duration) Step {
-	return Step{c, c.planned(lanes), host, agent, timeout}
+	return Step{c: c, before: c.planned(lanes), host: host, agent: agent, timeout: timeout}
 }
 
 // baseline is the census with which the step began, with the peaks that it has seen since.
@@ -96,7 +98,7 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 	}
 	before := s.baseline()
 	for _, a := range now.apps {
-		here := a.on(s.agent)
+		here := s.ending(a)
 		if drains { // a task that has never served is no loss
 			was, _ := s.before.app(a.key())
 			here = slices.DeleteFunc(here, func(t Task) bool {
@@ -163,7 +165,7 @@ func (s Step) recovery() (limit time.Duration) {
 		limit = patience
 	}
 	for _, a := range s.before.apps {
-		here := a.on(s.agent)
+		here := s.ending(a)
 		serves := slices.ContainsFunc(here, func(t Task) bool { return t.Health == Serving })
 		switch {
 		case len(here) == 0 || a.Serving >= a.Wanted:
@@ -191,6 +193,10 @@ func (s Step) Ready() plan.Operation {
 // Drain starts the drain of the agent as soon as its apps can do without it. Agents take turns,
 // so that those of one batch don't spend the same budget.
 func (s Step) Drain() plan.Operation {
+	return s.call("move the tasks of "+s.host+" within the budgets of their apps", s.nextInDrain)
+}
+
+func (s Step) call(what string, next steps.Next) steps.Call {
 	rounds := 1
 	for _, a := range s.before.apps {
 		if a.End != nil {
@@ -198,8 +204,7 @@ func (s Step) Drain() plan.Operation {
 		}
 	}
 	return steps.Call{
-		What: "move the tasks of " + s.host + " within the budgets of their apps", Hint: hint,
-		Watch: s.c.polled(), Next: s.nextInDrain, Mutex: "drain through " + s.c.agents().Key(),
+		What: what, Hint: hint, Watch: s.c.polled(), Next: next, Mutex: "drain through " + s.c.agents().Key(),
 		Timeout: s.timeout * time.Duration(rounds), Retry: 100 * time.Millisecond,
 	}
 }

@@ -58,6 +58,7 @@ type App struct {
 	Portable []string
 
 	framework string // its id
+	inDocker  bool   // the containerizer docker runs some of its tasks
 }
 
 // Task is a task that hasn't ended.

@@ -1,0 +1,116 @@
+package docker
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Undeclared returns the engine at a socket that no docker block declares.
+func Undeclared(socket string) *Engine {
+	return &Engine{Socket: socket, External: true, service: defaultService, pkg: debianPackage}
+}
+
+// EngineOf returns the engine whose service a resource is; nil for other resources.
+func EngineOf(r *plan.Resource) *Engine {
+	role, _ := daemon.RoleOf[restart](r.Spec)
+	return role.Engine
+}
+
+// Listens reports whether a socket is that of the engine. /var/run is a link to /run.
+func (e *Engine) Listens(socket string) bool {
+	return strings.TrimPrefix(e.Socket, "/var") == strings.TrimPrefix(socket, "/var")
+}
+
+// Unit asks for the service of the engine.
+func (e *Engine) Unit() steps.Service { return steps.Service{Name: e.service} }
+
+func (e *Engine) isUnit(name string) bool {
+	return name == e.service || name == e.service+".service" || name == e.service+".socket"
+}
+
+func (e *Engine) isPackage(name string) bool {
+	return slices.Contains([]string{e.pkg, debianPackage, "docker", "docker-ce", "docker-engine", "moby-engine"}, name)
+}
+
+// serviceCommand matches a call of a service manager or an init script, and captures its arguments.
+var (
+	serviceCommand = regexp.MustCompile(`(?m)(?:(?:^|[\s;&|(/])(?:systemctl|service|invoke-rc\.d) |/init\.d/)([^;&|)\n]*)`)
+	stopVerb       = regexp.MustCompile(`\b(restart|stop)\b`)
+)
+
+func (e *Engine) stoppedBy(script string) bool {
+	return slices.ContainsFunc(serviceCommand.FindAllStringSubmatch(script, -1), func(call []string) bool {
+		words := strings.FieldsFunc(call[1], func(r rune) bool { return strings.ContainsRune(" \t\"'", r) })
+		return stopVerb.MatchString(call[1]) && slices.ContainsFunc(words, e.isUnit)
+	})
+}
+
+// MayStop reports whether any change of a spec can stop or restart the engine.
+func (e *Engine) MayStop(spec plan.Spec) bool {
+	switch s := spec.(type) {
+	case daemon.Service:
+		return e.isUnit(s.Name)
+	case linux.Service:
+		return e.isUnit(s.Name)
+	case linux.Package:
+		return e.isPackage(s.Name)
+	case linux.Command:
+		return e.stoppedBy(s.Script)
+	}
+	return false
+}
+
+// Stops reports whether the operations of such a spec stop or restart the running engine. Only apt can keep a package
+// from restarting its service.
+func (e *Engine) Stops(ops []plan.Operation, f plan.Facts) bool {
+	unit, _ := e.Unit().In(f)
+	sys, _ := steps.System{}.In(f)
+	return unit.Running() && slices.ContainsFunc(ops, func(op plan.Operation) bool {
+		switch op := op.(type) {
+		case steps.ServiceDo:
+			return op.Verb == steps.Stop || op.Verb == steps.RestartIt
+		case steps.Install:
+			return !op.NoStart || sys.Packages != "apt"
+		case steps.Uninstall:
+			return true
+		case steps.Command:
+			return e.stoppedBy(op.Script)
+		}
+		return false
+	})
+}
+
+// mesosContainer matches the names that Mesos gives to containers. Before 1.4, they also have the id of the agent.
+var mesosContainer = regexp.MustCompile(`^mesos-(.*[.])?[0-9a-f-]{36}$`)
+
+// listStrays prints the running containers of Mesos that no process has as an argument. Mesos' executor follows its
+// container through docker run, and gives the task up when that ends (src/docker/executor.cpp). Executors that run in
+// a container themselves need no such process.
+const listStrays = `names=$(%s 2>/dev/null | grep -E '%s') || exit 0
+followed=$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' '\n' | grep -a '^mesos-' || :)
+for name in $names; do
+  case $followed in *"$name"*) continue ;; esac
+  case $(%s inspect -f '{{.State.Running}} {{.Config.Env}}' "$name" 2>/dev/null) in
+  *MESOS_EXECUTOR_ID=*) ;;
+  true*) echo "$name" ;;
+  esac
+done`
+
+// Strays lists the containers of Mesos that run without a task.
+func (e *Engine) Strays() steps.Output {
+	return steps.Output{Script: fmt.Sprintf(listStrays, e.check().Command, mesosContainer, e.client())}
+}
+
+// StopStrays stops these containers.
+func (e *Engine) StopStrays() steps.Command {
+	return steps.Command{Label: "stop Mesos' containers that have no task", Long: true, Incidental: true,
+		Script: fmt.Sprintf("strays() (\n%s\n)\nleft=$(strays)\n", e.Strays().Script) +
+			`[ -z "$left" ] || ` + e.client() + ` stop $left || [ -z "$(strays)" ]`}
+}
