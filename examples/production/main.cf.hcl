@@ -81,10 +81,10 @@ mesos "prod" {
     resources      = { cpus = 4, mem = "14GB", disk = "200GB", ports = "31000-32000" }
     flags          = local.agent_flags
 
-    # The engine that the containerizer docker calls. live-restore keeps the
-    # containers of tasks over a restart of it.
+    # The engine that the containerizer docker calls. Its tasks move before
+    # it restarts.
     docker {
-      daemon = { live-restore = true, log-driver = "local" }
+      daemon = { log-driver = "local" }
     }
   }
 
@@ -97,7 +97,7 @@ mesos "prod" {
     flags          = local.agent_flags
 
     docker {
-      daemon = { live-restore = true, log-driver = "local" }
+      daemon = { log-driver = "local" }
     }
   }
 

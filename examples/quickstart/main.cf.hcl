@@ -56,7 +56,7 @@ mesos "prod" {
     # Tasks with an image run in Docker. Leave package out where Docker is installed already.
     docker {
       package = "docker.io"
-      daemon  = { live-restore = true, insecure-registries = ["http://${local.registry}"] }
+      daemon  = { insecure-registries = ["http://${local.registry}"] }
     }
 
     # Any flag of mesos-agent that has no attribute; misspelt ones are found

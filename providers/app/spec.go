@@ -30,6 +30,8 @@ type Spec struct {
 
 	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops a task before its successor starts: in updates, on another platform, and under another name; default: true"`
 	Move    *Move                `cf:"move,block" doc:"a second platform that also runs the app, with a share of its traffic"`
+
+	TestInstance providers.Attr[bool] `cf:"test_instance" doc:"on Marathon: a rollout may start one more instance, without routes, to test the first changed agent; default: false"`
 }
 
 // Program is a task that serves.

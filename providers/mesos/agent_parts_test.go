@@ -160,8 +160,8 @@ func TestDockerEngine(t *testing.T) {
 		t.Errorf("the risk is %v", r)
 	}
 	other(true)
-	if r := s.plan().Summary().Risk; r.Level != plan.Restart {
-		t.Errorf("the risk is %v where containers outlive the engine", r)
+	if r := s.plan().Summary().Risk; r.Level != plan.Kills {
+		t.Errorf("the risk is %v with live-restore", r)
 	}
 
 	s.inAgents = []string{nestedBlock("docker", "", args{"socket": str("/run/d.sock"), "listen": texts("tcp://127.0.0.1:2375"), "options": texts("--userland-proxy=false")})}

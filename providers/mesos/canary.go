@@ -127,19 +127,19 @@ func (k *Canary) ByRole(agents []scheduler.Agent) map[string][]scheduler.Agent {
 	return out
 }
 
-// run runs a task on one agent, through connections from a host. If the run is killed meanwhile, the masters remove
+// run runs tasks on one agent, through connections from a host. If the run is killed meanwhile, the masters remove
 // its framework after a minute.
-func (k *Canary) run(ctx context.Context, dial steps.Dial, say func(string), a CanaryAgent, task scheduler.Task,
-	limits scheduler.Limits) (scheduler.Result, error) {
+func (k *Canary) run(ctx context.Context, dial steps.Dial, say func(string), a CanaryAgent, limits scheduler.Limits,
+	tasks ...scheduler.Task) ([]scheduler.Result, error) {
 	transport, err := scheduler.Transport(dial, k.Masters.TLS)
 	if err != nil {
-		return scheduler.Result{}, err
+		return nil, err
 	}
 	defer transport.CloseIdleConnections()
-	results, err := scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret,
-		HTTP: transport, Roles: []string{a.role}, Checkpoint: true, Task: task, Limits: limits,
+	return scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret,
+		HTTP: transport, Roles: []string{a.role}, Checkpoint: true, User: "root", Task: tasks[0], More: tasks[1:],
+		Limits:             limits,
 		Agents:             []scheduler.Agent{{Address: a.address, Name: a.Host, URL: a.URL}},
 		AgentAuthorization: k.Masters.Authorization,
 		Progress:           func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
-	return results[0], err
 }

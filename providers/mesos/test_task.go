@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -51,13 +51,6 @@ var (
 // defaultTask takes as little as the masters offer (min_allocatable_resources).
 var defaultTask = scheduler.Task{Command: "true", CPUs: 0.01}
 
-// checkHTTP does what an executor does for an HTTP health check: it has curl connect to 127.0.0.1, in the executor's
-// environment (src/checks/checker_process.cpp). Nothing listens on port 1, so curl must name it in its error.
-const checkHTTP = `said=$(curl -sS -m 10 -o /dev/null http://127.0.0.1:1/ 2>&1)
-case $said in *'127.0.0.1 port 1'[!0-9]* | *127.0.0.1:1[!0-9]*) exit 0 ;; esac
-echo "HTTP health checks need curl in PATH, and no proxy for 127.0.0.1 (no_proxy): ${said:-a proxy answers}" >&2
-exit 1`
-
 const testHint = "The daemon's log has the details. If the test itself doesn't suit this cluster, " +
 	"set task = false in the rollout block"
 
@@ -66,7 +59,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 	if c.Rollout.Untested {
 		return nil
 	}
-	own, connection := c.Metrics(n), c.connection(g, n)
+	connection := c.connection(g, n)
 	target := CanaryAgent{n.Host.Name, c.URL(n), net.JoinHostPort(n.Reached(g.Flags)), g.OfferedTo()}
 	return func(in plan.Input) (ops []plan.Operation, notes []string) {
 		if c.Rollout.Task == "" && !c.runs(in.Lanes) {
@@ -75,15 +68,22 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 		if why := c.Untestable(g); why != "" {
 			return nil, []string{"no task tests the changed agent: " + why}
 		}
-		tasks, notes := c.testTasks(g, own, in)
-		listed := c.view.Listed(in.Lanes, connection.ID(in.Facts, in.Lanes))
-		for _, task := range tasks {
-			ops = append(ops, c.testOf(target, task))
-			full := task.Lacks(listed, target.Host, []string{target.role})
+		id := connection.ID(in.Facts, in.Lanes)
+		needs := c.apps.Needs(in.Lanes, id, c.isIn(g, in.Lanes))
+		t := newTests(connection.Abilities(in.Facts, g.WorkDir, g.Values()), needs)
+		rounds, notes := c.testRounds(g, t)
+		ops = t.onHost()
+		for _, round := range rounds {
+			ops = append(ops, c.testOf(target, round))
+			full := round[0].Lacks(c.view.Listed(in.Lanes, id), target.Host, []string{target.role})
 			if full != nil && !c.window(n).Empties(true, connection, in.Facts, in.Lanes) {
 				notes = append(notes, fmt.Sprintf("no task tests the changed agent unless %g %s are free on it",
 					full.Needs, full.What))
 			}
+		}
+		flags, _ := c.CommandLine(&g.Daemons, n)
+		if trials := c.apps.Trials(in.Lanes, id, flags["hostname"]); len(trials) > 0 {
+			ops = slices.Concat(ops, c.window(n).Reopen(), trials)
 		}
 		return ops, providers.SortedSet(notes)
 	}
@@ -96,70 +96,71 @@ func (c *deployment) runs(lanes map[string]plan.Facts) bool {
 	})
 }
 
-// testTasks returns a task for each containerizer that an agent's tasks use. The one for Docker takes the image of one
-// of them, which needs neither a registry nor its credentials.
-func (c *deployment) testTasks(g *cluster.Group, own steps.HTTP, in plan.Input) (tasks []scheduler.Task,
-	notes []string) {
-	image, onlyDocker := agent.DockerImage(in.Facts, own)
-	switch {
-	case c.Rollout.Task != "":
-		tasks = append(tasks, scheduler.Task{Command: c.Rollout.Task})
-	case g.HasContainerizer("mesos") && !(onlyDocker && g.HasContainerizer("docker")):
-		task := defaultTask
-		if c.checksHTTP(g, in.Lanes) {
-			task.Command = checkHTTP
+// isIn returns whether the agent with an id is one of a group.
+func (c *deployment) isIn(g *cluster.Group, lanes map[string]plan.Facts) func(id string) bool {
+	hosts := sync.OnceValue(func() map[string]bool {
+		set := map[string]bool{}
+		for _, n := range g.Nodes {
+			set[n.Host.Name] = true
 		}
-		tasks = append(tasks, task)
-	}
-	switch {
-	case !g.HasContainerizer("docker"):
-	case image != "":
-		task := defaultTask
-		task.Image, task.Docker = image, true
-		tasks = append(tasks, task)
-	case len(tasks) == 0 || c.apps.UsesDocker(in.Lanes):
-		notes = append(notes, "no task tests the containerizer docker: the test takes the image of a task on this "+
-			"agent, and none runs there. After the rollout, run clusterform verify -docker -image=IMAGE")
-	}
-	return tasks, notes
+		return set
+	})
+	return func(id string) bool { return c.view != nil && hosts()[c.view.Agents[c.view.Agent(lanes, id).Address]] }
 }
 
-// checksHTTP reports whether tasks on any agent of a group have HTTP health checks. An idle agent may get the next one.
-func (c *deployment) checksHTTP(g *cluster.Group, lanes map[string]plan.Facts) bool {
-	if c.view == nil {
-		return false
+// testRounds returns the test tasks of each containerizer. Those of one round start together.
+func (c *deployment) testRounds(g *cluster.Group, t tests) (rounds [][]testTask, notes []string) {
+	var plain, inDocker []testTask
+	if g.HasContainerizer("docker") {
+		inDocker = t.inDocker()
 	}
-	agents, hosts := c.view.All(lanes), map[string]bool{}
-	for id := range c.apps.HTTPCheckers(lanes) {
-		hosts[c.view.Agents[agents[id].Address]] = true
+	if c.Rollout.Task != "" {
+		plain = []testTask{{Task: scheduler.Task{Command: c.Rollout.Task}, written: true}}
 	}
-	return slices.ContainsFunc(g.Nodes, func(n cluster.Node) bool { return hosts[n.Host.Name] })
+	proven := slices.ContainsFunc(inDocker, func(x testTask) bool { return !x.unproven })
+	if g.HasContainerizer("mesos") && (t.usesMesos() || !proven) {
+		for _, x := range t.inMesos() {
+			if x.User == "" || c.MayRunAs(x.User) {
+				plain = append(plain, x)
+			} else {
+				notes = append(notes, "no test task runs as "+x.User+": the access rules deny the operator that (run_tasks)")
+			}
+		}
+	}
+	rounds = providers.Filter([][]testTask{plain, inDocker}, func(round []testTask) bool { return len(round) > 0 })
+	if len(rounds) == 0 {
+		notes = append(notes, "no task tests the containerizer docker: the test takes the image of an app that this "+
+			"agent can run, and none serves. After the rollout, run clusterform verify -docker -image=IMAGE")
+	}
+	return rounds, notes
 }
 
-// testOf runs a task on an agent, through its own host. Its id need not be known, since it may come back with a
+// testOf runs a round on an agent, through its own host. Its id need not be known, since it may come back with a
 // new one.
-func (c *deployment) testOf(a CanaryAgent, task scheduler.Task) steps.Tunnel {
-	what, limits, written := "a test task on "+a.Host, defaultLimits, c.Rollout.Task != "" && !task.Docker
-	if task.Docker {
+func (c *deployment) testOf(a CanaryAgent, round []testTask) steps.Tunnel {
+	what, limits := "a test task on "+a.Host, defaultLimits
+	if round[0].Docker {
 		what += " in Docker"
 	}
-	if written {
+	if round[0].written {
 		limits = ownLimits
 	}
-	return steps.Tunnel{What: what, Timeout: limits.Most(), Optional: !written, Hint: testHint,
+	tasks := providers.Map(round, func(t testTask) scheduler.Task { return t.Task })
+	return steps.Tunnel{What: what, Timeout: limits.Most(), Optional: !round[0].written, Hint: testHint,
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
-			r, err := c.canary.run(ctx, dial, say, a, task, limits)
-			if err != nil || task.Docker && lacksShell(r) {
+			results, err := c.canary.run(ctx, dial, say, a, limits, tasks...)
+			if err != nil {
 				return err
 			}
-			return c.passed(r, say)
+			for i, r := range results {
+				if err := c.passed(r, say); err != nil && round[i].excuses(r) {
+					say("not tested: " + err.Error())
+				} else if err != nil {
+					return fmt.Errorf("%s%w", round[i].circumstances(), err)
+				}
+			}
+			return nil
 		}}
-}
-
-// lacksShell reports whether Docker has set up a container, and found no sh in its image (docker run exits with 127).
-// If it is the executor that can't start, the agent reports the same status after "Failed to launch container".
-func lacksShell(r scheduler.Result) bool {
-	return r.State == "TASK_FAILED" && strings.HasPrefix(r.Message, "Container exited with status 127")
 }
 
 // passed returns why a rollout stops after a test task. An agent isn't to blame if its tasks leave no room for another
@@ -186,11 +187,11 @@ func (c *deployment) leaderTest(in plan.Input) (ops []plan.Operation, notes []st
 	return []plan.Operation{steps.Tunnel{
 		What: "a test task through the leading master", Timeout: defaultLimits.Most(), Optional: true, Hint: testHint,
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
-			r, err := c.canary.run(ctx, dial, say, targets[0], defaultTask, defaultLimits)
-			if err != nil || r.State == "TASK_FAILED" {
+			results, err := c.canary.run(ctx, dial, say, targets[0], defaultLimits, defaultTask)
+			if err != nil || results[0].State == "TASK_FAILED" {
 				return err
 			}
-			return c.passed(r, say)
+			return c.passed(results[0], say)
 		}}}, nil
 }
 

@@ -34,7 +34,13 @@ func pastFile(p string) steps.File { return steps.File{Path: p, Content: 32 << 1
 
 // kept are the flags whose former values matter.
 var kept = []string{"http_port", "https_port", "ssl_keystore_path", "mesos_authentication_principal", "mesos_role",
-	"failover_timeout", "?disable_http", "zk", "master", "framework_name"}
+	"failover_timeout", "?disable_http", "zk", "master", "framework_name", "env_vars_prefix"}
+
+// Former returns the value that one of these flags has on the host; ran is false for a new instance.
+func (s Role) Former(facts plan.Facts, flag string) (value string, ran bool) {
+	past := s.f.past(facts)
+	return past[flag], past != nil
+}
 
 func (s *Software) asksPast() []plan.Query {
 	qs := []plan.Query{pastFile(s.EnvironmentPath()), pastFile(s.SecretsPath()), steps.Service{Name: s.Name}}

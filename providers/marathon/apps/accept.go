@@ -73,6 +73,10 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 			a.portable = append(a.portable, dir)
 		}
 	}
+	if a.tested = s.TestInstance.V; a.tested && !canBeCopied(w.Def) {
+		w.Diags = append(w.Diags, diag.Errorf(s.TestInstance.At, "App can't have a test instance",
+			"Pods, and apps with persistent or external volumes, can't have a test instance. Remove test_instance.")...)
+	}
 	if ignoredResidency(w.Def, p.Version) {
 		w.Diags = append(w.Diags, diag.Warnf(in.Range, "Setting has no effect",
 			"Marathon %s silently ignores residency. Remove it, or set unreachableStrategy instead.", p.Version)...)

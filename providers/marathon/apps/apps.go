@@ -57,6 +57,7 @@ func (m *Marathons) Of(p providers.Provider) providers.Provider {
 			x, ds := expand(in, v)
 			if h, ok := x.Handle.(*marathon.Handle); ok {
 				m.remember(h)
+				m.on(h).guardVariables(x.Resources)
 				if h.Scheduler != nil {
 					serving{m.on(h)}.complete(h.Scheduler)
 				}
@@ -185,6 +186,8 @@ type App struct {
 	fallback bool
 	// portable are the directories of the host that its tasks may leave behind.
 	portable []string
+	// tested: its block allows a test instance.
+	tested bool
 }
 
 var _ app.App = App{}

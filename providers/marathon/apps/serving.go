@@ -130,6 +130,11 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		End:      App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	out.Version, _ = def["version"].(string)
+	if declared := s.seen.app(s.Platform, id); declared.tested && canBeCopied(def) {
+		out.Try = func(hostname string) []steps.Call {
+			return declared.testInstance(def, hostname).calls(workload.PullFailed)
+		}
+	}
 	if def["upgradeStrategy"] != nil {
 		out.Budget = n - keeps(def, n)
 	}

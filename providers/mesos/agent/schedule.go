@@ -129,6 +129,14 @@ func (w Window) unschedule() steps.Call {
 	return w.unscheduleIf("end the maintenance of "+w.Host, nil, func(plan.Facts) bool { return true })
 }
 
+// Reopen ends the window early, so that Marathon starts tasks on the agent. w may be nil.
+func (w *Window) Reopen() []plan.Operation {
+	if w == nil {
+		return nil
+	}
+	return []plan.Operation{w.unschedule()}
+}
+
 // unscheduleIf does that only if a condition holds for the answers to more.
 func (w Window) unscheduleIf(what string, more []plan.Query, holds func(plan.Facts) bool) steps.Call {
 	return w.Reschedule(what, append([]plan.Query{w.Marker}, more...),

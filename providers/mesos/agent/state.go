@@ -36,7 +36,8 @@ func (a State) Latest() steps.File {
 }
 
 func (a State) Queries() []plan.Query {
-	qs := []plan.Query{a.Latest(), a.metadata(), a.Metrics, tasksOf(a.Metrics), FrameworksOf(a.Metrics)}
+	qs := []plan.Query{a.Latest(), a.metadata(), a.Metrics, tasksOf(a.Metrics), FrameworksOf(a.Metrics),
+		AskAbilities(a.WorkDir)}
 	if a.Window != nil {
 		qs = append(qs, a.Window.Marker)
 	}

@@ -113,22 +113,6 @@ func OnlyPlainTasks(f plan.Facts, metrics steps.HTTP) bool {
 	return len(all) > 0 && !slices.ContainsFunc(all, func(t message.Task) bool { return t.Executor.Value != "" })
 }
 
-// DockerImage returns the image of a task that the agent runs with the containerizer docker, "" for none. only says
-// that it runs no tasks with another containerizer.
-func DockerImage(f plan.Facts, metrics steps.HTTP) (image string, only bool) {
-	var images []string
-	only = true
-	for _, t := range unended(f, metrics) {
-		if only = only && t.Container.InDocker(); t.Container.InDocker() && t.State == "TASK_RUNNING" {
-			images = append(images, t.Container.Docker.Image)
-		}
-	}
-	if len(images) == 0 {
-		return "", false
-	}
-	return slices.Min(images), only
-}
-
 // UsersOf names the tasks that an agent runs with a persistent volume.
 func UsersOf(metrics steps.HTTP) func(f plan.Facts, volume string) []string {
 	return func(f plan.Facts, volume string) (names []string) {

@@ -190,3 +190,6 @@ func (g *Group) needs() []acl.Need {
 	}
 	return needs
 }
+
+// MayRunAs reports whether the rules let a test task run as a user.
+func (c *Cluster) MayRunAs(user string) bool { return c.allows(unasked, "run_tasks", user) }

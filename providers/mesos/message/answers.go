@@ -195,8 +195,18 @@ type Container struct {
 	Type   string // MESOS or DOCKER: the containerizer
 	Docker struct {
 		Image      string
+		Network    string // HOST, BRIDGE, NONE or USER
 		Parameters []Label
 	}
+	Mesos struct {
+		Image struct{ Docker struct{ Name string } }
+	}
+	Networks []Network `json:"network_infos"`
+}
+
+// Network is one that a container joins (NetworkInfo).
+type Network struct {
+	Name string `json:"name"`
 }
 
 // InDocker reports whether the containerizer docker runs the task.

@@ -48,7 +48,7 @@ func (r *runner) look(ctx context.Context) {
 // looked takes the answer to look.
 func (r *runner) looked(listed []message.Agent) {
 	for _, j := range r.order {
-		if j.phase != unoffered {
+		if j.phase != unoffered || r.queued(j) {
 			continue
 		}
 		at := slices.IndexFunc(listed, func(a message.Agent) bool {
@@ -59,7 +59,7 @@ func (r *runner) looked(listed []message.Agent) {
 			j.last = "the leading master doesn't have it connected and in service"
 			continue
 		}
-		if full := r.spec.Task.Lacks(listed[at], j.agent.called(), r.spec.Roles); full != nil {
+		if full := j.spec.Lacks(listed[at], j.agent.called(), r.spec.Roles); full != nil {
 			j.result.Err = full
 			j.enter(over)
 			continue

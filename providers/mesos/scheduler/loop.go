@@ -42,6 +42,8 @@ const (
 // job is one agent with its task.
 type job struct {
 	agent     Agent
+	key       string // in runner.jobs
+	spec      Task
 	task      string
 	phase     phase
 	since     time.Time // of the phase
@@ -73,10 +75,10 @@ type runner struct {
 	stream  *Stream
 	start   time.Time
 	order   []*job
-	jobs    map[string]*job // by agent, or by its address
-	tasks   map[string]*job // by task
-	others  int             // offers of other agents
-	looks   time.Time       // when the next look is due
+	jobs    map[string][]*job // by agent, or by its address
+	tasks   map[string]*job   // by task
+	others  int               // offers of other agents
+	looks   time.Time         // when the next look is due
 	pending sync.WaitGroup
 	calls   chan called
 }
@@ -137,11 +139,13 @@ func (r *runner) done() bool {
 }
 
 // beside makes a request without holding up the loop.
-func (r *runner) beside(ctx context.Context, j *job, c Call) {
+func (r *runner) beside(ctx context.Context, jobs []*job, c Call) {
 	s := r.stream
 	r.pending.Go(func() {
 		if err := s.Call(ctx, c); err != nil {
-			r.tell(ctx, called{job: j, err: err, stream: s})
+			for _, j := range jobs {
+				r.tell(ctx, called{job: j, err: err, stream: s})
+			}
 		}
 	})
 }
@@ -179,25 +183,40 @@ const tooLittle = "its last offer had too little: "
 func (r *runner) offers(ctx context.Context, list []Offer) {
 	var unwanted, small []message.ID
 	for _, o := range list {
-		j := r.jobs[o.Agent.Value]
-		if j == nil && o.URL != nil {
-			j = r.jobs[net.JoinHostPort(o.URL.Address.IP, strconv.Itoa(o.URL.Address.Port))]
+		jobs := r.jobs[o.Agent.Value]
+		if jobs == nil && o.URL != nil {
+			jobs = r.jobs[net.JoinHostPort(o.URL.Address.IP, strconv.Itoa(o.URL.Address.Port))]
 		}
-		if j == nil || j.phase != unoffered {
-			if j == nil {
-				r.others++
-			}
+		if jobs == nil {
+			r.others++
+		}
+		waiting := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.phase != unoffered })
+		if len(waiting) == 0 {
 			unwanted = append(unwanted, o.ID)
-			continue
-		}
-		resources, lacks := r.spec.Task.choose(o.Resources)
-		if lacks != "" {
-			j.last = tooLittle + lacks
+		} else if !r.launch(ctx, o, waiting) {
 			small = append(small, o.ID)
+		}
+	}
+	for refuse, ids := range map[float64][]message.ID{hour: unwanted, 1: small} {
+		if len(ids) > 0 {
+			r.beside(ctx, nil, Call{Type: "DECLINE", Decline: &Decline{ids, &Filters{refuse}}})
+		}
+	}
+}
+
+// launch starts the tasks that an offer has room for, and reports whether there are any.
+func (r *runner) launch(ctx context.Context, o Offer, waiting []*job) bool {
+	var tasks []TaskInfo
+	var jobs []*job
+	filter := &Filters{hour}
+	for _, j := range waiting {
+		resources, rest, lacks := j.spec.choose(o.Resources)
+		if lacks != "" {
+			j.last, filter.Refuse = tooLittle+lacks, 1
 			continue
 		}
 		j.agent.ID, j.result.Agent.ID = o.Agent.Value, o.Agent.Value
-		j.task = "canary-" + newID()
+		j.task = TaskPrefix + newID()
 		r.tasks[j.task] = j
 		j.enter(launched)
 		j.result.Withheld = false
@@ -205,15 +224,22 @@ func (r *runner) offers(ctx context.Context, list []Offer) {
 		if j.result.Offered == 0 {
 			j.result.Offered = time.Since(r.start)
 		}
-		task := r.spec.Task.info(j.task, o.Agent, resources)
-		r.beside(ctx, j, Call{Type: "ACCEPT", Accept: &Accept{Offers: []message.ID{o.ID}, Filters: &Filters{hour},
-			Operations: []Operation{{Type: "LAUNCH", Launch: &Launch{[]TaskInfo{task}}}}}})
+		o.Resources, jobs, tasks = rest, append(jobs, j), append(tasks, j.spec.info(j.task, o.Agent, resources))
 	}
-	for refuse, ids := range map[float64][]message.ID{hour: unwanted, 1: small} {
-		if len(ids) > 0 {
-			r.beside(ctx, nil, Call{Type: "DECLINE", Decline: &Decline{ids, &Filters{refuse}}})
-		}
+	if len(tasks) > 0 {
+		r.beside(ctx, jobs, Call{Type: "ACCEPT", Accept: &Accept{Offers: []message.ID{o.ID}, Filters: filter,
+			Operations: []Operation{{Type: "LAUNCH", Launch: &Launch{tasks}}}}})
 	}
+	return len(tasks) > 0
+}
+
+// TaskPrefix begins the ids of all tasks.
+const TaskPrefix = "canary-"
+
+// queued reports whether a job may be waiting for the room that another one takes.
+func (r *runner) queued(j *job) bool {
+	return j.phase == unoffered &&
+		slices.ContainsFunc(r.jobs[j.key], func(other *job) bool { return other.phase != unoffered && other.phase != over })
 }
 
 // update follows a task.
@@ -318,6 +344,9 @@ func (r *runner) deadlines(ctx context.Context) {
 			j.uncertain = time.Now()
 			doubtful = append(doubtful, Known{message.ID{Value: j.task}, &message.ID{Value: j.agent.ID}})
 		}
+		if r.queued(j) {
+			j.since = time.Now()
+		}
 		what, limit := r.waits(j)
 		if j.phase == unoffered && time.Since(j.since) > min(lookFirst, limit/2) && time.Now().After(r.looks) {
 			r.looks = time.Now().Add(lookEvery)
@@ -336,7 +365,7 @@ func (r *runner) deadlines(ctx context.Context) {
 		case launched, runs:
 			j.result.Err = late
 			j.enter(killed)
-			r.beside(ctx, j, Call{Type: "KILL", Kill: r.kill(j)})
+			r.beside(ctx, []*job{j}, Call{Type: "KILL", Kill: r.kill(j)})
 		case killed:
 			j.enter(over) // the first error says more; the teardown ends it
 		case printing:
@@ -418,7 +447,7 @@ func (r *runner) reconnect(ctx context.Context, e Event) error {
 			j.uncertain = time.Now()
 		}
 		if j.phase == killed {
-			r.beside(ctx, j, Call{Type: "KILL", Kill: r.kill(j)})
+			r.beside(ctx, []*job{j}, Call{Type: "KILL", Kill: r.kill(j)})
 		}
 	}
 	if len(known) > 0 {

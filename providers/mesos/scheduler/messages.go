@@ -93,9 +93,10 @@ type (
 		User  string `json:"user,omitempty"`
 	}
 	Container struct {
-		Type   string       `json:"type"`
-		Docker *DockerImage `json:"docker,omitempty"`
-		Mesos  *MesosImage  `json:"mesos,omitempty"`
+		Type     string            `json:"type"`
+		Docker   *DockerImage      `json:"docker,omitempty"`
+		Mesos    *MesosImage       `json:"mesos,omitempty"`
+		Networks []message.Network `json:"network_infos,omitempty"`
 	}
 	DockerImage struct {
 		Image   string `json:"image"`

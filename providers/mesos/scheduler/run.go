@@ -34,7 +34,9 @@ type Spec struct {
 	// Checkpoint lets tasks survive a restart of their agent.
 	Checkpoint bool
 
-	Task   Task
+	Task Task
+	// More are further tasks for each agent. They start together with Task if its offer has room.
+	More   []Task
 	Agents []Agent
 	// AgentAuthorization is the header Authorization for reading files of agents, if they require
 	// it.
@@ -70,10 +72,12 @@ type Task struct {
 	// containerizer, otherwise the Mesos one provides it.
 	Image  string
 	Docker bool
-	CPUs   float64 // 0 is 0.1
-	Mem    float64 // MB; 0 is 32
-	Disk   float64 // MB; 0 asks for none
-	User   string  // "" is the framework's
+	// Mode is that of Docker's network; "" is HOST. Network is the name of one to join, "" for none.
+	Mode, Network string
+	CPUs          float64 // 0 is 0.1
+	Mem           float64 // MB; 0 is 32
+	Disk          float64 // MB; 0 asks for none
+	User          string  // "" is the framework's
 }
 
 // Limits of the waits. Zero values are the defaults named.
@@ -197,7 +201,7 @@ func (e *LeftBehind) Error() string {
 func (e *LeftBehind) Unwrap() error { return e.Err }
 
 // Run runs the task once on every agent, on all at the same time, and ends the
-// framework. There is one result per agent, in the order of the agents, whatever
+// framework. There is one result per agent and task, in their order, whatever
 // happens. The error is about the run as a whole: that no master took the
 // framework, that ctx ended, or that the framework is left behind.
 func Run(ctx context.Context, spec Spec) ([]Result, error) {
@@ -208,12 +212,13 @@ func Run(ctx context.Context, spec Spec) ([]Result, error) {
 	if spec.Principal != "" {
 		spec.API.Authorization = steps.Basic(spec.Principal, spec.Secret)
 	}
-	r := &runner{spec: spec, client: &Client{API: spec.API, HTTP: spec.HTTP}, start: time.Now(), jobs: map[string]*job{}, tasks: map[string]*job{}, calls: make(chan called)}
+	r := &runner{spec: spec, client: &Client{API: spec.API, HTTP: spec.HTTP}, start: time.Now(), jobs: map[string][]*job{}, tasks: map[string]*job{}, calls: make(chan called)}
 	for _, a := range spec.Agents {
-		j := &job{agent: a, phase: unoffered, since: r.start}
-		j.result.Agent = a
-		r.order = append(r.order, j)
-		r.jobs[cmp.Or(a.ID, a.Address)] = j
+		key := cmp.Or(a.ID, a.Address)
+		for _, t := range append([]Task{spec.Task}, spec.More...) {
+			j := &job{agent: a, spec: t, key: key, phase: unoffered, since: r.start, result: Result{Agent: a}}
+			r.order, r.jobs[key] = append(r.order, j), append(r.jobs[key], j)
+		}
 	}
 	err := r.all(ctx)
 	results := make([]Result, len(r.order))

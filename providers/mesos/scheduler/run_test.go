@@ -334,11 +334,11 @@ func TestChoose(t *testing.T) {
 		{Name: "cpus", Scalar: &message.Scalar{Value: 1}, Role: "prod"}, {Name: "cpus", Scalar: &message.Scalar{Value: 0.25}, Role: "*"}, {Name: "cpus", Scalar: &message.Scalar{Value: 8}, Revocable: []byte("{}")},
 		{Name: "mem", Scalar: &message.Scalar{Value: 100}, Role: "*"}, {Name: "disk", Scalar: &message.Scalar{Value: 10}, Disk: &message.Disk{}},
 	}
-	got, lacks := Task{CPUs: 0.3, Mem: 64}.choose(list)
+	got, _, lacks := Task{CPUs: 0.3, Mem: 64}.choose(list)
 	if lacks != "" || len(got) != 3 || got[0].Scalar.Value != 0.25 || got[0].Role != "*" || got[1].Scalar.Value != 0.05 || got[1].Role != "prod" {
 		t.Errorf("%+v %q", got, lacks)
 	}
-	if _, lacks := (Task{CPUs: 2, Disk: 1}).choose(list); lacks != "cpus 1.25 of 2, disk 0 of 1" {
+	if _, _, lacks := (Task{CPUs: 2, Disk: 1}).choose(list); lacks != "cpus 1.25 of 2, disk 0 of 1" {
 		t.Errorf("%q", lacks)
 	}
 }
@@ -384,5 +384,21 @@ func TestComplaint(t *testing.T) {
 		if got := complaint(stderr); got != want {
 			t.Errorf("%q: %q", stderr, got)
 		}
+	}
+}
+
+// Tasks share an offer. One that doesn't fit takes the next.
+func TestSeveralTasks(t *testing.T) {
+	t.Parallel()
+	m := newMaster(t, func(n int, c Call) []string {
+		if len(launches(c)) == 2 {
+			return append(well(n, c), offer("S0"))
+		}
+		return well(n, c)
+	})
+	task := Task{Command: "true", Mem: 400}
+	results, err := within(t, Spec{API: m.api(), Task: task, More: []Task{task, task}, Agents: []Agent{{ID: "S0"}}})
+	if err != nil || len(results) != 3 || !results[2].Passed() || len(m.took("ACCEPT")) != 2 {
+		t.Errorf("%v: %+v", err, results)
 	}
 }

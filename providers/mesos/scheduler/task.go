@@ -26,14 +26,14 @@ func (t Task) needs() []message.Resource {
 // choose takes what the task needs from an offer, with the offer's names: unreserved resources
 // first, then those reserved for the role, but no volumes and nothing revocable. lacks says which
 // resources are too small.
-func (t Task) choose(offer []message.Resource) (chosen []message.Resource, lacks string) {
+func (t Task) choose(offer []message.Resource) (chosen, rest []message.Resource, lacks string) {
 	usable := slices.DeleteFunc(slices.Clone(offer), func(r message.Resource) bool { return r.Scalar == nil || r.Disk != nil || r.Revocable != nil })
 	slices.SortStableFunc(usable, func(a, b message.Resource) int { return cmp.Compare(reserved(a), reserved(b)) })
 	var missing []string
 	for _, need := range t.needs() {
 		// Mesos counts in thousandths.
 		left, has := math.Round(need.Scalar.Value*1000), 0.0
-		for _, r := range usable {
+		for i, r := range usable {
 			if r.Name != need.Name {
 				continue
 			}
@@ -41,6 +41,7 @@ func (t Task) choose(offer []message.Resource) (chosen []message.Resource, lacks
 			has += have
 			if take := min(left, have); take > 0 {
 				left -= take
+				usable[i].Scalar = &message.Scalar{Value: (have - take) / 1000}
 				r.Scalar, r.Type = &message.Scalar{Value: take / 1000}, "SCALAR"
 				chosen = append(chosen, r)
 			}
@@ -49,7 +50,7 @@ func (t Task) choose(offer []message.Resource) (chosen []message.Resource, lacks
 			missing = append(missing, fmt.Sprintf("%s %g of %g", need.Name, has/1000, need.Scalar.Value))
 		}
 	}
-	return chosen, strings.Join(missing, ", ")
+	return chosen, usable, strings.Join(missing, ", ")
 }
 
 // reserved is 1 for resources that are reserved, in the old form or the new.
@@ -70,9 +71,13 @@ func (t Task) info(id string, agent message.ID, resources []message.Resource) Ta
 	switch {
 	case t.Image == "":
 	case t.Docker:
-		out.Container = &Container{Type: "DOCKER", Docker: &DockerImage{Image: t.Image, Network: "HOST"}}
+		out.Container = &Container{Type: "DOCKER", Docker: &DockerImage{Image: t.Image, Network: cmp.Or(t.Mode, "HOST")}}
 	default:
 		out.Container = &Container{Type: "MESOS", Mesos: &MesosImage{Image{Type: "DOCKER", Docker: ImageName{t.Image}}}}
+	}
+	if t.Network != "" {
+		out.Container = cmp.Or(out.Container, &Container{Type: "MESOS"})
+		out.Container.Networks = []message.Network{{Name: t.Network}}
 	}
 	return out
 }

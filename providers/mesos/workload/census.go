@@ -27,7 +27,9 @@ type census struct {
 	// platforms has the framework ids of those that answered, silent the reason of the others; both
 	// by the address of the block.
 	platforms, silent map[string]string
-	peaks             map[appKey]int // see Cluster.peaks
+	peaks             map[appKey]int    // see Cluster.peaks
+	users             map[string]string // of the frameworks, by id
+	demands           []demand          // see Cluster.Needs
 }
 
 type appKey struct{ framework, name string }
@@ -104,7 +106,7 @@ func (c *Cluster) planned(lanes map[string]plan.Facts) *census {
 // without a Platform wants.
 func (c *Cluster) read(f plan.Facts, before *census) *census {
 	now := &census{index: map[appKey]int{}, names: map[string]bool{},
-		platforms: map[string]string{}, silent: map[string]string{}}
+		users: map[string]string{}, platforms: map[string]string{}, silent: map[string]string{}}
 	frameworks := now.readMasters(c, f)
 	described := map[string]bool{} // by id or name of the framework
 	for _, x := range c.Frameworks {
@@ -132,7 +134,7 @@ func (c *Cluster) read(f plan.Facts, before *census) *census {
 	}
 	for _, x := range frameworks {
 		id := x.ID.Value
-		now.names[x.Name] = true
+		now.names[x.Name], now.users[id] = true, x.User
 		// Nobody replaces the tasks of a framework that was already disconnected.
 		was := before.peak(appKey{id, x.Name})
 		if described[id] || described[x.Name] || !x.Connected && was == 0 {

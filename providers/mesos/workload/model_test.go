@@ -37,9 +37,10 @@ type modelApp struct {
 	tasks          []*modelTask
 	least          int // tasks that served at the worst moment
 	// overlaps lets a restart start the successor first; old is the task that it replaces.
-	overlaps bool
-	old      *modelTask
-	started  int // tasks since the beginning
+	overlaps  bool
+	old       *modelTask
+	started   int // tasks since the beginning
+	container map[string]any
 }
 
 type modelTask struct {
@@ -145,7 +146,7 @@ func (m *model) listed(a *modelApp, t *modelTask, state string) map[string]any {
 		statuses = append(statuses, map[string]any{"message": "Executor terminated"})
 	}
 	return map[string]any{"task_id": value(t.id), "framework_id": value(a.framework()), "agent_id": value(t.agent),
-		"state": state, "health_check": map[string]any{}, "statuses": statuses}
+		"state": state, "health_check": map[string]any{}, "statuses": statuses, "container": a.container}
 }
 
 func (m *model) answers() plan.Facts {

@@ -100,19 +100,3 @@ func unused(agents []Agent) (out []Agent) {
 	}
 	return out
 }
-
-// UsesDocker reports whether any task runs with the containerizer docker.
-func (c *Cluster) UsesDocker(lanes map[string]plan.Facts) bool {
-	return slices.ContainsFunc(c.planned(lanes).alive, func(t mesosTask) bool { return t.Container.InDocker() })
-}
-
-// HTTPCheckers returns the ids of the agents whose executors make HTTP health checks of a running task.
-func (c *Cluster) HTTPCheckers(lanes map[string]plan.Facts) map[string]bool {
-	ids := map[string]bool{}
-	for _, t := range c.planned(lanes).alive {
-		if t.State == "TASK_RUNNING" && t.Check != nil && t.Check.Type == "HTTP" {
-			ids[t.Agent.Value] = true
-		}
-	}
-	return ids
-}

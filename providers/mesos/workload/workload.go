@@ -7,7 +7,7 @@
 //
 // The package must not know the blocks of mesos, or any particular framework. Start reading at
 // Cluster; then census.go (what serves), steps.go (the waits), outlook.go (what a plan says), moves.go (which tasks
-// move, and how) and failures.go (tasks that fail on changed agents).
+// move, and how), needs.go (what tests must cover) and failures.go (tasks that fail on changed agents).
 package workload
 
 import (
@@ -50,6 +50,9 @@ type App struct {
 	// Succeed is a request that starts a successor of the app's only task, and ends that task once the successor
 	// serves. It is nil if two of its tasks must not run at a time.
 	Succeed *steps.Ask
+	// Try returns the calls that start a further instance on the agent with a hostname, and remove it again. It is nil
+	// unless the app's block allows that.
+	Try func(hostname string) []steps.Call
 	// Version changes with the app's definition.
 	Version string
 	// UsesAgentAPI says that its executors call the operator API of their agent, as those of pods do.
@@ -126,6 +129,7 @@ type Cluster struct {
 	shown   map[appKey]int
 	moves   moves
 	watched map[string]watched // by id of a changed agent
+	triedOn map[appKey]string  // hostnames; see Trials
 }
 
 // peakKey names an agent only for a framework without a Platform: its tasks may finish, so its

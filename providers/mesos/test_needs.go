@@ -1,0 +1,175 @@
+package mesos
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/agent"
+	"github.com/clusterform/clusterform/providers/mesos/scheduler"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// tests makes tasks that need what the apps need, as far as an agent could provide that before its change. None runs
+// the program of an app.
+type tests struct {
+	could agent.Abilities
+	needs []workload.Need // those that it meets come first
+}
+
+// newTests adds the needs that the agent itself reports: the masters may not tell any.
+func newTests(could agent.Abilities, needs []workload.Need) tests {
+	own := providers.Map(could.Containers, workload.NeedOf)
+	for i := range own {
+		own[i].Met = true
+	}
+	slices.SortFunc(own, func(a, b workload.Need) int {
+		return cmp.Or(strings.Compare(a.Image, b.Image), strings.Compare(a.Mode+a.Network, b.Mode+b.Network))
+	})
+	return tests{could, append(own, needs...)}
+}
+
+// testTask is a task of a test.
+type testTask struct {
+	scheduler.Task
+	written bool // its command is that of the rollout block
+	// unproven: the agent runs no task with this image. failing: such tasks have failed there before.
+	unproven, failing bool
+}
+
+// mostTasks limits a round.
+const mostTasks = 6
+
+// checkHTTP does what an executor does for an HTTP health check: it has curl connect to 127.0.0.1, in the executor's
+// environment (src/checks/checker_process.cpp). Nothing listens on port 1, so curl must name it in its error.
+const checkHTTP = `said=$(curl -sS -m 10 -o /dev/null http://127.0.0.1:1/ 2>&1)
+case $said in *'127.0.0.1 port 1'[!0-9]* | *127.0.0.1:1[!0-9]*) exit 0 ;; esac
+echo "HTTP health checks need curl in PATH, and no proxy for 127.0.0.1 (no_proxy): ${said:-a proxy answers}" >&2
+exit 1`
+
+// These checks find their tools whatever the PATH of tasks is.
+const (
+	checkSandbox = `echo '#!/bin/sh' >probe && command -p chmod +x probe && ./probe ||
+{ echo "tasks can't write and execute a file in their sandbox: is work_dir full, or mounted noexec?" >&2; exit 1; }
+`
+	checkUser = `user=%s; [ "$(command -p id -u)" = "$(command -p id -u "$user")" ] ||
+{ echo "tasks of the user $user run as $(command -p id -un): is switch_user off?" >&2; exit 1; }
+`
+)
+
+func (t tests) usesMesos() bool {
+	return slices.ContainsFunc(t.needs, func(n workload.Need) bool { return !n.Docker })
+}
+
+func (t tests) needsCurl() bool {
+	return slices.ContainsFunc(t.needs, func(n workload.Need) bool { return n.ChecksHTTP && (n.Met || t.could.Curl) })
+}
+
+// inMesos returns the tasks for Mesos' own containerizer: one as root, one for each further user, and one for each
+// network and for an image that the agent has in use.
+func (t tests) inMesos() []testTask {
+	sandbox := ""
+	if t.could.Executes && t.usesMesos() {
+		sandbox = checkSandbox
+	}
+	root := testTask{Task: defaultTask}
+	if t.needsCurl() {
+		root.Command = checkHTTP
+	}
+	root.Command = sandbox + root.Command
+	round := []testTask{root}
+	for _, n := range t.needs {
+		x := testTask{Task: defaultTask}
+		switch {
+		case n.Docker:
+		case n.Image != "" || n.Network != "":
+			if x.Image, x.Network = n.Image, n.Network; n.Met {
+				round = withTask(round, x)
+			}
+		case n.User == "" || n.User == "root":
+		case !t.could.SwitchesUser: // it has started the tasks of any user
+			x.User = n.User
+			round = withTask(round, x)
+		case n.Met || slices.Contains(t.could.Users, n.User):
+			x.User, x.Command = n.User, fmt.Sprintf(checkUser, steps.Quote(n.User))+sandbox
+			round = withTask(round, x)
+		}
+	}
+	return round
+}
+
+// inDocker returns a task for each network. All take the first image, because one that the agent runs needs neither a
+// registry nor its credentials.
+func (t tests) inDocker() (round []testTask) {
+	needs := providers.Filter(t.needs, func(n workload.Need) bool { return n.Docker })
+	for _, n := range needs {
+		x := testTask{Task: defaultTask, unproven: !needs[0].Met, failing: !n.Met && t.could.DockerFails}
+		x.Docker, x.Image, x.Mode = true, needs[0].Image, "HOST"
+		if n.Met || n.Network == "" { // the agent may never have had a network of that name
+			x.Mode, x.Network = cmp.Or(n.Mode, "HOST"), n.Network
+		}
+		round = withTask(round, x)
+	}
+	return round
+}
+
+// withTask adds a task to a round that has room, and none like it.
+func withTask(round []testTask, x testTask) []testTask {
+	if len(round) == mostTasks || slices.ContainsFunc(round, func(y testTask) bool {
+		return x.User == y.User && x.Mode == y.Mode && x.Network == y.Network && (x.Image == "") == (y.Image == "")
+	}) {
+		return round
+	}
+	return append(round, x)
+}
+
+// onHost checks what tasks in Docker need from their host, and can't see from their container.
+func (t tests) onHost() (ops []plan.Operation) {
+	check := func(could bool, needs func(workload.Need) bool, label, condition, otherwise string) {
+		if could && slices.ContainsFunc(t.needs, needs) {
+			ops = append(ops, steps.Command{Label: label, Incidental: true,
+				Script: condition + " || { echo " + steps.Quote(otherwise) + " >&2; exit 1; }"})
+		}
+	}
+	check(t.could.Curl, func(n workload.Need) bool { return n.Docker && n.ChecksHTTP }, "look for curl", agent.HasCurl,
+		"The HTTP health checks of tasks need curl, which the host no longer has.")
+	check(t.could.Forwards, func(n workload.Need) bool { return n.Mode == "BRIDGE" }, "check IP forwarding",
+		agent.Forwards, "Other hosts can't reach tasks on Docker's bridge: net.ipv4.ip_forward is no longer 1.")
+	return ops
+}
+
+// excuses reports whether the failure of the task says nothing against the change.
+func (t testTask) excuses(r scheduler.Result) bool {
+	var late *scheduler.Late
+	stillPulls := errors.As(r.Err, &late) && r.Offered > 0 && r.Started == 0
+	switch {
+	case t.Docker:
+		return lacksShell(r) || t.failing && r.Offered > 0 || t.unproven && (stillPulls || workload.PullFailed(r.Message))
+	case t.Image != "": // it may lack a shell
+		return r.Started > 0 || stillPulls
+	}
+	return t.User != "" && r.State == "TASK_ERROR" // the masters' own rules deny the user
+}
+
+// lacksShell reports whether Docker has set up a container, and found no sh in its image (docker run exits with 127).
+// If it is the executor that can't start, the agent reports the same status after "Failed to launch container".
+func lacksShell(r scheduler.Result) bool {
+	return r.State == "TASK_FAILED" && strings.HasPrefix(r.Message, "Container exited with status 127")
+}
+
+// circumstances begins the error of a task with what sets it apart.
+func (t testTask) circumstances() (text string) {
+	for _, part := range [][2]string{
+		{"as the user ", t.User}, {"with the image ", t.Image}, {"in the network ", cmp.Or(t.Network, t.Mode)},
+	} {
+		if part[1] != "" {
+			text += part[0] + part[1] + ", "
+		}
+	}
+	return text
+}

@@ -1,0 +1,89 @@
+package mesos
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos/agent"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/mesos/scheduler"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// A test demands what apps need, and what the agent had before its change.
+func TestTestsNeedWhatAppsNeed(t *testing.T) {
+	needs := []workload.Need{{User: "nobody"}, {Docker: true, Image: "web:1", Mode: "BRIDGE", ChecksHTTP: true}}
+	const (
+		sound    = "user nobody\nnoexec /var/lib/m\nwork_dir /var/lib/mesos\nhas curl\nhas forwarding\n"
+		demands  = "as the user nobody|switch_user|./probe|curl|forwarding|image web:1, in the network BRIDGE"
+		declared = "/var/lib/mesos"
+	)
+	for _, c := range []struct{ name, host, flag, spared string }{
+		{"a sound agent", sound, "--port=5051", ""},
+		{"a bare host", "user root\n", "--port=5051", "as the user nobody|switch_user|curl|forwarding"},
+		{"switch_user was off", sound, "--no-switch_user", "switch_user"},
+		{"it was noexec", sound + "noexec /var\n", "--work_dir=" + declared, "./probe"},
+		{"it moves to a noexec mount", sound + "noexec /var\n", "--work_dir=/srv/mesos", ""},
+	} {
+		connection := agent.Connection{Service: steps.Service{Name: "mesos-slave"}}
+		running := process.Listener{Service: "mesos-slave"}.Process()
+		all := newTests(connection.Abilities(plan.Facts{
+			agent.AskAbilities(declared).Key(): steps.OutputFact{Stdout: []byte(c.host)},
+			running.Key():                      steps.ProcessFact{PID: 1, Args: []string{"/usr/sbin/mesos-slave", c.flag}},
+		}, declared, nil), needs)
+		got := ""
+		for _, x := range append(all.inMesos(), all.inDocker()...) {
+			got += x.circumstances() + x.Command
+		}
+		for _, op := range all.onHost() {
+			got += op.Describe()
+		}
+		for demand := range strings.SplitSeq(demands, "|") {
+			if demanded := strings.Contains(got, demand); demanded == strings.Contains(c.spared, demand) {
+				t.Errorf("%s: %s is demanded: %v", c.name, demand, demanded)
+			}
+		}
+	}
+}
+
+func TestTaskChecksItsUser(t *testing.T) {
+	own, err := exec.Command("id", "-un").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for user, passes := range map[string]bool{strings.TrimSpace(string(own)): true, "daemon": false} {
+		could := agent.Abilities{SwitchesUser: true, Executes: true}
+		round := newTests(could, []workload.Need{{User: user, Met: true}}).inMesos()
+		cmd := exec.Command("sh", "-c", round[len(round)-1].Command)
+		cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=/nowhere"}
+		if out, err := cmd.CombinedOutput(); (err == nil) != passes {
+			t.Errorf("as %s: %v, %s", user, err, out)
+		}
+	}
+}
+
+func TestExcusesOfDockerTasks(t *testing.T) {
+	const pull = "Failed to launch container: Failed to run 'docker pull web:1': exited with status 1"
+	const noStart = "Container exited with status 125"
+	for _, c := range []struct {
+		message              string
+		met, failed, excused bool
+	}{
+		{message: pull, excused: true},
+		{message: pull, met: true},
+		{message: pull + "; stderr='Cannot connect to the Docker daemon'"},
+		{message: noStart},
+		{message: noStart, failed: true, excused: true},
+		{message: noStart, failed: true, met: true},
+	} {
+		needs := []workload.Need{{Docker: true, Image: "web:1", Met: c.met}}
+		task := newTests(agent.Abilities{DockerFails: c.failed}, needs).inDocker()[0]
+		if task.excuses(scheduler.Result{State: "TASK_FAILED", Message: c.message, Offered: time.Second}) != c.excused {
+			t.Errorf("%+v", c)
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Need is what a running task needs from its agent.
+type Need struct {
+	User, Image string
+	Docker      bool // its containerizer
+	// Mode is that of Docker's network, and Network the name of one that it joins.
+	Mode, Network string
+	ChecksHTTP    bool
+	// Met: such a task runs on the agent in question.
+	Met bool
+}
+
+// NeedOf returns the needs of a container.
+func NeedOf(c message.Container) Need {
+	n := Need{Docker: c.InDocker(), Image: cmp.Or(c.Docker.Image, c.Mesos.Image.Docker.Name), Mode: c.Docker.Network}
+	if len(c.Networks) > 0 && (!n.Docker || n.Mode == "USER") {
+		n.Network = c.Networks[0].Name
+	}
+	return n
+}
+
+// PullFailed reports whether the message of a task says that a running engine couldn't get its image. Mesos has no
+// reason code for that, but quotes the command (Docker::___pull in src/docker/docker.cpp).
+func PullFailed(message string) bool {
+	return strings.Contains(message, " pull ") && !strings.Contains(message, "connect to the Docker daemon")
+}
+
+// demand is a need of one app, with the agents that meet it. app is nil if no Platform describes the tasks.
+type demand struct {
+	Need
+	app    *App
+	agents []string
+}
+
+func (n *census) findDemands() []demand {
+	owners := map[string]*App{}
+	for i, a := range n.apps {
+		for _, t := range a.Tasks {
+			if a.Room != nil {
+				owners[t.ID] = &n.apps[i]
+			}
+		}
+	}
+	type key struct {
+		Need
+		app *App
+	}
+	agents := map[key][]string{}
+	for _, t := range n.alive {
+		if t.health() == Serving {
+			k := key{NeedOf(t.Container), owners[t.ID.Value]}
+			k.User, k.ChecksHTTP = cmp.Or(t.User, n.users[t.Framework.Value]), t.Check != nil && t.Check.Type == "HTTP"
+			agents[k] = append(agents[k], t.Agent.Value)
+		}
+	}
+	all := []demand{}
+	for k, list := range agents {
+		all = append(all, demand{k.Need, k.app, list})
+	}
+	slices.SortFunc(all, func(a, b demand) int { return strings.Compare(fmt.Sprint(a.Need), fmt.Sprint(b.Need)) })
+	return all
+}
+
+// Needs returns those of the serving tasks that the agent with this id has, and then of those that it could get. If no
+// Platform tells where a task can run, it counts if its agent is alike.
+func (c *Cluster) Needs(lanes map[string]plan.Facts, agent string, alike func(id string) bool) []Need {
+	now := c.planned(lanes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.demands == nil {
+		now.demands = now.findDemands()
+	}
+	var met, others []Need
+	listed, found := now.agent(agent), map[Need]bool{}
+	for _, d := range now.demands {
+		kind := d.Need
+		if kind.Docker {
+			kind.Image = "" // one is enough
+		}
+		switch d.Met = slices.Contains(d.agents, agent); {
+		case d.Met:
+			met = append(met, d.Need)
+		case found[kind]:
+		case d.app == nil && slices.ContainsFunc(d.agents, alike), d.app != nil && d.app.Room([]Agent{listed}) > 0:
+			others, found[kind] = append(others, d.Need), true
+		}
+	}
+	return append(met, others...)
+}
+
+// Trials start a further instance of each healthy app that allows it, and that the agent with this id can run. Only the
+// first such agent of a run does that. hostname is the one that it gets, "" if it keeps its own.
+func (c *Cluster) Trials(lanes map[string]plan.Facts, agent, hostname string) (ops []plan.Operation) {
+	now := c.planned(lanes)
+	listed := now.agent(agent)
+	hostname = cmp.Or(hostname, listed.Hostname)
+	for _, a := range now.apps {
+		if a.Try == nil || a.Serving < max(1, a.Wanted) || a.Room([]Agent{listed}) == 0 {
+			continue
+		}
+		for _, call := range a.Try(hostname) {
+			next := call.Next
+			call.Next = func(f plan.Facts, turn steps.Turn) steps.Move {
+				if !c.isFirst(a.key(), hostname) {
+					return steps.Move{Done: true}
+				}
+				return next(f, turn)
+			}
+			ops = append(ops, call)
+		}
+	}
+	return ops
+}
+
+func (c *Cluster) isFirst(app appKey, hostname string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.triedOn == nil {
+		c.triedOn = map[appKey]string{}
+	}
+	c.triedOn[app] = cmp.Or(c.triedOn[app], hostname)
+	return c.triedOn[app] == hostname
+}
