@@ -31,6 +31,7 @@ var scenarios = []struct {
 	{"recovery", playRecovery},
 	{"maintenance", playMaintenance},
 	{"access", playAccess},
+	{"docker", playDocker},
 }
 
 // durable are the members of a framework whose tasks survive restarts.

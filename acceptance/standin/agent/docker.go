@@ -7,9 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -83,7 +86,7 @@ func (e engine) run(t *task.Info, id, sandbox string) (*exec.Cmd, error) {
 	if err := json.Unmarshal(t.Container.Docker, &d); err != nil {
 		return nil, err
 	}
-	args := []string{"--config", filepath.Join(sandbox, ".docker"), "run", "--rm", "--name", containerOf(id),
+	args := []string{"--config", filepath.Join(sandbox, ".docker"), "run", "--name", containerOf(id),
 		"--cpu-shares", fmt.Sprint(max(2, int(1024*task.Scalar(t.Resources, "cpus")))),
 		"--memory", fmt.Sprint(int64(math.Max(32, task.Scalar(t.Resources, "mem"))) << 20),
 		"-v", sandbox + ":" + mounted, "-e", "MESOS_SANDBOX=" + mounted, "-e", "MESOS_CONTAINER_NAME=" + containerOf(id), "-e", "MESOS_TASK_ID=" + t.ID.Value}
@@ -138,6 +141,25 @@ func (e engine) stop(id string, grace time.Duration) {
 
 // remove ends a container whose executor is gone.
 func (e engine) remove(id string) { _ = e.command("rm", "-f", containerOf(id)).Run() }
+
+// tidy removes a container unless it still runs. Mesos gives a task up when docker run ends, as it does with the
+// engine, and then leaves the container alone.
+func (e engine) tidy(id string) { _ = e.command("rm", containerOf(id)).Run() }
+
+// removeOrphans ends the containers that belong to no recovered executor (docker_kill_orphans).
+func (a *Agent) removeOrphans(recovered []*executor) {
+	if !strings.Contains(a.flags.String("containerizers"), "docker") || !a.flags.Bool("docker_kill_orphans") {
+		return
+	}
+	names, _ := a.engine().command("ps", "-a", "--format", "{{.Names}}").Output() // none without an engine
+	for name := range strings.FieldsSeq(string(names)) {
+		id, ofMesos := strings.CutPrefix(name, containerOf(""))
+		owns := func(e *executor) bool { return e.hello.Container == id }
+		if ofMesos && uuid.Validate(id) == nil && !slices.ContainsFunc(recovered, owns) {
+			a.engine().remove(id)
+		}
+	}
+}
 
 // inDocker reports whether a task's container has the type DOCKER.
 func inDocker(t *task.Info) bool { return t.Container != nil && t.Container.Type == "DOCKER" }

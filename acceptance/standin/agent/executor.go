@@ -156,7 +156,11 @@ func (p *process) run() int {
 			if grace > 0 {
 				return 1
 			}
-			p.reports <- outcome(cmd.ProcessState, killed)
+			last := outcome(cmd.ProcessState, killed)
+			if inEngine {
+				last.Message = strings.Replace(last.Message, "Command", "Container", 1)
+			}
+			p.reports <- last
 			close(p.reports)
 		case <-p.told:
 			time.Sleep(200 * time.Millisecond) // the agent looks at it once more

@@ -65,7 +65,7 @@ func (a *Agent) recoverTasks() {
 	}
 	waiting := a.all()
 	a.mu.Unlock()
-	if len(waiting) == 0 {
+	if a.removeOrphans(waiting); len(waiting) == 0 {
 		return
 	}
 	a.log.Infof("slave.cpp:8235", "Recovering executors")

@@ -274,7 +274,9 @@ func (a *Agent) gone(e *executor, how string) {
 	}
 	a.log.Infof("slave.cpp:7118", "Executor '%s' of framework %s %s", e.hello.Executor, e.hello.Framework, how)
 	e.exited = true
-	if inDocker(&e.info) {
+	if inDocker(&e.info) && task.Terminal(e.task.State) {
+		go a.engine().tidy(e.hello.Container)
+	} else if inDocker(&e.info) {
 		go a.engine().remove(e.hello.Container)
 	}
 	if !task.Terminal(e.task.State) {
