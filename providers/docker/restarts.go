@@ -41,8 +41,9 @@ func (e *Engine) isPackage(name string) bool {
 
 // serviceCommand matches a call of a service manager or an init script, and captures its arguments.
 var (
-	serviceCommand = regexp.MustCompile(`(?m)(?:(?:^|[\s;&|(/])(?:systemctl|service|invoke-rc\.d) |/init\.d/)([^;&|)\n]*)`)
-	stopVerb       = regexp.MustCompile(`\b(restart|stop)\b`)
+	serviceCommand = regexp.MustCompile(
+		`(?m)(?:(?:^|[\s;&|(/])(?:systemctl|service|invoke-rc\.d) |/init\.d/)([^;&|)\n]*)`)
+	stopVerb = regexp.MustCompile(`\b(restart|stop)\b`)
 )
 
 func (e *Engine) stoppedBy(script string) bool {

@@ -56,10 +56,9 @@ const (
 func newDockerWorld(t *testing.T, config string) *dockerWorld {
 	w := &dockerWorld{world: newSite(t).w}
 	for _, h := range w.hosts {
-		h.Outputs[`{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet docker; } && `+
-			`docker -H unix:///var/run/docker.sock ps --format '{{.Names}}'`] = func(*conformance.Host) steps.OutputFact {
-			return steps.OutputFact{}
-		}
+		const answers = `{ [ ! -d /run/systemd/system ] || systemctl is-active --quiet docker; } && ` +
+			`docker -H unix:///var/run/docker.sock ps --format '{{.Names}}'`
+		h.Outputs[answers] = func(*conformance.Host) steps.OutputFact { return steps.OutputFact{} }
 	}
 	if _, ds := apply.Walk(t.Context(), w.plan(config, plan.Options{}), w.hosts, apply.Options{}); ds.HasErrors() {
 		t.Fatal(ds)

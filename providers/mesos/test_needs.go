@@ -149,7 +149,8 @@ func (t testTask) excuses(r scheduler.Result) bool {
 	stillPulls := errors.As(r.Err, &late) && r.Offered > 0 && r.Started == 0
 	switch {
 	case t.Docker:
-		return lacksShell(r) || t.failing && r.Offered > 0 || t.unproven && (stillPulls || workload.PullFailed(r.Message))
+		return lacksShell(r) || t.failing && r.Offered > 0 ||
+			t.unproven && (stillPulls || workload.PullFailed(r.Message))
 	case t.Image != "": // it may lack a shell
 		return r.Started > 0 || stillPulls
 	}

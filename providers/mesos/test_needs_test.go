@@ -33,7 +33,7 @@ func TestTestsNeedWhatAppsNeed(t *testing.T) {
 		running := process.Listener{Service: "mesos-slave"}.Process()
 		all := newTests(connection.Abilities(plan.Facts{
 			agent.AskAbilities(declared).Key(): steps.OutputFact{Stdout: []byte(c.host)},
-			running.Key():                      steps.ProcessFact{PID: 1, Args: []string{"/usr/sbin/mesos-slave", c.flag}},
+			running.Key():                      steps.ProcessFact{PID: 1, Args: []string{"mesos-slave", c.flag}},
 		}, declared, nil), needs)
 		got := ""
 		for _, x := range append(all.inMesos(), all.inDocker()...) {

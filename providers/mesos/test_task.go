@@ -123,7 +123,7 @@ func (c *deployment) testRounds(g *cluster.Group, t tests) (rounds [][]testTask,
 			if x.User == "" || c.MayRunAs(x.User) {
 				plain = append(plain, x)
 			} else {
-				notes = append(notes, "no test task runs as "+x.User+": the access rules deny the operator that (run_tasks)")
+				notes = append(notes, "no test task runs as "+x.User+": the access rules deny it (run_tasks)")
 			}
 		}
 	}

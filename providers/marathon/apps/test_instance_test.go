@@ -18,7 +18,8 @@ func TestTestInstance(t *testing.T) {
 	x := a.testInstance(object{"cmd": "serve", "instances": 3.0, "labels": object{"HAPROXY_GROUP": "external"},
 		"portDefinitions": []any{object{"port": 10001.0, "labels": object{"VIP_0": "web:80"}}}}, "a1")
 	move := func(status int, fields string) steps.Move {
-		answer := steps.HTTPFact{Status: status, Body: []byte(`{"app":{"version":"2","healthChecks":[{}],` + fields + `}}`)}
+		answer := steps.HTTPFact{Status: status,
+			Body: []byte(`{"app":{"version":"2","healthChecks":[{}],` + fields + `}}`)}
 		return x.try(plan.Facts{x.one().Key(): answer}, steps.Turn{}, workload.PullFailed)
 	}
 	const want = `{"cmd":"serve","constraints":[["hostname","CLUSTER","a1"]],"id":"/web-clusterform-test",` +

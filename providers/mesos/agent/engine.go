@@ -17,7 +17,8 @@ const endsWithEngine = "tasks of the containerizer docker end with the engine, e
 func (a State) dockerTasks(f plan.Facts) (n int, allListed bool) {
 	listed := unended(f, a.Metrics)
 	hidden := max(0, operator.HealthOf(f, a.Metrics).Tasks()-len(listed))
-	return hidden + len(providers.Filter(listed, func(t message.Task) bool { return t.Container.InDocker() })), hidden == 0
+	inDocker := providers.Filter(listed, func(t message.Task) bool { return t.Container.InDocker() })
+	return hidden + len(inDocker), hidden == 0
 }
 
 // LoseDocker returns the cost of a restart of Docker outside the step of the agent.

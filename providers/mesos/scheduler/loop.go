@@ -238,8 +238,8 @@ const TaskPrefix = "canary-"
 
 // queued reports whether a job may be waiting for the room that another one takes.
 func (r *runner) queued(j *job) bool {
-	return j.phase == unoffered &&
-		slices.ContainsFunc(r.jobs[j.key], func(other *job) bool { return other.phase != unoffered && other.phase != over })
+	active := func(other *job) bool { return other.phase != unoffered && other.phase != over }
+	return j.phase == unoffered && slices.ContainsFunc(r.jobs[j.key], active)
 }
 
 // update follows a task.

@@ -212,7 +212,8 @@ func Run(ctx context.Context, spec Spec) ([]Result, error) {
 	if spec.Principal != "" {
 		spec.API.Authorization = steps.Basic(spec.Principal, spec.Secret)
 	}
-	r := &runner{spec: spec, client: &Client{API: spec.API, HTTP: spec.HTTP}, start: time.Now(), jobs: map[string][]*job{}, tasks: map[string]*job{}, calls: make(chan called)}
+	r := &runner{spec: spec, client: &Client{API: spec.API, HTTP: spec.HTTP}, start: time.Now(),
+		jobs: map[string][]*job{}, tasks: map[string]*job{}, calls: make(chan called)}
 	for _, a := range spec.Agents {
 		key := cmp.Or(a.ID, a.Address)
 		for _, t := range append([]Task{spec.Task}, spec.More...) {

@@ -64,9 +64,11 @@ func (s Step) Move() plan.Operation {
 		case len(v.waits) > 0:
 			m.State, m.Try = some(v.waits), v.end
 		case len(left) == 0:
-			m.Done = now.noTasks == "" && !slices.ContainsFunc(now.apps, func(a App) bool { return len(s.ending(a)) > 0 })
+			m.Done = now.noTasks == "" &&
+				!slices.ContainsFunc(now.apps, func(a App) bool { return len(s.ending(a)) > 0 })
 		case turn.Stalled:
-			if left = providers.Filter(left, func(t mesosTask) bool { return t.State != "TASK_KILLING" }); len(left) > 0 {
+			left = providers.Filter(left, func(t mesosTask) bool { return t.State != "TASK_KILLING" })
+			if len(left) > 0 {
 				m.Try = now.end(left[requests%len(left)])
 				requests++
 			}
