@@ -28,6 +28,8 @@ func newEngine(s *stage) *engine {
 		s.t.Skip("needs root, docker and dockerd")
 	}
 	e := &engine{stage: s, dir: s.t.TempDir(), client: client}
+	// An engine that stops with running containers may leave its directory mounted.
+	s.t.Cleanup(func() { _ = exec.Command("umount", e.dir+"/data").Run() })
 	e.restart()
 	if out, err := exec.Command("sh", "-c", importImage, client, "unix://"+e.socket()).CombinedOutput(); err != nil {
 		s.t.Fatalf("%v: %s", err, out)
