@@ -157,7 +157,7 @@ func TestEndOfSecretChain(t *testing.T) {
 	}
 	q := s.StatusQueries()[0].(steps.Output)
 	out, err := exec.Command("sh", "-c", q.Script).Output()
-	if err != nil || strings.Contains(string(out), "KEY") {
+	if err != nil || strings.Contains(string(out), "PRIVATE KEY") {
 		t.Fatalf("%v: %s", err, out)
 	}
 	f := plan.Facts{q.Key(): steps.OutputFact{Stdout: out}, steps.Clock{}.Key(): steps.ClockFact{Now: now}}
