@@ -222,7 +222,7 @@ func (p *Plan) await(it *Item) {
 // those of the same group that also wait, and that of the directory it is in.
 type removing struct {
 	last    string            // the last removal that waits for no successor
-	grouped bool              // one of those is of a group, and may wait for its rollout
+	groups  []string          // of those: they may wait for the rollouts
 	waiting map[string]string // by group: the last one that waits for a successor
 	within  map[string]*Item  // by directory: the last of those in it
 }
@@ -237,8 +237,11 @@ func (r *removing) add(it *Item) {
 	}
 	if it.successor == "" && held == nil && len(it.awaits) == 0 {
 		r.last = it.Key()
-		if r.grouped = r.grouped || it.Group != ""; !r.grouped {
-			// Nothing declared comes before it, so declared resources can react to it.
+		if it.Group != "" && !slices.Contains(r.groups, it.Group) {
+			r.groups = append(r.groups, it.Group)
+		}
+		if r.groups == nil || !it.departs && slices.Equal(r.groups, []string{it.Group}) {
+			// At most its member's turn comes before it, so declared resources can react to it.
 			it.In = removedFrom(string(it.Addr), it.Entry, it.Lane)
 		} else if it.departs {
 			it.In = []string{plan.Departed("", it.Lane), plan.Departed(it.Entry.ID, it.Lane)}

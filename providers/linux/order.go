@@ -43,8 +43,8 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 			}
 		}
 	}
-	started(rs)
-	defer prerequisites(rs) // after the order that is added here
+	defer prerequisites(rs) // both come after the order that is added here
+	defer started(rs)
 	ds = append(replaced(whole, rs), agree(rs)...)
 	if len(made) == 0 {
 		return ds

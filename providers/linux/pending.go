@@ -163,14 +163,17 @@ func started(rs []*plan.Resource) {
 			}
 		}
 	}
+	foreign := joinMembers(rs, units)
 	for _, r := range rs {
 		spec, ok := r.Spec.(Starter)
 		if !ok {
 			continue
 		}
 		r.Spec = spec.Edit(func(s *Service) {
-			if _, plain := spec.(Service); plain || r.Group == "" { // members of groups list their own units
+			if _, plain := spec.(Service); plain || r.Group == "" {
 				*s = s.of(r, units[object{r.Lane, s.Name}])
+			} else if is(s.Running) { // members of groups list their own units
+				*s = s.ofMember(r, foreign[r])
 			}
 			for _, k := range r.Triggers {
 				from := by[k]

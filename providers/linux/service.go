@@ -40,6 +40,8 @@ type Service struct {
 	// Args are words that the command line of its process has when it was started as
 	// declared.
 	Args []string `json:"-"`
+	// Named are files that its settings name, and that it reads at its start. Other blocks may declare them.
+	Named []string `json:"-"`
 	// Unit are the keys of resources that write its unit file or drop-ins. Install are those of
 	// them that may say when it starts at boot. Quiet are those for which it doesn't restart.
 	// Dropped are barriers of removed drop-ins (plan.Removed).

@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -234,7 +235,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	}
 	d.RestartOn(flagDir)
 	c.cramMD5(ro)
-	d.Service.Settle = settle
+	d.Service.Settle, d.Service.Named = settle, namedFiles(ro.Daemons)
 	d.Service.Peers = c.peers(ro, flags.Dir)
 
 	process := process.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
@@ -253,6 +254,17 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	svc = d.Run("service", append([]string{work, logs}, ro.before...)...)
 	c.account(ro, process, flags, svc)
 	return svc, d.Gate("gate", ro.gate, ro.ready)
+}
+
+// namedFiles returns the files from which flags take their values. Masters read only their whitelist again.
+func namedFiles(d *cluster.Daemons) (paths []string) {
+	for name, flag := range d.Flags {
+		if path, isFile := strings.CutPrefix(flag.Value, "file://"); isFile && name != "whitelist" {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 // unit adds the unit of a daemon that no package starts.
