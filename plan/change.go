@@ -164,6 +164,8 @@ type Change struct {
 	Repairs bool
 	// Starts: the update starts an object of which nothing runs now.
 	Starts bool
+	// NeedsPeers: it waits for a check that may only pass once other hosts have the same change.
+	NeedsPeers bool
 	// Drifted: the object was changed since the last apply, whether or not its declaration was too.
 	Drifted bool
 	// Content tells of drift in a secret, whose digest no claim may have. The ledger stores After under its own key,

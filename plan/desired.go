@@ -37,6 +37,9 @@ type Desired struct {
 	// Disturbs reports whether a change stops, restarts or replaces the claimed object on its lane, under any of
 	// that object's names. Like a finder, it is called again once the facts that it asked for are read. May be nil.
 	Disturbs func(*Inquiry, Planned, Claim) bool
+	// Examiner begins the checks of one run. It gets the state of the present pass, and what other configurations
+	// claim for their members, by host. If it is nil, only the gates of changed members judge a run.
+	Examiner func(pass *Desired, foreign map[string][]Claim) Examiner
 	// Effects add to the effects of changes.
 	Effects []JointEffects
 	// Gone returns the resources that clean up after a forgotten host; may be nil.

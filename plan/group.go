@@ -24,6 +24,11 @@ type Group struct {
 	// Ask returns the queries of a member that these functions need. With it, the walk checks the members again
 	// before each batch but the first, and those that it has changed once more before it ends. May be nil.
 	Ask func(lane string) []Query
+	// Test returns operations that have a serving member do its job once, and disturb nothing. A run tries them before
+	// and after other blocks change the member's host. It has the facts of Ask and Shared. May be nil.
+	Test func(lane string, in Input) []Operation
+	// MayLead reads whether a member leads, or doesn't tell. It is set if members serve without a leader too.
+	MayLead func(Facts) bool
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
 	// masters know about agents. A plan that disturbs no member doesn't read them.
 	Shared []*Resource

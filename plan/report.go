@@ -12,6 +12,10 @@ type Report struct {
 	Findings []Finding
 	// Unknown: its host can't be read, which is a finding about the host.
 	Unknown bool
+	// Peers are the other hosts whose change could make it ill: those of an app's tasks, or the far end of a connection.
+	Peers []string `json:"-"`
+	// Of is the resource that reports, if one does.
+	Of Addr `json:"-"`
 }
 
 // Well reports whether nobody has to act.
@@ -29,8 +33,30 @@ type Finding struct {
 	Problem string // what is wrong
 	Remedy  string // how to fix it, with the command where there is one
 	// OutOfService: a run has left it out of service. That is no problem on a drained host.
-	OutOfService bool `json:"-"`
+	OutOfService bool    `json:"-"`
+	Symptom      Symptom `json:"-"`
 }
+
+// Symptom tells a run what a new finding means.
+type Symptom int
+
+const (
+	// Fault stops the run if it lasts.
+	Fault Symptom = iota
+	// Unreachable is a Fault that costs requests, so the run waits less long for its end.
+	Unreachable
+	// TasksMissing is a Fault, unless the run itself ends tasks. The steps that do so judge the apps.
+	TasksMissing
+	// Advisory stops no run: everything still works, or the run isn't the cause.
+	Advisory
+)
+
+// Reader answers queries by lane. It leaves out the lanes that don't answer.
+type Reader func(map[string][]Query) map[string]Facts
+
+// Examiner returns the reports that a run compares before and after it changes hosts. It may leave out those that
+// concern none of them. Its first call has all hosts of the later ones.
+type Examiner func(read Reader, hosts []string) []Report
 
 // StatusReporter is implemented by specs that can tell how the declared thing is doing.
 // The queries travel with those of everything else on the lane; Status is as pure as a

@@ -194,7 +194,7 @@ type Resource struct {
 	Group string
 	// OtherGroups are further groups whose members on the lane go down when it changes: a host can
 	// be in two quorums. The change then obeys the rules of all of them, and their gates follow it.
-	// Only the member of Group is restored after a failure.
+	// After a failure, these members are restored together.
 	OtherGroups []string
 	// Gate marks a resource that changes nothing: its operations only wait,
 	// and run only when a trigger changed.
@@ -221,6 +221,8 @@ type Resource struct {
 	// Preinstall: creating it disturbs nobody, so it need not wait for its member's batch: the first
 	// installation of a package. What it needs of its group must also be Preinstall.
 	Preinstall bool
+	// Ungated: its block accepts that its change makes a host worse. Only its own groups order and check it.
+	Ungated bool
 	// PreventDestroy refuses a plan that removes or replaces it.
 	PreventDestroy bool
 	// IgnoreChanges names fields that are left to others; see Input.Ignores.

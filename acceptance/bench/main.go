@@ -10,6 +10,7 @@
 //	go run ./acceptance/bench images                  builds, against buildctl with the same graph
 //	go run ./acceptance/bench kubernetes -context=C   500 apps on a throw-away cluster, against kubectl diff
 //	go run ./acceptance/bench rollout                 agents restarted and drained, against the same by hand
+//	go run ./acceptance/bench rollout -agents 20 -file   a file on serving agents, against the same without gates
 //
 // It is a program and not a test because a slow machine is no failure. What is
 // compared is run in turn, and each figure is the median of several runs;

@@ -86,6 +86,7 @@ func rolloutCommand(ctx context.Context, args []string) (err error) {
 	flags := newFlags("rollout")
 	n := flags.Int("agents", 6, "number of agents")
 	runs := flags.Int("runs", 3, "runs of each; the median counts")
+	file := flags.Bool("file", false, "measure a harmless file on all agents instead, with and without their gates")
 	binary := flags.String("binary", "", "clusterform to measure; it is built from the sources by default")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -111,6 +112,9 @@ func rolloutCommand(ctx context.Context, args []string) (err error) {
 	f.tasks = workload.Start(workload.Config{Masters: []string{f.url("m1", 5050)}, Tasks: *n})
 	defer func() { err = errors.Join(err, f.tasks.Stop()) }()
 	fmt.Printf("%d agents with %d tasks, median of %d runs\n", *n, *n, *runs)
+	if *file {
+		return f.file(ctx, *runs)
+	}
 	for _, way := range []struct{ name, drain string }{{"restart in place", "needed"}, {"drain", "always"}} {
 		fmt.Println()
 		if err := f.way(ctx, way.name, way.drain, *runs); err != nil {
@@ -118,6 +122,34 @@ func rolloutCommand(ctx context.Context, args []string) (err error) {
 		}
 	}
 	return nil
+}
+
+const fileHCL = `
+file "note" {
+  on      = [host.%s]
+  path    = "/etc/note"
+  content = "%d"
+  lifecycle { gate = %t }
+}
+`
+
+// file measures what the agents' gates add to a change that restarts nothing.
+func (f *fleet) file(ctx context.Context, runs int) error {
+	version := 0
+	edit := func(gate bool) func(context.Context) error {
+		return func(context.Context) error {
+			version++
+			text := fmt.Sprintf(fileHCL, strings.Join(f.agents, ", host."), version, gate)
+			return errors.Join(f.dir.Write("file.cf.hcl", text), f.tasks.Wait(time.Minute))
+		}
+	}
+	apply := func(ctx context.Context) error { return f.again(ctx, "always") }
+	t, err := measure(ctx, runs, contender{"a file, with gate = false", edit(false), apply},
+		contender{"a file, through the gates", edit(true), apply})
+	if err == nil {
+		verdict("a file: time of the gates, s", (t[1] - t[0]).Seconds(), 30, true)
+	}
+	return err
 }
 
 // way measures one way of changing agents: by hand, one after the other, one

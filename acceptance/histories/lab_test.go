@@ -46,7 +46,8 @@ func TestAcceptanceHistories(t *testing.T) {
 	short := amount{histories: 2, steps: 1, begin: suite.InTurn, first: [2]history{
 		{adoption, {"outage", "", 0}, {"apply", "proxy", 0}, {"restore", "", 0}, {"apply", "zookeeper", 0},
 			{"leave", "", 0}},
-		{{"released", "timeout", 0}, {"kill", "version", 250}, {"rollback", "", 0}, {"namesake", "", 0}},
+		{{"released", "timeout", 0}, {"kill", "version", 250}, {"rollback", "", 0}, {"namesake", "", 0},
+			{"break-host", "", 0}},
 	}}
 	runHistories(t, short, func(t *testing.T, h history, log func(string, ...any)) (*violation, history) {
 		w := newHosts(t, p)

@@ -318,6 +318,8 @@ var ports = map[int]string{80: "haproxy", 2181: "zookeeper", 5050: "mesos-master
 func (w *memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 	m, port := w.listener(from, q.Address)
 	switch {
+	case m != nil && m != from && slices.Contains(strings.Fields(m.Files[firewall].Content), strconv.Itoa(port)):
+		return steps.TCPFact{Error: "no connection within 2s"}
 	case m == nil || !m.runs(ports[port]):
 		return steps.TCPFact{Refused: true, Error: refused.Error}
 	case q.Send == "srvr":

@@ -456,7 +456,7 @@ func (s *mesos) launch(f *scheduler, i tasks.Info) {
 
 // testTask is the result of a test task on a host.
 func (m *machine) testTask() error {
-	if m.agent.useless {
+	if m.agent.useless || m.Files[brokenCurl].Content != "" {
 		return errors.New("the task ended with TASK_FAILED")
 	}
 	return nil

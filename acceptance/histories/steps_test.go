@@ -183,6 +183,7 @@ var actions = []action{
 	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(n/2, killedIfOdd(n)) }},
 	{"other", 1, nil, func(t *trial, _ change, _ int) { t.applyOther() }},
 	{"harden", 1, nil, func(t *trial, _ change, n int) { t.harden(n) }},
+	{"break-host", 2, nil, func(t *trial, _ change, _ int) { t.breakHosts() }},
 	{"namesake", 1, nil, func(t *trial, _ change, _ int) { t.applyNamesake() }},
 	{"leave", 1, nil, func(t *trial, _ change, n int) { t.leave(n) }},
 	{"volume", 1, nil, func(t *trial, _ change, n int) { t.strandVolume(n) }},

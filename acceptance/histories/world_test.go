@@ -128,8 +128,8 @@ type process struct {
 var (
 	observedPaths = append([]string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos",
 		"/etc/default/mesos-master", "/etc/default/mesos-slave", "/etc/default/marathon", "/etc/banner",
-		"/etc/other.conf", "/opt/site", teamsDir, volumesDir, removedDir + "/volumes", zooCfg, proxyCfg, secretFile},
-		foreignFiles...)
+		"/etc/other.conf", "/opt/site", teamsDir, volumesDir, removedDir + "/volumes", zooCfg, proxyCfg, secretFile,
+		brokenCurl}, foreignFiles...)
 	daemons = []string{"zookeeper", "mesos-master", "mesos-slave", "marathon", "metronome", "haproxy"}
 )
 

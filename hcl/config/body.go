@@ -17,7 +17,7 @@ import (
 var metaAttrs = []string{"for_each", "count", "depends_on", "on"}
 
 var lifecycleSchema = &hcl.BodySchema{Attributes: []hcl.AttributeSchema{
-	{Name: "prevent_destroy"}, {Name: "ignore_changes"}, {Name: "allow"}}}
+	{Name: "prevent_destroy"}, {Name: "ignore_changes"}, {Name: "allow"}, {Name: "gate"}}}
 
 // block decodes an ssh, host or provider block.
 func (d *decoder) block(hb *hcl.Block) {
@@ -116,6 +116,11 @@ func (d *decoder) lifecycle(nb *hcl.Block, b *Block) (bad bool) {
 	bad = d.unexpected(ds)
 	if a := content.Attributes["prevent_destroy"]; a != nil {
 		bad = !d.literal(a, &b.Meta.PreventDestroy) || bad
+	}
+	if a := content.Attributes["gate"]; a != nil {
+		gate := true
+		bad = !d.literal(a, &gate) || bad
+		b.Meta.Ungated = !gate
 	}
 	if a := content.Attributes["allow"]; a != nil {
 		bad = !d.allow(a, &b.Meta) || bad

@@ -122,6 +122,7 @@ type Meta struct {
 	On             *Attr
 	DependsOn      []Reference
 	PreventDestroy bool
+	Ungated        bool
 	IgnoreChanges  []string
 	Allow          []string // of plan.ResourceDangers
 }

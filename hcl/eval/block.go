@@ -248,6 +248,7 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 				res.In = join(res.In, barriers)
 				res.Needs = join(res.Needs, b.needs)
 				res.PreventDestroy = res.PreventDestroy || meta.PreventDestroy
+				res.Ungated = meta.Ungated
 				res.IgnoreChanges = join(res.IgnoreChanges, meta.IgnoreChanges)
 				res.Baseline, res.BaselineKey = r.baseline[res.Key()].Digest, r.baselineKey
 			}

@@ -77,6 +77,8 @@ func declared(typ, doc string, k config.Kind, exports map[string]string) *schema
 				"ignore_changes":  {IsOptional: true, Constraint: schema.List{Elem: anything}, Description: lang.Markdown("Arguments whose changes on the host are left alone")},
 				"allow": {IsOptional: true, Constraint: schema.List{Elem: schema.LiteralType{Type: cty.String}},
 					Description: lang.Markdown("Dangers that every run accepts for this block, as with -allow")},
+				"gate": {IsOptional: true, Constraint: schema.LiteralType{Type: cty.Bool},
+					Description: lang.Markdown("With false, apply doesn't check what it does to members' hosts")},
 			}}}
 		}
 	}

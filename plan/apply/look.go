@@ -102,8 +102,10 @@ func (w *walker) lookBetween(ctx context.Context, c *rollout.State, barrier int)
 	w.looking[barrier] = true
 	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) {
 		w.judge(ctx, seen)
-		delete(w.looking, barrier)
-		w.s.Resume(barrier)
+		w.checkMembers(ctx, c, func() {
+			delete(w.looking, barrier)
+			w.s.Resume(barrier)
+		})
 	}})
 }
 
@@ -129,6 +131,7 @@ func (w *walker) lookLast(ctx context.Context) {
 				w.peerLost(m, v)
 			}
 		}
+		w.checkLast(ctx)
 	}})
 }
 
@@ -241,7 +244,7 @@ func (w *walker) judge(ctx context.Context, seen map[member]verdict) {
 			switch v, asked := seen[m]; {
 			case !asked:
 			case !v.serves && w.mustServe(m):
-				w.relapsed(ctx, m, v)
+				w.relapsed(m, v)
 			default:
 				c.Seen(m.lane, v.serves)
 			}
@@ -250,30 +253,25 @@ func (w *walker) judge(ctx context.Context, seen map[member]verdict) {
 }
 
 // relapsed fails a member that no longer serves after its change.
-func (w *walker) relapsed(ctx context.Context, m member, v verdict) {
+func (w *walker) relapsed(m member, v verdict) {
 	it, why := w.passed[m], "it worked after its change, but no longer serves"+v.because()
+	skipped := w.failAfterwards(it, why)
+	w.report(it, failure(it, plan.Outcome{Failed: -1, Err: errors.New(why)}, skipped, w.tell()))
+	w.queueRestore(&restore{failed: it, diag: w.failures[m], down: true})
+}
+
+// failAfterwards fails an item that had succeeded, with its members. It returns how many changes that stops.
+func (w *walker) failAfterwards(it *planner.Item, why string) int {
 	var skipped []int
 	for _, group := range it.Groups() {
 		if c := w.s.Group(group); c != nil {
-			skipped = append(skipped, w.s.FailMember(c, m.lane)...)
+			skipped = append(skipped, w.s.FailMember(c, it.Lane)...)
 		}
 	}
-	out := plan.Outcome{Failed: -1, Err: errors.New(why)}
-	w.books[m.lane].history.end(it, ledger.Failed)
-	w.countFailed(it, out, why)
+	w.books[it.Lane].history.end(it, ledger.Failed)
+	w.countFailed(it, plan.Outcome{}, why)
 	w.skip(skipped, it.Key())
-	w.report(it, failure(it, out, len(skipped), w.tell()))
-	if w.p.Options.Maintenance != "" {
-		return
-	}
-	at := w.failures[m]
-	w.queue = append(w.queue, func() bool { // its lane may be busy with other work
-		idle := !w.s.Busy[m.lane]
-		if idle {
-			w.startRestore(ctx, it, at)
-		}
-		return idle
-	})
+	return len(skipped)
 }
 
 // peerLost reports an unchanged member of a quorum that no longer serves. There is nothing to restore on it.

@@ -60,11 +60,36 @@ func (b *book) record(p *run, it *planner.Item, l plan.Lane) {
 		b.begun[it.Group] = true
 		b.recordWorking(p, it, l)
 	}
+	if it.Gated {
+		b.recordHost(p, it)
+	}
 	last.Changed[addr] = b.pastIn(last.Changed, p, it).With(things)
 	if past, ok := last.Working[addr]; ok {
 		past.Final = past.Final || it.Change.Final
 		last.Working[addr] = past.With(things)
 	}
+}
+
+// hostPart stands for a group in the working state of what belongs to no member.
+const hostPart = ""
+
+// recordHost begins the working state of a gated item, unless its member has one. That is the state before this run.
+func (b *book) recordHost(p *run, it *planner.Item) {
+	last, addr := b.ledger.Last, string(it.Addr)
+	if !b.begun[hostPart] {
+		b.begun[hostPart] = true
+		maps.DeleteFunc(last.Working, func(_ string, past plan.Snapshot) bool { return past.Group == hostPart })
+	}
+	if _, recorded := last.Working[addr]; recorded {
+		return
+	}
+	if last.Working == nil {
+		last.Working = map[string]plan.Snapshot{}
+	}
+	past := b.pastIn(last.Working, p, it)
+	past.Group = hostPart
+	_, past.Again = last.Changed[addr]
+	last.Working[addr] = past
 }
 
 // replaced are the things that an item replaces, in their present states.
@@ -84,6 +109,9 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 		return past
 	}
 	past := plan.Snapshot{Group: it.Group, Served: it.Served, Order: len(pasts)}
+	if it.Gated && !it.Served && (it.New || it.Entry.Applying && it.Change.Action == plan.Create) {
+		past.Group = hostPart // a new service that needs no peers can go again as it came
+	}
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Predecessors: it.Predecessors, Ignored: it.IgnoreChanges,
 		Successor: it.Replacement}
 	e, owned := b.old[string(it.Addr)]

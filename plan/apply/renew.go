@@ -68,20 +68,7 @@ func (w *walker) readAll(ctx context.Context, reads map[string][]plan.Query, del
 	w.running++
 	go func() {
 		fleet.Sleep(ctx, delay, nil)
-		var mu sync.Mutex
-		facts, errs := map[string]plan.Facts{}, map[string]error{}
-		failed := fleet.Each(reads, func(lane string, qs []plan.Query) error {
-			got, err := fleet.ReadOne(ctx, w.all, lane, fleet.Distinct(slices.Clone(qs)))
-			mu.Lock()
-			defer mu.Unlock()
-			if err == nil {
-				facts[lane] = got.Facts
-			}
-			return err
-		})
-		for _, e := range failed {
-			errs[e.Lane] = e.Err
-		}
+		facts, errs := w.readLanes(ctx, reads)
 		w.results <- batchResult{then: func() {
 			for lane := range reads {
 				w.s.Busy[lane] = false
@@ -89,6 +76,25 @@ func (w *walker) readAll(ctx context.Context, reads map[string][]plan.Query, del
 			then(facts, errs)
 		}}
 	}()
+}
+
+// readLanes reads lanes at the same time.
+func (w *walker) readLanes(ctx context.Context, reads map[string][]plan.Query) (map[string]plan.Facts, map[string]error) {
+	var mu sync.Mutex
+	facts, errs := map[string]plan.Facts{}, map[string]error{}
+	failed := fleet.Each(reads, func(lane string, qs []plan.Query) error {
+		got, err := fleet.ReadOne(ctx, w.all, lane, fleet.Distinct(slices.Clone(qs)))
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil {
+			facts[lane] = got.Facts
+		}
+		return err
+	})
+	for _, e := range failed {
+		errs[e.Lane] = e.Err
+	}
+	return facts, errs
 }
 
 // queriesOf are the queries of the items that disturb members, by lane, and of what

@@ -10,29 +10,34 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
-	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // A member whose change fails is rolled back alone, to its working state (Rollout.Working). The
 // walk reads the member again, and plans the way back with the specs and checks of a rollback.
-// The member's gates run again, except those that return it to service.
+// The member's gates run again, except those that return it to service. restore_order.go says when that begins.
 
-// restore is the way back of one member.
+// restore is the way back of one member, or of one host.
 type restore struct {
 	failed *planner.Item
-	diag   int                      // of the walker's diagnostics: where the result is told
-	pasts  map[string]plan.Snapshot // by key
-	facts  plan.Facts               // of the member, since the failure
-	asked  map[string]bool          // keys of the queries for effects
-	items  []*planner.Item          // of the way back; nil while the member is being read
-	steps  []*planner.Item          // those of items that have operations
-	stays  []string                 // why the rest of what was changed can't be restored
+	diag   int  // of the walker's diagnostics: where the result is told
+	host   bool // the gated changes of its host go back too
+	down   bool // the member was seen not to serve
+	urgent bool // it waits for no other restore
+	begun  bool
+
+	planner.WayBack
+	facts plan.Facts      // of the member, since the failure
+	asked map[string]bool // keys of the queries for effects
+	items []*planner.Item // of the way back; nil while the member is being read
+	steps []*planner.Item // those of items that have operations
+	stays []string        // why the rest of what was changed can't be restored
 }
 
 // worked notes that this run has changed a member.
 func (w *walker) worked(it *planner.Item) {
+	w.checks.note(it)
 	if it.Gate || it.Removal {
 		return
 	}
@@ -42,52 +47,45 @@ func (w *walker) worked(it *planner.Item) {
 	}
 }
 
-// startRestore reads a member whose change failed, if it has a working state to return to. diag
-// is the index of the diagnostic that reports the failure.
-func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
-	last := w.books[it.Lane].ledger.Last
-	if it.Removal || !last.Is(w.p.rollout) || w.restored[plan.MemberKey(it.Group, it.Lane)] || ctx.Err() != nil {
-		return
+// findWayBack collects the working states that a restore returns to, and reports whether there are any.
+func (w *walker) findWayBack(r *restore) bool {
+	it := r.failed
+	b := w.books[it.Lane]
+	last := b.ledger.Last
+	if !last.Is(w.p.rollout) || !r.host && (it.Removal || w.restored[plan.MemberKey(it.Group, it.Lane)]) {
+		return false
 	}
-	r := &restore{failed: it, diag: diag, pasts: map[string]plan.Snapshot{}, asked: map[string]bool{}}
-	for addr, past := range last.WorkingOf(it.Group) {
+	r.WayBack = planner.WayBack{Lane: it.Lane, Groups: w.groupsOf(r), Pasts: map[string]plan.Snapshot{}}
+	r.asked, r.facts, r.items, r.steps, r.stays = map[string]bool{}, nil, nil, nil, nil
+	for addr, past := range last.Working {
+		ofHost := r.host && past.Group == hostPart && b.begun[hostPart]
+		if !ofHost && !slices.Contains(r.Groups, past.Group) {
+			continue
+		}
 		if past.Final {
-			w.account(diag, it.Lane+" wasn't restored to its last configuration, which no longer works after this change.")
-			return
+			w.account(r.diag, it.Lane+" wasn't restored to its last configuration, "+
+				"which no longer works after this change.")
+			return false
 		}
 		if past.Alone = true; len(past.Objects) > 0 {
-			r.pasts[plan.Key(plan.Addr(addr), it.Lane)] = past
+			r.Pasts[plan.Key(plan.Addr(addr), it.Lane)] = past
 		}
 	}
 	// A member that was down, and whose process was only started, has no other state to return to.
-	past, recorded := r.pasts[it.Key()]
-	onlyStarted := len(r.pasts) == 1 && recorded && it.IsProcess() && !past.Served
-	if len(r.pasts) == 0 || onlyStarted {
-		return
-	}
-	w.readMember(ctx, r, w.p.RestoreQueries(it, r.pasts))
+	past, recorded := r.Pasts[it.Key()]
+	onlyStarted := len(r.Pasts) == 1 && recorded && it.IsProcess() && !past.Served && past.Group != hostPart
+	return len(r.Pasts) > 0 && !onlyStarted
 }
 
-// suspect notes the members that were changed before a gate failed, if that is a trial of them all. diag is as for
-// startRestore.
-func (w *walker) suspect(failed *planner.Item, diag int) {
-	if !failed.Trial {
-		return
-	}
-	for _, lane := range slices.Concat(w.s.Group(failed.Group).Batches...) {
-		if m := (member{failed.Group, lane}); w.mustServe(m) {
-			w.suspects, w.failures[m] = append(w.suspects, m), diag
+// groupsOf returns the groups whose members go back together: those that this run has changed as one.
+func (w *walker) groupsOf(r *restore) []string {
+	groups := r.failed.Groups()
+	for _, it := range w.checks.changed[r.failed.Lane] {
+		if r.host && it.Gated || slices.Contains(it.OtherGroups, r.failed.Group) {
+			groups = append(groups, it.Groups()...)
 		}
 	}
-}
-
-// restoreSuspect begins the way back of the suspect that changed last. They still serve, so only one goes down at a time.
-func (w *walker) restoreSuspect(ctx context.Context) {
-	last := len(w.suspects) - 1
-	m := w.suspects[last]
-	w.suspects = w.suspects[:last]
-	w.books[m.lane].history.end(w.passed[m], ledger.Failed)
-	w.startRestore(ctx, w.passed[m], w.failures[m])
+	return groups
 }
 
 func (w *walker) readMember(ctx context.Context, r *restore, qs []plan.Query) {
@@ -116,7 +114,7 @@ func (w *walker) planRestore(r *restore, facts plan.Facts) *planner.Plan {
 	var same []string
 	unused := true
 	for _, it := range w.p.On(lane) {
-		past, recorded := r.pasts[it.Key()]
+		past, recorded := r.Pasts[it.Key()]
 		if !it.IsProcess() || !recorded {
 			continue
 		}
@@ -128,12 +126,14 @@ func (w *walker) planRestore(r *restore, facts plan.Facts) *planner.Plan {
 		}
 	}
 	todo := map[string]plan.Snapshot{}
-	for key, past := range r.pasts {
+	for key, past := range r.Pasts {
 		if past.Unused = unused; !slices.Contains(same, key) {
 			todo[key] = past
 		}
 	}
-	return w.p.Restore(r.failed, todo, facts, w.books[lane].ledger)
+	way := r.WayBack
+	way.Pasts = todo
+	return w.p.Restore(way, facts, w.books[lane].ledger)
 }
 
 // restoring carries out the way back of a member that was read again.
@@ -218,7 +218,9 @@ func (w *walker) takeover(back *planner.Plan) (*planner.Item, plan.Effect) {
 func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 	r, err := result.restore, result.err
 	if r.items == nil && err == nil {
-		w.restoring(ctx, r, result.facts)
+		if w.restoring(ctx, r, result.facts); !w.s.Busy[r.Lane] {
+			w.endRestore(r)
+		}
 		return
 	}
 	lane, group := r.failed.Lane, r.failed.Group
@@ -228,9 +230,14 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 				err = errors.New("its files were restored, but it isn't healthy: " + err.Error())
 			}
 		}
-		if past, recorded := r.pasts[it.Key()]; recorded && err == nil {
+		if past, recorded := r.Pasts[it.Key()]; recorded && err == nil {
 			w.books[lane].returned(it, past)
 		}
+	}
+	if err != nil && result.err == nil && !r.host && w.books[lane].begun[hostPart] {
+		r.host = true // the cause may be another block
+		w.readWayBack(ctx, r)
+		return
 	}
 	if err != nil {
 		w.tellRestore(r, fmt.Sprintf("%s could not be restored to its last working configuration (%s): "+
@@ -239,10 +246,20 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 	}
 	w.res.PutBack = append(w.res.PutBack, lane)
 	m := member{group, lane}
+	if w.s.Group(group) == nil || r.failed.Gated && !r.failed.Served {
+		w.tellRestore(r, lane+" was restored to its state before this run.")
+		return
+	}
 	l := &look{tries: map[member]int{}, then: func(seen map[member]verdict) {
-		w.tellRestore(r, lane+" was restored to its last working configuration and runs again."+w.standing(m, seen[m]))
+		state := " and runs again." + w.standing(m, seen[m])
+		if r.NoGates && !seen[m].serves {
+			state = ", but doesn't serve yet."
+		}
+		w.tellRestore(r, lane+" was restored to its last working configuration"+state)
 	}}
-	if w.s.Group(group).Watched && w.out(group, lane) {
+	if r.NoGates {
+		l.tries[m] = quorumTries
+	} else if w.s.Group(group).Watched && w.out(group, lane) {
 		l.tries[m] = 1
 	}
 	w.ask(ctx, l)
@@ -266,6 +283,7 @@ func (w *walker) tellRestore(r *restore, text string) {
 	text = strings.Join(append([]string{text}, r.stays...), " ")
 	w.account(r.diag, text)
 	w.emit(plan.Event{Type: plan.PutBack, Lane: r.failed.Lane, Line: text})
+	w.endRestore(r)
 }
 
 // out reports whether a member stays out of service, because the gate that should return it

@@ -48,9 +48,8 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			continue
 		}
 		w.worked(it)
-		if it.Group != "" && r.err == nil && w.p.Options.Maintenance == "" {
+		if (it.Group != "" || it.Gated) && r.err == nil && w.p.Options.Maintenance == "" {
 			failed, at = it, len(w.ds)-1
-			w.suspect(it, at)
 		}
 		if back := w.newRevert(it, len(w.ds)-1); back != nil && r.err == nil {
 			reverts = append(reverts, back)
@@ -59,6 +58,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 	w.startReverts(ctx, reverts, func() {
 		if failed != nil {
 			w.startRestore(ctx, failed, at)
+			w.suspectPeers(ctx, failed, at)
 		}
 	})
 }
@@ -88,6 +88,9 @@ const interrupted = "interrupted: the next plan shows what was done"
 func (w *walker) report(it *planner.Item, d diag.Diagnostic) {
 	for _, group := range it.Groups() {
 		w.failures[member{group, it.Lane}] = len(w.ds)
+	}
+	if it.Gated {
+		w.failures[member{hostPart, it.Lane}] = len(w.ds)
 	}
 	w.ds = append(w.ds, d)
 }

@@ -135,9 +135,10 @@ type walker struct {
 	unnoted []string                // lanes whose ledgers may have changed since they were written
 	noting  int                     // ledgers that are being written by themselves
 	looking map[int]bool            // barriers before which the members are looked at
-	queue   []func() (started bool) // looks and restores that wait for their lanes
-	// suspects are the changed members that a failed trial concerns, and that have yet to be restored.
-	suspects []member
+	queue   []func() (started bool) // looks and checks that wait for their lanes
+	// restores are those that wait for their turn, and those under way.
+	restores []*restore
+	checks   checks
 	closing  bool // the last look was begun
 	all      plan.Lanes
 	current  bool            // the facts of the plan were read just now
@@ -159,6 +160,7 @@ type walker struct {
 type batchResult struct {
 	b        *rollout.Batch
 	progress *plan.Progress
+	event    *plan.Event // of a check that still runs
 	outcomes []plan.Outcome
 	verdicts []string       // by position: why an item is not as it should be, "" when it is
 	clusters map[int]string // by position: the cluster in which an item was verified
@@ -173,6 +175,7 @@ func (w *walker) run(ctx context.Context) diag.List {
 	w.total = w.s.Remaining()
 	w.s.Pauses = true
 	stop := w.o.Stop
+	w.beginChecks(ctx)
 	w.dispatch(ctx)
 	for w.running > 0 || len(w.pauses) > 0 {
 		var aborted <-chan struct{}
@@ -183,6 +186,10 @@ func (w *walker) run(ctx context.Context) diag.List {
 		case r := <-w.results:
 			if r.progress != nil {
 				w.progressed(r.b, *r.progress)
+				continue
+			}
+			if r.event != nil {
+				w.emit(*r.event)
 				continue
 			}
 			w.running--
@@ -219,6 +226,7 @@ func (w *walker) run(ctx context.Context) diag.List {
 	}
 	w.flush(ctx)
 	w.tellWhatStays()
+	w.tellHostsThatStay()
 	if left := w.s.Remaining(); left > 0 || w.cut > 0 || w.res.Stopped || w.res.Failed > 0 && w.stopping() {
 		w.res.Skipped += left
 		w.res.Stopped = true
@@ -245,11 +253,13 @@ func (w *walker) stopping() bool {
 
 // dispatch hands every idle lane what it may do now.
 func (w *walker) dispatch(ctx context.Context) {
+	w.nextRestores(ctx)
 	if w.stopping() || ctx.Err() != nil {
 		w.startQueued()
 		return
 	}
 	w.between(ctx)
+	w.checkStages(ctx)
 	w.startQueued()
 	most := plan.Options{Parallelism: w.o.Parallelism}.Workers()
 	var old []*rollout.Batch
@@ -273,9 +283,6 @@ func (w *walker) dispatch(ctx context.Context) {
 	switch {
 	case w.running > 0 || len(w.pauses) > 0:
 		w.note(ctx, most)
-	case len(w.suspects) > 0:
-		w.restoreSuspect(ctx)
-		w.dispatch(ctx)
 	case w.refused():
 		w.dispatch(ctx)
 	case !w.closing:

@@ -74,6 +74,7 @@ func (p *Plan) rollouts() diag.List {
 	if c := p.ix.Cycle(); c != nil {
 		return append(ds, c...)
 	}
+	p.tieStages()
 	var refused diag.List
 	p.Timeline, p.Groups, refused = rollout.Simulate(p.ix.Edges, p.rows, p.groups)
 	return append(ds, refused...)

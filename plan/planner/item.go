@@ -25,6 +25,8 @@ type Item struct {
 	Entry plan.Entry // of the ledger, when not New
 	// Served: the member of its group that it belongs to was serving.
 	Served bool
+	// Gated: it changes in a Stage.
+	Gated bool
 	// Predecessors are the objects that it replaces; see Input.
 	Predecessors []plan.Orphan
 	// Replacement is the shared object that replaces a removed one; see Input.Successor.

@@ -28,6 +28,8 @@ type Plan struct {
 	Items    []*Item
 	Timeline []rollout.Step
 	Groups   []rollout.Start // of the timeline
+	// Stages order the changes on members' hosts that no gate of these members follows.
+	Stages []*Stage
 	// Lanes are the names of the lanes concerned, sorted.
 	Lanes []string
 	// Unreachable gives the reason by lane.
@@ -63,6 +65,8 @@ type Plan struct {
 	foreignSecrets map[claimKey]ledger.Fields
 	// disturbances are the changes of members that their own groups don't order.
 	disturbances []disturbance
+	// tenants are the serving members on the hosts that the plan changes.
+	tenants map[string][]tenant
 	// damaged has the hosts on which the ledger of another configuration can't be read.
 	damaged map[string]bool
 
@@ -114,9 +118,11 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	ds = append(ds, p.claimed(kept)...)
 	ds = append(ds, p.namesakes()...)
 	if o.Rollback {
+		ds = append(ds, p.settle(ctx)...)
 		_, sds := p.readShared(ctx, p.Desired.Groups)
 		ds = append(ds, sds...)
 		ds = append(ds, p.planBack(ctx, kept)...)
+		ds = append(ds, p.findTenants(ctx)...)
 		ds = append(ds, p.guardMembers(ctx)...)
 		ds = append(ds, p.inquire(ctx)...)
 		return p, p.prove(ds)
@@ -145,6 +151,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
 		p.checkPredecessors(ctx)
 	}
+	ds = append(ds, p.findTenants(ctx)...)
 	ds = append(ds, p.guardMembers(ctx)...)
 	ds = append(ds, p.inquire(ctx)...)
 	return p, p.prove(ds)
@@ -156,6 +163,8 @@ func (p *Plan) prove(ds diag.List) diag.List {
 	for lane, err := range p.Read.Errs {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
+	p.markGated()
+	p.refuseUnordered()
 	for _, it := range p.Items {
 		if it.Refuse != nil && it.Change.IsChange() && it.Change.Refusal == nil {
 			it.Change.Refusal = it.Refuse(p.Read.Facts)
@@ -175,7 +184,6 @@ func (p *Plan) prove(ds diag.List) diag.List {
 	p.departuresFirst()
 	p.repairsFirst()
 	ds = append(ds, p.rollouts()...)
-	ds = append(ds, p.guardMajorities()...)
 	ds = append(ds, p.unmatchedConsents()...)
 	ds = append(ds, p.consents()...)
 	ds = p.withoutRepeats(ds)
@@ -341,7 +349,13 @@ func (p *Plan) Again(ctx context.Context, lanes plan.Lanes) (*Plan, diag.List) {
 }
 
 // Schedule begins a run of the plan, in the order that was proved.
-func (p *Plan) Schedule() *rollout.Schedule { return rollout.NewSchedule(p.ix.Edges, p.rows, p.groups) }
+func (p *Plan) Schedule() *rollout.Schedule {
+	var stops []int
+	for _, s := range p.Stages {
+		stops = append(stops, s.Checks...)
+	}
+	return rollout.NewSchedule(p.ix.Edges, p.rows, p.groups, stops...)
+}
 
 // Node returns the item of a node of the schedule.
 func (p *Plan) Node(n int) *Item { return p.item[n] }

@@ -13,11 +13,12 @@ import (
 )
 
 // Only the block that declares a group rolls it. Any other block, of this configuration or of another one, can
-// reach the same daemons, and the simulation wouldn't know that they go down.
+// reach the same daemons. A stage notices the harm on the first host; see stages.go. But it drains nothing, and can't
+// undo everything, so the changes that are known to harm a member need consent.
 
 var disturbsMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 	When: "A change restarts or stops a daemon that another block or configuration rolls as a member of a group, " +
-		"removes its user, or replaces its package or one of its files.",
+		"removes its user, or replaces its package, one of its files, or something in its data directory.",
 	Unchecked: "whether the other members serve; units that depend on a restarted one; the scripts of other packages; " +
 		"commands other than `systemctl`, `service` and init scripts with a literal name or pattern; " +
 		"files that no ledger lists, and links to a file that have another name; what `patch` and `reboot` take down"}
@@ -26,8 +27,6 @@ var disturbsMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 type memberPart struct {
 	plan.Claim
 	group string
-	// listed are the hosts that the configuration or its ledger knows, with their groups.
-	listed map[string]plan.MemberRef
 	// owner is the configuration whose ledger lists it, "" for this one.
 	owner string
 	// block declares it, if this configuration does.
@@ -42,16 +41,6 @@ func (m memberPart) groupName() string {
 	return fmt.Sprintf("%s of the configuration %q", m.group, m.owner)
 }
 
-// groupSize counts the known members of the group. Most ledgers list only some of a large one.
-func (m memberPart) groupSize() (n int) {
-	for _, ref := range m.listed {
-		if slices.Contains(ref.GroupNames(), m.group) {
-			n++
-		}
-	}
-	return n
-}
-
 // disturbance is a change of a member that the rules of its group don't bound.
 type disturbance struct {
 	item *Item
@@ -60,8 +49,7 @@ type disturbance struct {
 	down bool
 }
 
-// guardMembers asks for consent to each disturbance. It refuses those that no rollout orders at all, if they would
-// take down several members at once. Finding out what a name stands for may cost a round trip.
+// guardMembers asks for consent to each disturbance. Finding out what a name stands for may cost a round trip.
 func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
 	parts, tried := p.memberParts(), map[string]bool{}
 	for {
@@ -73,61 +61,29 @@ func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
 		}
 		ds = append(ds, p.Read.ReadAlso(ctx, more)...)
 	}
-	atOnce := map[string][]string{} // hosts, by the name of the group
 	for _, d := range p.disturbances {
 		d.announce()
-		if name := d.part.groupName(); d.unordered() && !slices.Contains(atOnce[name], d.item.Lane) {
+	}
+	return ds
+}
+
+// refuseUnordered refuses disturbances that could take down several members of a group at once.
+func (p *Plan) refuseUnordered() {
+	unordered := slices.DeleteFunc(slices.Clone(p.disturbances), func(d disturbance) bool { return !p.unordered(d) })
+	atOnce := map[string][]string{} // hosts, by the name of the group
+	for _, d := range unordered {
+		if name := d.part.groupName(); !slices.Contains(atOnce[name], d.item.Lane) {
 			atOnce[name] = append(atOnce[name], d.item.Lane)
 		}
 	}
-	for _, d := range p.disturbances {
-		if hosts := atOnce[d.part.groupName()]; d.unordered() && len(hosts) > 1 && d.item.Change.Refusal == nil {
+	for _, d := range unordered {
+		if hosts := atOnce[d.part.groupName()]; len(hosts) > 1 && d.item.Change.Refusal == nil {
 			d.item.Change.Refusal = plan.Unsafef("The %s %s belongs to %s, whose members on %s would go down "+
 				"at the same time. %s Or change one host at a time, with -limit=HOST and -allow=takeover.",
 				d.part.Kind, d.part.ID, d.part.groupName(), diag.Listed(slices.Sorted(slices.Values(hosts)), 5),
 				d.remedy())
 		}
 	}
-	return ds
-}
-
-// guardMajorities refuses the batches of a block's own rollout that would take down half of another group, or more.
-// Ledgers don't say which groups are quorums. No order helps a group that can't spare one member.
-func (p *Plan) guardMajorities() (ds diag.List) {
-	for _, g := range p.groups {
-		for _, batch := range g.Batches {
-			down := map[string][]disturbance{} // one for each host, by the name of the other group
-			for _, d := range p.disturbances {
-				name := d.part.groupName()
-				onHost := func(other disturbance) bool { return other.item.Lane == d.item.Lane }
-				inBatch := d.orderedBy(g.Name) && slices.Contains(batch, d.item.Lane)
-				if inBatch && !slices.ContainsFunc(down[name], onHost) {
-					down[name] = append(down[name], d)
-				}
-			}
-			for _, name := range slices.Sorted(maps.Keys(down)) {
-				ds = append(ds, refuseLostMajority(down[name])...)
-			}
-		}
-	}
-	return ds
-}
-
-// refuseLostMajority judges the disturbances of one group that happen at the same time.
-func refuseLostMajority(down []disturbance) diag.List {
-	first := down[0]
-	if len(down) == 1 || 2*len(down) < first.part.groupSize() {
-		return nil
-	}
-	var hosts []string
-	for _, d := range down {
-		hosts = append(hosts, d.item.Lane)
-	}
-	return diag.List{{Kind: diag.Refused, Summary: "Rollout would break a group", Within: first.item.Within,
-		Subject: first.item.Source.Ptr(),
-		Detail: fmt.Sprintf("The rollout of %s takes down %s at the same time, which leaves %s without a majority. "+
-			"%s Or lower max_unavailable.", first.item.Group, diag.Listed(hosts, 5), first.part.groupName(),
-			first.remedy())}}
 }
 
 // memberParts returns the parts of all members on the hosts that the plan changes, by host.
@@ -143,7 +99,7 @@ func (p *Plan) memberParts() map[string][]memberPart {
 			continue
 		}
 		if c := r.Spec.Claim(); !c.IsZero() && !c.Shared {
-			part := memberPart{Claim: c, group: r.Group, listed: p.declared.Members, block: r.Addr.Block()}
+			part := memberPart{Claim: c, group: r.Group, block: r.Addr.Block()}
 			parts[r.Lane] = append(parts[r.Lane], part)
 		}
 	}
@@ -154,7 +110,7 @@ func (p *Plan) memberParts() map[string][]memberPart {
 func (p *Plan) noteMembers(lane string, l ledger.Ledger) {
 	for _, addr := range slices.Sorted(maps.Keys(l.Owned)) {
 		if e := l.Owned[addr]; e.Group != "" && !e.Shared {
-			part := memberPart{Claim: e.Claim, group: e.Group, listed: l.Members, owner: l.Name}
+			part := memberPart{Claim: e.Claim, group: e.Group, owner: l.Name}
 			p.foreignParts[lane] = append(p.foreignParts[lane], part)
 		}
 	}
@@ -173,7 +129,9 @@ func (p *Plan) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) 
 			if p.rolls(it, part, same) || isPath && !same && it.made() {
 				continue
 			}
-			if same && (isPath || restarts) || p.declared.Disturbs != nil && p.declared.Disturbs(q, change, part.Claim) {
+			inData := part.HoldsData && strings.HasPrefix(claim.ID, part.ID+"/") && it.Change.Action != plan.Create
+			if inData || same && (isPath || restarts) ||
+				p.declared.Disturbs != nil && p.declared.Disturbs(q, change, part.Claim) {
 				found = append(found, disturbance{item: it, part: part, down: restarts || !isPath})
 			}
 		}
@@ -201,15 +159,27 @@ func (p *Plan) rolls(it *Item, part memberPart, same bool) bool {
 // made reports whether this configuration has created the object of an item.
 func (it *Item) made() bool { return !it.New && !it.Entry.Adopted && !it.Entry.Existed }
 
-// orderedBy reports whether the member goes down in the batches of a group that has other rules than its own.
-func (d disturbance) orderedBy(group string) bool {
-	return d.down && !d.item.Removal && d.item.Group == group && group != d.part.group
+// unordered reports whether the member may go down before another one is back. A stage sees that only for the members
+// of this configuration. A destroy of its own group has no order to keep.
+func (p *Plan) unordered(d disturbance) bool {
+	it := d.item
+	switch {
+	case !d.down, it.Removal && it.Entry.Group != "", it.Group == d.part.group:
+		return false
+	case it.Group != "":
+		return it.Ungated
+	}
+	return !it.Gated || d.part.owner != "" || !p.allServe(d.part.group)
 }
 
-// unordered reports whether the member goes down outside any rollout. A destroy of its own group has no order to keep.
-func (d disturbance) unordered() bool {
-	destroyed := d.item.Removal && d.item.Entry.Group != ""
-	return d.down && d.item.Group == "" && !destroyed
+// allServe reports whether all members of a group were read, and serve.
+func (p *Plan) allServe(group string) bool {
+	g := p.Rules(group)
+	if g == nil {
+		return false
+	}
+	ms := p.readMembers(g)
+	return len(ms) == g.Size && !slices.ContainsFunc(ms, func(m plan.Member) bool { return !m.Serving })
 }
 
 // announce adds the effect to the change, unless that already takes the object over.

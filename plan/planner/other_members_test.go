@@ -87,32 +87,36 @@ func TestDestroyOfSharedMembersOnlyNeedsConsent(t *testing.T) {
 	}
 }
 
-func TestOwnRolloutKeepsTheMajorityOfAnotherGroup(t *testing.T) {
-	for _, c := range []struct {
-		members int
-		batches [][]string
-		refused bool
-	}{
-		{3, [][]string{{"a"}, {"b"}, {"c"}}, false},
-		{3, [][]string{{"a"}, {"b", "c"}}, true},
-		{3, [][]string{{"a", "b", "c"}}, true},
-		{5, [][]string{{"a"}, {"b", "c"}}, false},
-	} {
-		lanes := []string{"a", "b", "c", "d", "e"}[:c.members]
-		w, first := NewWorld(lanes...), daemons("prod", "zk", "1")
-		for _, lane := range lanes {
-			first.Members[lane] = MemberRef{Address: lane}.In("zk")
-		}
-		MustWalk(t, MustMake(t, first, w, Options{}), w)
-		switchConfiguration(w)
-		second := daemons("second", "tuning", "2")
-		second.Groups[0].Decide = FixedRule(0, func([]Member) [][]string { return c.batches })
-		p, ds := planner.Make(t.Context(), second, w, Options{Allow: []string{AllowTakeover}})
-		if ds.HasErrors() != c.refused || strings.Contains(ds.Error(), "without a majority") != c.refused {
-			t.Errorf("%+v: %v", c, ds)
-		}
-		if effect := p.Items[0].Change.Effects[0]; !strings.Contains(effect.Detail, "even if other members are down") {
-			t.Errorf("the consent is for %q", effect)
+func TestRolloutBesideAnotherConfigurationGoesHostByHost(t *testing.T) {
+	w := NewWorld("a", "b", "c")
+	MustWalk(t, MustMake(t, daemons("prod", "zk", "1"), w, Options{}), w)
+	switchConfiguration(w)
+	second := daemons("second", "tuning", "2")
+	second.Examiner = func(*Desired, map[string][]Claim) Examiner { return nil }
+	second.Groups[0].Decide = FixedRule(0, func([]Member) [][]string { return [][]string{{"a", "b", "c"}} })
+	p := MustMake(t, second, w, Options{Allow: []string{AllowTakeover}})
+	if len(p.Timeline) != 3 {
+		t.Errorf("got the steps %v, want one for each host", p.Timeline)
+	}
+	if effect := p.Items[0].Change.Effects[0]; !strings.Contains(effect.Detail, "even if other members are down") {
+		t.Errorf("the consent is for %q", effect)
+	}
+}
+
+// dataDir is a thing in which a member keeps its data.
+type dataDir struct{ Thing }
+
+func (d dataDir) Claim() Claim { return Claim{Kind: "thing", ID: d.Name, HoldsData: true} }
+
+func TestChangeBelowAMembersDataNeedsConsent(t *testing.T) {
+	for name, refused := range map[string]bool{"/data/version-2": true, "/data/new": false, "/database": false} {
+		w, d := NewWorld("a", "b", "c"), daemons("prod", "zk", "1")
+		w.Lanes["a"].Values = map[string]string{"/data/version-2": "zookeeper", "/database": "zookeeper"}
+		data := NewThing("a", "data", "")
+		data.Spec, data.Group = dataDir{Thing{Name: "/data", Value: "zookeeper"}}, "zk"
+		d.Resources = append(d.Resources, data, NewThing("a", name, "root"))
+		if _, ds := planner.Make(t.Context(), d, w, Options{}); strings.Contains(ds.Error(), "takeover") != refused {
+			t.Errorf("%s: %v", name, ds)
 		}
 	}
 }

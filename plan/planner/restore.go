@@ -8,12 +8,29 @@ import (
 	"github.com/clusterform/clusterform/plan/ledger"
 )
 
-// memberResources are the declared resources of an item's member. Its gates keep their operations,
-// because these compare the member with its state before the change.
-func (p *Plan) memberResources(of *Item) []*plan.Resource {
+// WayBack is what goes back on one host after a failure.
+type WayBack struct {
+	Lane   string
+	Groups []string                 // of the members
+	Pasts  map[string]plan.Snapshot // by key
+	// NoGates leaves out the members' gates, which would wait for peers that have yet to go back.
+	NoGates bool
+}
+
+// resourcesOf returns the resources of a way back. Gates keep their operations, because these compare the member with
+// its state before the change.
+func (p *Plan) resourcesOf(back WayBack) []*plan.Resource {
 	var rs []*plan.Resource
-	for _, it := range p.On(of.Lane) {
-		if it.Group != of.Group || it.Removal || it.Return || it.Trial || it.Gate && it.Change.Action != plan.Wait {
+	reacting := map[string]plan.Spec{}
+	for _, it := range p.On(back.Lane) {
+		_, recorded := back.Pasts[it.Key()]
+		switch {
+		case it.Removal, it.Return, it.Trial, it.Gate && (back.NoGates || it.Change.Action != plan.Wait):
+			continue
+		case recorded, slices.Contains(back.Groups, it.Group):
+		case p.reactsAgain(it, back):
+			reacting[it.Key()] = it.Spec
+		default:
 			continue
 		}
 		r := *it.Resource
@@ -22,7 +39,23 @@ func (p *Plan) memberResources(of *Item) []*plan.Resource {
 		}
 		rs = append(rs, &r)
 	}
+	rs = p.backResources(rs, back.Pasts)
+	for _, r := range rs {
+		if spec := reacting[r.Key()]; spec != nil {
+			r.Spec = spec
+		}
+	}
 	return rs
+}
+
+// reactsAgain reports whether an item without a past, such as a command, has reacted to something that gets its former
+// content back. Otherwise a firewall would keep the rules that its restored file no longer has.
+func (p *Plan) reactsAgain(it *Item, back WayBack) bool {
+	return it.Gated && it.reacts && slices.ContainsFunc(p.On(back.Lane), func(trigger *Item) bool {
+		_, restored := back.Pasts[trigger.Key()]
+		names := func(name string) bool { return name == trigger.Key() || slices.Contains(trigger.In, name) }
+		return restored && trigger.Change.Action == plan.Update && slices.ContainsFunc(it.Triggers, names)
+	})
 }
 
 // decided is a spec whose change was decided earlier.
@@ -33,16 +66,16 @@ type decided struct {
 
 func (d decided) Diff(plan.Input) plan.Change { return d.change }
 
-// RestoreQueries are what Restore must know to take the member of an item back to pasts, by key.
-func (p *Plan) RestoreQueries(of *Item, pasts map[string]plan.Snapshot) []plan.Query {
-	return fleet.QueriesByLane(p.backResources(p.memberResources(of), pasts))[of.Lane]
+// RestoreQueries are what Restore must know.
+func (p *Plan) RestoreQueries(way WayBack) []plan.Query {
+	return fleet.QueriesByLane(p.resourcesOf(way))[way.Lane]
 }
 
-// Restore plans the way back of the member of an item, from the present facts and ledger of its lane.
-func (p *Plan) Restore(of *Item, pasts map[string]plan.Snapshot, facts plan.Facts, l *ledger.Ledger) *Plan {
+// Restore plans a way back, from the present facts and ledger of its lane.
+func (p *Plan) Restore(way WayBack, facts plan.Facts, l *ledger.Ledger) *Plan {
 	back := &Plan{Name: p.Name, Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
-		Desired: p.Desired, Read: p.Read.With(of.Lane, facts, l), neighbours: p.neighbours, damaged: p.damaged}
-	back.planApply(p.backResources(p.memberResources(of), pasts), nil)
+		Desired: p.Desired, Read: p.Read.With(way.Lane, facts, l), neighbours: p.neighbours, damaged: p.damaged}
+	back.planApply(p.resourcesOf(way), nil)
 	return back
 }
 

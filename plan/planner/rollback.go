@@ -164,6 +164,9 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		case changed:
 			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
 			c.Preinstall, c.PreventDestroy, c.Verify = false, false, nil
+			if past.Group == "" && !past.WasOwned() { // no group counts on it
+				c.Group, c.OtherGroups = "", nil
+			}
 			if plan.TraitsOf(c.Spec).Early {
 				early[c.Lane] = append(early[c.Lane], c.Key())
 				c.Needs, c.Triggers = nil, nil

@@ -19,6 +19,8 @@ type actor struct {
 	items      []*shownItem
 	// first is the step of the timeline at which it is disturbed, or else at which it starts.
 	first int
+	// stage is set for the changes of a host that no group orders.
+	stage *Stage
 }
 
 // role tells actors apart that don't share a row.
@@ -32,6 +34,7 @@ const (
 
 func (a *actor) role() role {
 	switch {
+	case a.stage != nil:
 	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return !x.Removal && !x.Gate }):
 		return leaves
 	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return !x.Removal && !x.Gate && !x.share.isNew() }):
@@ -42,7 +45,7 @@ func (a *actor) role() role {
 
 // noticed reports whether it does more than wait, or write files that nothing reads yet.
 func (a *actor) noticed() bool {
-	return slices.ContainsFunc(a.items, func(x *shownItem) bool {
+	return a.stage != nil || slices.ContainsFunc(a.items, func(x *shownItem) bool {
 		if !x.Change.IsChange() || x.Change.Action == plan.Forget || x.Change.Blind && len(x.deltas) == 0 {
 			return false
 		}
@@ -77,10 +80,22 @@ func (v *overview) actors() (all []*actor) {
 			step[v.item[node]] = s.N
 		}
 	}
+	stages := map[*Item]*Stage{}
+	for _, s := range v.Stages {
+		for _, it := range s.Items {
+			stages[it] = s
+		}
+	}
 	byKey := map[string]*actor{}
 	for _, x := range v.changes {
 		name, lane := x.Group, x.Lane
-		if v.Rules(name) == nil {
+		var stage *Stage
+		switch {
+		case v.Rules(name) != nil:
+		case stages[x.Item] != nil:
+			stage = stages[x.Item]
+			name = stage.name
+		default:
 			name, lane = string(x.share.block()), ""
 		}
 		key := plan.MemberKey(name, lane)
@@ -88,7 +103,7 @@ func (v *overview) actors() (all []*actor) {
 			key += "removed"
 		}
 		if byKey[key] == nil {
-			byKey[key] = &actor{name: name, lane: lane}
+			byKey[key] = &actor{name: name, lane: lane, stage: stage}
 			all = append(all, byKey[key])
 		}
 		byKey[key].items = append(byKey[key].items, x)
@@ -154,13 +169,30 @@ func (v *overview) turn(run []*actor) (t planfile.Turn) {
 		}
 	}
 	t.Verbs = verbs(run)
-	if run[0].lane != "" {
+	if run[0].stage != nil {
+		t.Names = blocksOf(run)
+		if t.AtOnce > 1 {
+			t.Remarks = append(t.Remarks, t.Hosts[0]+" first")
+		}
+	} else if run[0].lane != "" {
 		t.Restarts = slices.ContainsFunc(t.Verbs, func(verb string) bool {
 			return strings.HasPrefix(verb, restart) || verb == recreate
 		})
 		v.remark(&t)
 	}
 	return t
+}
+
+// blocksOf returns the blocks that the actors of a run change.
+func blocksOf(run []*actor) (blocks []string) {
+	for _, a := range run {
+		for _, x := range a.items {
+			if block := x.Addr.Block(); !slices.Contains(blocks, block) {
+				blocks = append(blocks, block)
+			}
+		}
+	}
+	return blocks
 }
 
 const (
@@ -207,6 +239,9 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 	}
 	if a.lane == "" {
 		return []string{a.verbOutsideGroups()}, nil
+	}
+	if a.stage != nil {
+		return []string{"change", "check"}, nil
 	}
 	installs := slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.share.startsProcess })
 	if role == arrives && (installs || !slices.ContainsFunc(a.items, (*shownItem).joins)) {

@@ -49,6 +49,16 @@ func (s *Schedule) FailMember(c *State, lane string) (skipped []int) {
 	return f.skipped
 }
 
+// Abandon skips everything after a barrier that waits for Resume, and returns it.
+func (s *Schedule) Abandon(barrier int) (skipped []int) {
+	f := s.failing(-1)
+	delete(s.paused, barrier)
+	f.after(barrier)
+	f.spread()
+	slices.Sort(f.skipped)
+	return f.skipped
+}
+
 // spread follows what was skipped, and stops the rollouts in which no more members may fail.
 func (f *failing) spread() {
 	for {

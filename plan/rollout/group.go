@@ -100,6 +100,9 @@ func (g *Group) items(lane string) []int {
 // Barriers are the nodes between two batches.
 func (g *Group) Barriers() []int { return g.barriers }
 
+// Spare is how many members may be down at a time, and at least one.
+func (g *Group) Spare() int { return max(1, g.Size-g.Need) }
+
 // ToleratesFailures reports whether members may fail and the rollout go on.
 func (g *Group) ToleratesFailures() bool { return g != nil && g.Budget != nil && !g.Together }
 

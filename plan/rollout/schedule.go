@@ -30,6 +30,7 @@ type Schedule struct {
 
 	group   map[string]*State
 	between map[int]*State // by barrier between two batches of its rollout
+	stops   map[int]bool   // barriers that always wait for Resume
 	paused  map[int]bool
 	resumed map[int]bool
 }
@@ -43,11 +44,14 @@ type Batch struct {
 	began []*State
 }
 
-// NewSchedule begins a run of all items that are to be done.
-func NewSchedule(order *graph.Graph, items []Item, groups []*Group) *Schedule {
+// NewSchedule begins a run of all items that are to be done. It waits at each of the barriers in stops.
+func NewSchedule(order *graph.Graph, items []Item, groups []*Group, stops ...int) *Schedule {
 	s := &Schedule{Items: items, Busy: map[string]bool{}, order: order, deg: order.Degrees(), todo: make([]bool, len(items)), flying: make([]bool, len(items)),
-		failedBy: map[int]int{}, ready: map[string][]int{},
+		failedBy: map[int]int{}, ready: map[string][]int{}, stops: map[int]bool{},
 		group: map[string]*State{}, between: map[int]*State{}, paused: map[int]bool{}, resumed: map[int]bool{}}
+	for _, n := range stops {
+		s.stops[n] = true
+	}
 	for _, g := range groups {
 		c := newState(g)
 		s.group[g.Name], s.Groups = c, append(s.Groups, c)
@@ -164,6 +168,9 @@ func insert(list []int, n int) []int {
 
 // waits reports whether a pause or a check of the members is due at a barrier.
 func (s *Schedule) waits(n int) bool {
+	if s.stops[n] {
+		return !s.resumed[n]
+	}
 	c := s.between[n]
 	return c != nil && s.Pauses && (c.Pause > 0 || c.Watched) && !s.resumed[n] && len(c.begun) > 0 && s.left > 0
 }

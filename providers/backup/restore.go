@@ -70,6 +70,7 @@ func (r Restore) Desired(declared *plan.Desired) (d *plan.Desired, targets []str
 	now, groups, instead := *declared, map[string]bool{}, map[string]bool{}
 	// Passes protect members that run, and would replace the resources that are edited here.
 	now.Resources, now.Sequences = nil, nil
+	now.Examiner = nil // the plan itself says what an older state lacks
 	e := r.estate(declared)
 	costs := r.costs(declared)
 	stopping := map[string][]*plan.Resource{} // as declared, by host

@@ -125,7 +125,8 @@ func CertificateStatus(name string, chain []*x509.Certificate, f plan.Facts, ear
 			r.Facts[0].Text = "expired"
 			r.Findings = []plan.Finding{{Problem: "expired on " + date, Remedy: remedy}}
 		case left < early:
-			r.Findings = []plan.Finding{{Problem: fmt.Sprintf("expires in %d days", days), Remedy: remedy}}
+			r.Findings = []plan.Finding{{Problem: fmt.Sprintf("expires in %d days", days), Remedy: remedy,
+				Symptom: plan.Advisory}}
 		}
 		return r
 	}

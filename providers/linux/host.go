@@ -68,7 +68,7 @@ func (h Host) Status(in plan.Input) []plan.Report {
 	for line := range lines(h.conditions(), in.Facts) {
 		f := strings.SplitN(line, " ", 4)
 		if f[0] == "reboot" {
-			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot",
+			r.Findings = append(r.Findings, plan.Finding{Problem: "updates wait for a reboot", Symptom: plan.Advisory,
 				Remedy: "Reboot the hosts that need it, one at a time: clusterform reboot -if-needed"})
 		}
 		if len(f) < 4 {
@@ -81,14 +81,20 @@ func (h Host) Status(in plan.Input) []plan.Report {
 			fullest = plan.ReportField{Name: "disk_used_percent", Value: used,
 				Text: fmt.Sprintf("%s %d%% full", f[3], used)}
 		}
+		symptom := plan.Advisory
+		if left == 0 {
+			symptom = plan.Fault
+		}
 		switch {
 		case used < fullDisk:
 		case f[0] == "disk":
 			r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf("%s is %d%% full: %d MB are left", f[3], used, left/1024),
-				Remedy: "Free space there. To find large directories: sudo du -xhd2 " + shellescape.Quote(f[3]) + " | sort -h | tail"})
+				Symptom: symptom,
+				Remedy:  "Free space there. To find large directories: sudo du -xhd2 " + shellescape.Quote(f[3]) + " | sort -h | tail"})
 		default:
 			r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf("%s has %d free inodes left (%d%% used)", f[3], left, used),
-				Remedy: "Remove small files there. To find them: sudo du -x --inodes -d2 " + shellescape.Quote(f[3]) + " | sort -n | tail"})
+				Symptom: symptom,
+				Remedy:  "Remove small files there. To find them: sudo du -x --inodes -d2 " + shellescape.Quote(f[3]) + " | sort -n | tail"})
 		}
 	}
 	if most >= 0 {

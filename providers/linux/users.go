@@ -90,6 +90,33 @@ func hostsByAddress(q *plan.Inquiry) map[netip.Addr]*activity {
 	}).(map[netip.Addr]*activity)
 }
 
+// Calls returns the connections between hosts in their answers to Connections: by the client's host, the addresses
+// that it uses, each with the server's host.
+func Calls(lanes map[string]plan.Facts) map[string]map[string]string {
+	all, hosts := map[string]*activity{}, map[netip.Addr][]string{}
+	for lane, f := range lanes {
+		answer, _ := Connections().In(f)
+		all[lane] = readActivity(lane, answer)
+		for address := range all[lane].addresses {
+			hosts[address] = append(hosts[address], lane)
+		}
+	}
+	calls := map[string]map[string]string{}
+	for lane, a := range all {
+		for _, x := range a.clients {
+			from := hosts[x.peer]
+			if len(from) != 1 || from[0] == lane { // all hosts share the addresses of loopback and of bridges
+				continue
+			}
+			if calls[from[0]] == nil {
+				calls[from[0]] = map[string]string{}
+			}
+			calls[from[0]][x.server.String()] = lane
+		}
+	}
+	return calls
+}
+
 // callers are the host's processes with a connection to a server. clusterform's own requests
 // come from sshd.
 func (a *activity) callers(server netip.AddrPort) (out []plan.User) {

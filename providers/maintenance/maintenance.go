@@ -113,6 +113,11 @@ func (r Request) Desired(d *plan.Desired) *plan.Desired {
 		out.Resources = append(out.Resources, j.hosts[name].resources()...)
 	}
 	out.Groups = j.groups()
+	if d.Examiner != nil && r.Operation != Drain && r.Operation != Undrain {
+		out.Examiner = func(_ *plan.Desired, foreign map[string][]plan.Claim) plan.Examiner {
+			return d.Examiner(d, foreign)
+		}
+	}
 	return out
 }
 

@@ -44,6 +44,7 @@ func (c *deployment) agentsRules() *plan.Group {
 		Decide: func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 			return c.decideAgents(healthIn, ms, lanes)
 		},
+		Test: c.testInService,
 		Size: len(agents), What: "available agents", Outage: "so no task can start",
 		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause,
 	}
@@ -58,6 +59,21 @@ func (c *deployment) agentsRules() *plan.Group {
 		}
 	}
 	return out
+}
+
+// testInService returns the test tasks of the agent on a host, unless somebody has deactivated it.
+func (c *deployment) testInService(host string, in plan.Input) (ops []plan.Operation) {
+	for _, g := range c.Groups {
+		n, found := providers.First(g.Nodes, func(n cluster.Node) bool { return n.Host.Name == host })
+		if !found {
+			continue
+		}
+		listing, _ := c.connection(g, n).Listing(in.Facts, in.Lanes)
+		if test := c.agentTest(g, n); test != nil && !listing.Deactivated {
+			ops, _ = test(in)
+		}
+	}
+	return ops
 }
 
 // agentFault says why an agent is of no use: the leading master doesn't count it, a run has left it out of service, or

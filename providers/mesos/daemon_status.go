@@ -17,12 +17,13 @@ import (
 
 // watch is what status and doctor ask of a daemon besides its metrics.
 type watch struct {
-	of      release.Component
-	version steps.HTTP // of masters; those know the versions of agents
-	marker  steps.File // of agents that a run took out of service
-	agent   agent.Connection
-	ports   reach.Ports
-	host    *process.Preflight
+	of        release.Component
+	version   steps.HTTP // of masters; those know the versions of agents
+	marker    steps.File // of agents that a run took out of service
+	agent     agent.Connection
+	ports     reach.Ports
+	host      *process.Preflight
+	whitelist whitelist // of masters
 }
 
 var (
@@ -31,7 +32,7 @@ var (
 )
 
 func (c *deployment) watched(ro role, host *process.Preflight) watch {
-	return watch{host: host, of: ro.Of, agent: ro.connection,
+	return watch{host: host, of: ro.Of, agent: ro.connection, whitelist: c.whitelist(),
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
 
@@ -64,7 +65,7 @@ func (g gate) Check(in plan.Input) []plan.Report {
 func (g gate) StatusQueries() []plan.Query {
 	qs := append(process.Asked(g.own, g.wait.Logs), steps.Service{Name: g.wait.Logs})
 	if g.watch.of == release.Master {
-		return append(qs, g.watch.version)
+		return append(append(qs, g.watch.version), g.watch.whitelist.queries()...)
 	}
 	return append(qs, g.watch.marker, g.watch.agent.Latest)
 }
@@ -92,6 +93,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		}
 		return []plan.Report{r}
 	}
+	r.Findings = append(r.Findings, g.watch.whitelist.findings(in)...)
 	role := "down"
 	switch h := operator.HealthOf(in.Facts, g.own); {
 	case h.Leads():

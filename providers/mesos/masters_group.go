@@ -19,7 +19,7 @@ import (
 func (c *deployment) mastersRules() *plan.Group {
 	return &plan.Group{
 		Name: c.mastersGroup(), Source: c.Masters.At,
-		Serving: c.masterServes, Ask: c.askMaster, Decide: c.decideMasters,
+		Serving: c.masterServes, Ask: c.askMaster, Decide: c.decideMasters, MayLead: c.mayLead,
 		Size: len(c.Masters.Nodes), What: "quorum", Together: true, Outage: "but tasks keep running",
 	}
 }
@@ -33,10 +33,38 @@ func (c *deployment) decideMasters(ms []plan.Member, lanes map[string]plan.Facts
 	switch {
 	case c.starting(ms):
 		(*rolling.Batches)(&d.Batches).Together(servers)
-	case d.NoOrder == "":
+	case d.NoOrder != "":
+	case c.leaderless(ms, servers):
+		// No gate passes without a leader, so one master after the other could never repair that.
+		(*rolling.Batches)(&d.Batches).Together(servers)
+		if len(rolling.Sort(servers).Serving) >= d.Need {
+			d.Unsettled = "Its masters run, but none leads."
+		}
+		d.Need = 0
+	default:
 		d.Batches = master.Order(servers)
 	}
 	return d
+}
+
+// leaderless reports whether masters that keep their number and quorum all tell that none of them leads.
+func (c *deployment) leaderless(ms []plan.Member, servers []rolling.Server) bool {
+	r := rolling.Sort(servers)
+	return len(ms) > 1 && len(ms) == len(c.Masters.Nodes) && len(r.New)+len(r.Leaving)+len(r.Lost) == 0 &&
+		!slices.ContainsFunc(ms, func(m plan.Member) bool { return c.mayLead(m.Facts) || c.otherQuorum(m) })
+}
+
+// mayLead implements plan.Group.MayLead.
+func (c *deployment) mayLead(f plan.Facts) bool {
+	h, asked := c.ownHealth(c.Masters.Nodes, f)
+	return !asked || h.Closed || h.Hidden || h.Leads() && h.HasRegistry()
+}
+
+// otherQuorum reports whether a master that stays runs with another quorum than declared.
+func (c *deployment) otherQuorum(m plan.Member) bool {
+	proc, _ := (steps.Process{Service: c.Masters.Service}).In(m.Facts)
+	running, ok := settings.Running(proc)
+	return ok && !m.Leaving && running["quorum"] != strconv.Itoa(c.Masters.Quorum)
 }
 
 // masterServes reports whether a master takes part. A master that is being removed isn't asked; the
@@ -75,15 +103,10 @@ func (c *deployment) askMaster(lane string) []plan.Query {
 
 // noMastersOrder says why the change is too large for one apply, if it is.
 func (c *deployment) noMastersOrder(ms []plan.Member) string {
-	otherQuorum := func(m plan.Member) bool {
-		proc, _ := (steps.Process{Service: c.Masters.Service}).In(m.Facts)
-		running, ok := settings.Running(proc)
-		return ok && !m.Leaving && running["quorum"] != strconv.Itoa(c.Masters.Quorum)
-	}
-	resizes, all := slices.ContainsFunc(ms, otherQuorum), c.masterServers(ms)
+	resizes, all := slices.ContainsFunc(ms, c.otherQuorum), c.masterServers(ms)
 	joins := slices.ContainsFunc(rolling.Sort(all).New, func(s rolling.Server) bool { return s.Changing })
 	for _, m := range ms {
-		if m.LeftOut && (joins && otherQuorum(m) || m.Leaving && (joins || resizes)) {
+		if m.LeftOut && (joins && c.otherQuorum(m) || m.Leaving && (joins || resizes)) {
 			return fmt.Sprintf("The masters or their quorum change, but %s is left out of this plan: with its old quorum, two halves could each write the registry. Make a plan without -limit and -target.", m.Lane)
 		}
 	}

@@ -45,15 +45,15 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 		}
 		slices.Sort(ports)
 		for _, t := range p.tables {
-			s = s.Reached(reach(t.Lane, a, slices.Compact(slices.Clone(ports))))
+			s = s.Reached(awaitReached(t.Lane, a, slices.Compact(slices.Clone(ports))))
 		}
 		res.Spec = s
 	}
 }
 
-// reach asks the follower on a host. One that is down, isn't installed yet, or is from an earlier release has no
+// awaitReached asks the follower on a host. One that is down, isn't installed yet, or is from an earlier release has no
 // status with a pid. That must not keep an app from being deployed.
-func reach(host string, a app.Deployed, ports []string) plan.Operation {
+func awaitReached(host string, a app.Deployed, ports []string) plan.Operation {
 	what := fmt.Sprintf("wait until the proxy on %s reaches %s", host, a.Name)
 	script := fmt.Sprintf("grep -qs '\"pid\":' %s || exit 0\nexec %s reach %s %s %s\n", table.StatusPath,
 		followerPath, steps.Quote(a.Platform), steps.Quote(a.Name), strings.Join(ports, " "))

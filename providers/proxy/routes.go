@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps"
@@ -291,6 +292,21 @@ func (s routes) Status(in plan.Input) []plan.Report {
 	}}}
 }
 
+// Advertised implements reach.Advertiser.
+func (s routes) Advertised(plan.Input) (servers []reach.Server) {
+	ports := []int{s.settings.Port, s.settings.HTTPSPort}
+	for _, r := range s.list {
+		ports = append(ports, r.Listen)
+	}
+	for _, port := range slices.Compact(slices.Sorted(slices.Values(ports))) {
+		if port > 0 {
+			what := fmt.Sprintf("port %d of %s", port, s.addr)
+			servers = append(servers, reach.Server{Address: fmt.Sprint(":", port), What: what})
+		}
+	}
+	return servers
+}
+
 func findings(s table.Status) (out []plan.Finding) {
 	for _, p := range s.Platforms {
 		since := "has never answered"
@@ -316,14 +332,16 @@ func findings(s table.Status) (out []plan.Finding) {
 	}
 	if len(empty) > 0 {
 		out = append(out, plan.Finding{Problem: "no task is ready for " + diag.Listed(empty, 12),
-			Remedy: "Look at their apps: clusterform app list"})
+			Remedy: "Look at their apps: clusterform app list", Symptom: plan.TasksMissing})
 	}
 	if len(down) > 0 {
 		out = append(out, plan.Finding{Problem: "the proxy can't connect to ready tasks of " + diag.Listed(down, 12),
-			Remedy: "Check the network and the firewalls between this host and those of the tasks."})
+			Symptom: plan.TasksMissing,
+			Remedy:  "Check the network and the firewalls between this host and those of the tasks."})
 	}
 	for _, text := range s.Problems {
-		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; see docs/reference/routes.md."})
+		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; see docs/reference/routes.md.",
+			Symptom: plan.Advisory})
 	}
 	return out
 }

@@ -171,8 +171,8 @@ func (e *ensemble) decide(ms []plan.Member, lanes map[string]plan.Facts) plan.De
 	d.Impacts = plan.ImpactsOf(ms, func(m plan.Member) plan.Impact {
 		return plan.Impact{Restarts: e.clients.Restarts(m, lanes)}
 	})
+	d.Leader = rolling.Leader(e.members(ms))
 	if d.NoOrder == "" && len(d.Impacts) > 0 {
-		d.Leader = rolling.Leader(e.members(ms))
 		d.Batches = order(e.members(ms), e.moved(ms), e.runs(ms))
 	}
 	return d

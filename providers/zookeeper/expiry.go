@@ -94,7 +94,8 @@ func (g gate) data(f plan.Facts) []plan.Report {
 		{Name: "snapshots", Value: snapshots},
 	}}
 	found := func(remedy, format string, args ...any) {
-		r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf(format, args...), Remedy: remedy})
+		r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf(format, args...), Remedy: remedy,
+			Symptom: plan.Advisory})
 	}
 	if e.heap == 0 { // somebody else's service sets it
 		r.Facts = slices.Delete(r.Facts, 1, 2)

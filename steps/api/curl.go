@@ -96,6 +96,10 @@ func curlTLS(ask string, t steps.TLS) string {
 }
 
 func curlTCP(q steps.TCP) string {
+	if q.Send == "" { // curl rejects the option as soon as it is connected, instead of waiting for an answer
+		return noCurl + fmt.Sprintf("curl -q -sS -v -t NONE=1 --max-time %d %s </dev/null",
+			seconds(cmp.Or(q.Timeout, tcpTimeout)), steps.Quote("telnet://"+q.Address))
+	}
 	return noCurl + fmt.Sprintf("printf %%s %s | curl -q -sS -v --max-time %d %s",
 		steps.Quote(q.Send), seconds(cmp.Or(q.Timeout, tcpTimeout)), steps.Quote("telnet://"+q.Address))
 }

@@ -29,8 +29,7 @@ func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 
 func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
 	for _, r := range list {
-		a := r.Spec.(app.Resource).App
-		asked[r.Lane] = append(append(asked[r.Lane], a.Queries()...), app.QueriesOf(a.Endpoints)...)
+		asked[r.Lane] = append(asked[r.Lane], statusQueries(r)...)
 	}
 }
 
@@ -44,6 +43,9 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 		st := a.Compare(plan.Input{Facts: facts[r.Lane], Owned: &plan.Claim{}})
 		row := view.App{Address: string(r.Addr), Name: a.Name(), Running: st.Running, Wanted: st.Wanted}
 		row.State, row.Remedy = health(r.Addr, st)
+		if row.Symptom = plan.TasksMissing; st.Unread != "" || st.Deployment.ID != "" {
+			row.Symptom = plan.Advisory // its platform has a report of its own, and others may deploy at any time
+		}
 		if st.Exists && o.config.Differs(st.Deltas) {
 			row.State += ", differs from the configuration"
 		}

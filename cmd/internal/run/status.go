@@ -26,31 +26,19 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 	if s.lost {
 		s.reconnect()
 	}
-	rs := append(s.hosts(), watched(s.config.Desired)...)
-	asked := map[string][]plan.Query{}
-	ask := func(rs []*plan.Resource) {
-		for _, r := range rs {
-			asked[r.Lane] = append(asked[r.Lane], statusQueries(r)...)
-		}
-	}
-	ask(rs)
-	list := s.reached(ctx, apps(s.config)...)
-	askApps(list, asked)
+	var ledgers map[string]*ledger.Ledger
+	var errs map[string]error
+	var took time.Duration
 	began := time.Now()
-	read, errs := s.readings(ctx, asked)
-	took := time.Since(began)
-	if s.lost = len(errs) > 0; s.lost { // resources of an API are read through another of its hosts
-		moved := plan.AssignReachableLanes(rs, func(lane string) bool { return errs[lane] == nil })
-		clear(asked)
-		ask(slices.DeleteFunc(slices.Clone(moved), func(r *plan.Resource) bool { return slices.Contains(rs, r) }))
-		more, _ := s.readings(ctx, asked)
-		for lane, r := range more {
-			maps.Copy(read[lane].Facts, r.Facts)
+	read := func(asked map[string][]plan.Query) map[string]plan.Facts {
+		got, failed := s.readings(ctx, asked)
+		if ledgers == nil {
+			ledgers, errs, took = ledgersOf(got), failed, time.Since(began)
 		}
-		rs = moved
+		return factsOf(got)
 	}
-	facts := factsOf(read)
-	ledgers := ledgersOf(read)
+	rs, facts := readReachable(s.reporters(s.config.Desired), statusQueries, read)
+	s.lost = len(errs) > 0
 	var out []plan.Report
 	for _, r := range rs {
 		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
@@ -59,13 +47,57 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 				entry.Fill(&in)
 			}
 		}
-		out = append(out, placed(r, status(r, in), errs[r.Lane] != nil)...)
+		out = append(out, s.reports(r, in)...)
 	}
-	for _, a := range s.appsIn(list, facts) {
+	out = append(append(out, clocks(facts, began, took)...), lastChange(ledgers, len(facts))...)
+	return withDrains(merge(append(out, lost(errs)...)), ledgers), Ended(ctx, nil)
+}
+
+// reporters are the hosts, the resources that have a status to report, and the apps.
+func (o *opened) reporters(d *plan.Desired) []*plan.Resource {
+	rs := append(o.hosts(), watched(d)...)
+	for _, r := range d.Resources {
+		if _, isApp := r.Spec.(app.Resource); isApp {
+			rs = append(rs, r)
+		}
+	}
+	return rs
+}
+
+// readReachable asks for resources in one round trip. Those of an API whose host doesn't answer move to another of its
+// hosts, which takes a second one.
+func readReachable(rs []*plan.Resource, queries func(*plan.Resource) []plan.Query,
+	read plan.Reader) ([]*plan.Resource, map[string]plan.Facts) {
+	asked := map[string][]plan.Query{}
+	for _, r := range rs {
+		asked[r.Lane] = append(asked[r.Lane], queries(r)...)
+		for _, lane := range r.Via {
+			asked[lane] = slices.Clip(asked[lane]) // to learn whether it answers
+		}
+	}
+	facts := read(asked)
+	moved := plan.AssignReachableLanes(rs, func(lane string) bool { return facts[lane] != nil })
+	again := map[string][]plan.Query{}
+	for i, r := range moved {
+		if r != rs[i] {
+			again[r.Lane] = append(again[r.Lane], queries(r)...)
+		}
+	}
+	for lane, more := range read(again) {
+		maps.Copy(facts[lane], more)
+	}
+	return moved, facts
+}
+
+// reports returns the status of one of the reporters.
+func (o *opened) reports(r *plan.Resource, in plan.Input) (out []plan.Report) {
+	if _, isApp := r.Spec.(app.Resource); !isApp {
+		return placed(r, status(r, in), in.Facts == nil)
+	}
+	for _, a := range o.appsIn([]*plan.Resource{r}, in.Lanes) {
 		out = append(out, a.Report())
 	}
-	out = append(append(out, clocks(facts, began, took)...), lastChange(ledgers, len(read))...)
-	return withDrains(merge(append(out, lost(errs)...)), ledgers), Ended(ctx, nil)
+	return out
 }
 
 // ledgersOf returns the readable ledgers of the lanes that have answered. A plan tells what is wrong with the others.
@@ -125,6 +157,9 @@ func watched(d *plan.Desired) []*plan.Resource {
 func statusQueries(r *plan.Resource) []plan.Query {
 	if s, ok := r.Spec.(plan.StatusReporter); ok {
 		return s.StatusQueries()
+	}
+	if s, isApp := r.Spec.(app.Resource); isApp {
+		return slices.Concat(s.App.Queries(), app.QueriesOf(s.App.Endpoints))
 	}
 	if r.Gate {
 		return r.Spec.Queries()

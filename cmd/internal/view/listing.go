@@ -69,6 +69,7 @@ type App struct {
 	Running, Wanted      int
 	URLs                 []string
 	Remedy               string // "" if it is well
+	Symptom              plan.Symptom
 }
 
 func (a App) object() map[string]any {

@@ -17,7 +17,7 @@ func (a App) Report() plan.Report {
 		{Name: "state", Value: a.State, Text: a.State},
 	}}
 	if a.Remedy != "" {
-		r.Findings = []plan.Finding{{Problem: a.State, Remedy: a.Remedy}}
+		r.Findings = []plan.Finding{{Problem: a.State, Remedy: a.Remedy, Symptom: a.Symptom}}
 	}
 	return r
 }

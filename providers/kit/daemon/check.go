@@ -152,7 +152,7 @@ func (s Service) await(c *plan.Change, in plan.Input) {
 		c.Notes = append(c.Notes, "it is unhealthy: "+why)
 		return
 	}
-	c.Ops = append(c.Ops, s.Wait())
+	c.Ops, c.NeedsPeers = append(c.Ops, s.Wait()), !ok
 }
 
 func (s Service) StatusQueries() []plan.Query {
@@ -210,4 +210,11 @@ func (k Check) before(past plan.Snapshot) (was Check, refused string) {
 			"that %s. Restore the previous configuration, and apply.", was, k)
 	}
 	return was, refused
+}
+
+// Claimed returns the running service of a claim, with the check that its ledger has.
+func Claimed(c plan.Claim) (s Service, runs bool) {
+	s.Name, s.Running = cmp.Or(c.Data[linux.ServiceName], c.ID), linux.On()
+	_ = json.Unmarshal([]byte(c.Data[checkKey]), &s.Check) // most claims have none
+	return s, c.Data["running"] == "true"
 }

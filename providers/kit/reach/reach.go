@@ -21,6 +21,12 @@ type Server struct {
 	What    string // "master"
 }
 
+// Advertiser is a plan.StatusReporter that tells clients where to connect. A server without a Host is on the
+// resource's own host, and its Address has only the port. Nothing need listen there at the moment.
+type Advertiser interface {
+	Advertised(plan.Input) []Server
+}
+
 // Ports are the addresses on which a daemon listens, and those that it connects to. Its host
 // tests both: a server that only its own host can reach is behind a firewall.
 type Ports struct {
@@ -52,7 +58,7 @@ func (p Ports) Check(in plan.Input) []plan.Report {
 			continue // an unreachable host is reported by itself
 		}
 		done = append(done, s.Address)
-		r := plan.Report{Kind: "connection", Name: "to " + s.String()}
+		r := plan.Report{Kind: "connection", Name: "to " + s.String(), Peers: []string{s.Host}}
 		if problem, remedy := s.why(f, serves(q, in.Lanes)); problem != "" {
 			r.Findings = []plan.Finding{{Problem: problem, Remedy: remedy}}
 		}

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"net"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 )
@@ -62,8 +64,8 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 			state += " by somebody else"
 		}
 		if disconnected && !declared { // the gate of a declared one reports that
-			r.Findings = []plan.Finding{{Problem: v.Absent(), Remedy: "If it is gone permanently, the masters " +
-				"give it up within minutes"}}
+			r.Findings = []plan.Finding{{Problem: v.Absent(), Symptom: plan.Advisory,
+				Remedy: "If it is gone permanently, the masters give it up within minutes"}}
 		}
 		r.Facts = append(r.Facts, plan.ReportField{Name: "state", Value: state, Text: state},
 			plan.ReportField{Name: "version", Value: a.Version, Text: a.Version})
@@ -71,6 +73,24 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 	}
 	slices.SortFunc(out, func(a, b plan.Report) int { return strings.Compare(a.Name, b.Name) })
 	return append(out, ofFrameworks(ReadRegistered(in.Facts, AskFrameworks(o.Masters)))...)
+}
+
+// Advertised implements reach.Advertiser: frameworks send clients to an agent's registered name. The last port that it
+// offers stands for all.
+func (o *MastersView) Advertised(in plan.Input) (servers []reach.Server) {
+	q := AskAgents(o.Masters, "")
+	var answer message.OfferedPorts
+	_, _ = operator.Read(in.Facts, q, &answer) // Status reports that
+	hosts := o.hostsByID(o.parse(in.Facts, q), in.Lanes)
+	for _, a := range answer.Slaves {
+		ranges := strings.TrimSuffix(a.Resources.Ports, "]")
+		last := ranges[strings.LastIndexByte(ranges, '-')+1:]
+		if host := hosts[a.ID]; host != "" && last != "" {
+			servers = append(servers,
+				reach.Server{Address: net.JoinHostPort(a.Hostname, last), Host: host, What: "the ports for tasks"})
+		}
+	}
+	return servers
 }
 
 // hostsByID finds the declared hosts of the listed agents. A host's own id comes before its declared address,
@@ -109,6 +129,7 @@ func ofFrameworks(list []message.Registered) []plan.Report {
 		if !f.Connected {
 			state = "disconnected"
 			r.Findings = []plan.Finding{{
+				Symptom: plan.Advisory, // a declared framework has reports of its own
 				Problem: "isn't connected to the masters, which end its tasks after its failover_timeout",
 				Remedy: "Start its scheduler again. Only if it will never return, end all its tasks: POST frameworkId=" +
 					f.ID.Value + " to /master/teardown"}}

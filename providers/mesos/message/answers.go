@@ -57,6 +57,14 @@ type Agent struct {
 	InUse        []Resource             `json:"used_resources_full"`
 }
 
+// OfferedPorts is the part of Agents that says where their tasks can listen.
+type OfferedPorts struct {
+	Slaves []struct {
+		ID, Hostname string
+		Resources    struct{ Ports string } // such as [31000-32000]
+	}
+}
+
 // Scalars are the amounts of the resources that Mesos itself knows.
 type Scalars struct{ CPUs, GPUs, Mem, Disk float64 }
 

@@ -66,6 +66,14 @@ func (h Health) Recovered() bool {
 
 func (h Health) Leads() bool { return h.Metrics["master/elected"] == 1 }
 
+// HasRegistry reports whether an elected master has read its registry, or doesn't tell. It can't while its peers reject
+// it. The registrar has no size until then (_registry_size_bytes in src/master/registrar.cpp).
+func (h Health) HasRegistry() bool {
+	_, tells := h.Metrics["registrar/queued_operations"]
+	_, has := h.Metrics["registrar/registry_size_bytes"]
+	return has || !tells
+}
+
 // FoundLeader reports whether an agent knows which master leads, or doesn't tell. Despite its name, the metric
 // says nothing more: only that master knows whether the agent is registered.
 func (h Health) FoundLeader() bool {

@@ -1,0 +1,124 @@
+package histories
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+const (
+	// brokenCurl hides the program that HTTP health checks need.
+	brokenCurl = "/usr/local/bin/curl"
+	// firewall lists the ports on which a host in memory drops the connections of other hosts.
+	firewall = "/etc/dropped-ports"
+)
+
+// withFile returns an apply that also has a file on all agents. more are further lines of its block.
+func (t *trial) withFile(path, content, more string) command {
+	c := t.command("apply")
+	c.hcl += fmt.Sprintf("\nfile \"extra\" {\n on = local.agents\n path = %q\n content = %q\n mode = \"0755\"\n"+
+		" parents = true\n %s\n}\n", path, content, more)
+	return c
+}
+
+// started returns the resources that a run began to change, as ADDRESS@HOST, if their addresses end so.
+func (o *outcome) started(suffixes ...string) (keys []string) {
+	for text := range strings.Lines(o.said.json()) {
+		var line struct {
+			Type string
+			Hook struct{ Resource struct{ Addr, Host string } }
+		}
+		if json.Unmarshal([]byte(text), &line) != nil || line.Type != "apply_start" {
+			continue
+		}
+		for _, suffix := range suffixes {
+			if r := line.Hook.Resource; strings.HasSuffix(r.Addr, suffix) {
+				keys = append(keys, suffix+"@"+r.Host)
+			}
+		}
+	}
+	return keys
+}
+
+// breakHosts applies a generic block after which no agent could check the health of a task.
+func (t *trial) breakHosts() {
+	t.settle()
+	o := t.run(t.withFile(brokenCurl, "#!/bin/sh\nexit 1\n", ""), cut{})
+	o.exits = []int{1}
+	t.judge(o)
+	if reached := o.started("extra"); len(reached) != 1 {
+		panic(violation{"a block that breaks members stops at the first host", fmt.Sprint(reached, "\n", o.said)})
+	}
+	t.apply(succeeds, cut{})
+	t.closeRollout()
+}
+
+// onCluster runs a test on a new cluster in memory.
+func onCluster(t *testing.T, test func(*testing.T, *trial)) {
+	archives := writeArchives(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := newMemory(t, hosts, archives)
+		x := &trial{w: w, log: t.Logf}
+		x.begin(false)
+		test(t, x)
+	})
+}
+
+func TestFirewallOnAgents(t *testing.T) {
+	onCluster(t, func(t *testing.T, x *trial) {
+		for _, c := range []struct {
+			ports, more, says string
+			exit, reached     int
+		}{
+			{"32000", "", "connection to the ports for tasks on a1", 1, 1},
+			{"5051", "", "(agent on a1)", 1, 1},
+			{"25", "", "a1 first", 0, 3},
+			{"32000", "lifecycle { gate = false }", "gate = false: all hosts change at once", 0, 3},
+			{"32000 25", "", "", 0, 3}, // it was closed before
+		} {
+			o := x.run(x.withFile(firewall, c.ports, c.more), cut{})
+			if o.exit != c.exit || len(o.started("extra")) != c.reached || !strings.Contains(o.said.json(), c.says) {
+				t.Fatalf("%+v: exit code %d\n%s", c, o.exit, o.said)
+			}
+		}
+	})
+}
+
+func TestDropInBelongsToTheAgentsStep(t *testing.T) {
+	const path = "/etc/systemd/system/mesos-slave.service.d/limits.conf"
+	onCluster(t, func(t *testing.T, x *trial) {
+		before := x.withFile(path, "[Service]\nTasksMax=5000\n", "")
+		before.hcl = strings.Replace(before.hcl, `mesos "prod" {`, "mesos \"prod\" {\n depends_on = [file.extra]", 1)
+		after := x.withFile(path, "[Service]\nTasksMax=6000\n", "depends_on = [mesos.prod]")
+		for _, c := range []command{before, after, x.command("apply")} {
+			o := x.run(c, cut{})
+			steps := o.started("extra", "service")
+			if o.exit != 0 || len(steps) != 6 {
+				t.Fatalf("exit code %d after %v\n%s", o.exit, steps, o.said)
+			}
+			for pair := range slices.Chunk(steps, 2) {
+				if host, isFile := strings.CutPrefix(pair[0], "extra@"); !isFile || pair[1] != "service@"+host {
+					t.Errorf("each file must come just before its restart: %v", steps)
+				}
+			}
+		}
+	})
+}
+
+func TestWhitelistThatLacksAnAgent(t *testing.T) {
+	onCluster(t, func(t *testing.T, x *trial) {
+		at := x.w.site().addresses
+		for exit, names := range [][]string{{at["a1"], at["a2"], at["a3"]}, {at["a1"], at["a2"], "a3"}} {
+			c := x.withFile("/etc/whitelist", strings.Join(names, "\n"), "")
+			c.hcl = strings.NewReplacer(" on = local.agents", " on = host.m1",
+				"{ max_completed_frameworks", `{ whitelist = "file:///etc/whitelist", max_completed_frameworks`).Replace(c.hcl)
+			o := x.run(c, cut{})
+			if o.exit != exit || strings.Contains(o.said.String(), "the agent on a3 gets no tasks") != (exit == 1) {
+				t.Fatalf("%v: exit code %d\n%s", names, o.exit, o.said)
+			}
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package run
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/reach"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// A firewall or a wrong name leaves every daemon and task healthy on its own host. So a run connects from other hosts,
+// as clients do. Many of these connections never work, by design: only a comparison with before tells anything.
+
+// connection is one that a run tries.
+type connection struct {
+	reach.Server
+	of   plan.Addr
+	from string
+	// listens: a program must accept it. Otherwise a refusal also shows that the way is open.
+	listens bool
+}
+
+func (c connection) query() steps.TCP { return steps.TCP{Address: c.Address, Timeout: 2 * time.Second} }
+
+// clients are the connections of one examination.
+type clients struct {
+	list []connection
+	// vantages are the hosts that stand for clients, the best first: proxies, the hosts of platforms, and the others.
+	vantages []string
+	// hosts has the declared hosts by all their names, and taskHosts those with ready tasks by app.
+	hosts     map[string]string
+	taskHosts map[plan.Addr][]string
+}
+
+func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *clients {
+	c := &clients{hosts: map[string]string{}, taskHosts: map[plan.Addr][]string{}}
+	var proxies, platforms []string
+	for _, r := range rs {
+		if _, routes := r.Spec.(app.Router); routes {
+			proxies = append(proxies, r.Lane)
+		} else if len(r.Via) > 0 {
+			platforms = append(platforms, r.Lane)
+		}
+	}
+	members := e.config.Members()
+	c.vantages = slices.DeleteFunc(slices.Concat(proxies, platforms, members), func(lane string) bool {
+		return facts[lane] == nil
+	})
+	for _, host := range members {
+		for _, name := range e.config.Hosts[host].Names() {
+			c.hosts[name] = host
+		}
+	}
+	for _, r := range rs { // apps come last, when the names of all agents are known
+		switch s := r.Spec.(type) {
+		case reach.Advertiser:
+			for _, server := range s.Advertised(plan.Input{Facts: facts[r.Lane], Lanes: facts}) {
+				own := server.Host == ""
+				if own {
+					server.Host, server.Address = r.Lane, net.JoinHostPort(e.config.Hosts[r.Lane].Address, server.Address[1:])
+				}
+				c.hosts[hostPart(server.Address)] = server.Host
+				c.add(connection{Server: server, of: r.Addr, listens: own})
+			}
+		case app.Resource:
+			c.addTasks(r.Addr, s.App, facts[r.Lane])
+		}
+	}
+	for _, from := range slices.Sorted(maps.Keys(e.calls)) {
+		for _, address := range slices.Sorted(maps.Keys(e.calls[from])) {
+			server := reach.Server{Address: address, Host: e.calls[from][address], What: address}
+			c.list = append(c.list, connection{Server: server, from: from})
+		}
+	}
+	return c
+}
+
+func hostPart(address string) string {
+	host, _, _ := net.SplitHostPort(address) // without one, it matches no host
+	return strings.ToLower(host)
+}
+
+// addTasks adds the ports of an app's ready tasks. A new task has nothing to be compared with, and may not listen yet.
+// So each port also stands for the app on its host.
+func (c *clients) addTasks(addr plan.Addr, a app.App, f plan.Facts) {
+	endpoints, _ := a.Endpoints((&app.Replay{Facts: f}).Ask) // the app's own report tells of an error
+	ports := map[string]int{}                                // by task
+	for _, e := range endpoints {
+		host := c.hosts[hostPart(e.Address)]
+		if host == "" || !e.Ready {
+			continue
+		}
+		port := cmp.Or(e.Port, fmt.Sprint(ports[e.Task]))
+		ports[e.Task]++
+		c.taskHosts[addr] = append(c.taskHosts[addr], host)
+		server := reach.Server{Address: e.Address, Host: host, What: fmt.Sprintf("port %s of %s", port, addr)}
+		c.add(connection{Server: server, of: addr})
+		server.What = fmt.Sprintf("port %s of the task %s", port, e.Task)
+		c.add(connection{Server: server, of: addr, listens: true})
+	}
+}
+
+// add adds a connection from the best vantage other than its server's host.
+func (c *clients) add(x connection) {
+	if i := slices.IndexFunc(c.vantages, func(host string) bool { return host != x.Host }); i >= 0 {
+		x.from = c.vantages[i]
+		c.list = append(c.list, x)
+	}
+}
+
+// try reports on the connections from and to some hosts.
+func (c *clients) try(read plan.Reader, hosts []string) (out []plan.Report) {
+	concerned := map[string]bool{}
+	for _, host := range hosts {
+		concerned[host] = true
+	}
+	list := slices.DeleteFunc(c.list, func(x connection) bool { return !concerned[x.from] && !concerned[x.Host] })
+	asked := map[string][]plan.Query{}
+	for _, x := range list {
+		asked[x.from] = append(asked[x.from], x.query())
+	}
+	facts := read(asked)
+	for _, x := range list {
+		answer, known := x.query().In(facts[x.from])
+		r := plan.Report{Of: x.of, Kind: "connection", Name: fmt.Sprintf("to %s on %s", x.What, x.Host), Host: x.from,
+			Peers: []string{x.Host}, Unknown: !known}
+		if known && !answer.Open && (x.listens || !answer.Refused) {
+			problem := strings.TrimPrefix(x.Address+": ", x.What+": ") + answer.Error
+			r.Findings = []plan.Finding{{Problem: problem, Symptom: plan.Unreachable}}
+		}
+		out = append(out, r)
+	}
+	return out
+}

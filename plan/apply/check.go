@@ -1,0 +1,208 @@
+package apply
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// A run has succeeded when nothing is worse than before. The walk examines the cluster before its first change, after
+// each batch of a stage or a rollout, and at its end. A host that has become worse is restored, and stops the run.
+
+// checks is what the walker keeps between them.
+type checks struct {
+	examine plan.Examiner // nil if the run changes no host of a serving member
+	watched []string
+	lanes   []string // that answered at the start
+	before  baseline
+	undone  map[string]bool
+	// changed has the items that have changed each host, in order.
+	changed map[string][]*planner.Item
+	// restarts and endsTasks say what the run has done so far.
+	restarts, endsTasks bool
+
+	// stage compares with the start of the present stage. tests are those that passed before its present batch.
+	stage comparison
+	tests map[string][]plan.Operation
+}
+
+// note records an item that has run.
+func (c *checks) note(it *planner.Item) {
+	if it.ChangesHost() {
+		c.changed[it.Lane] = append(c.changed[it.Lane], it)
+	}
+	risk, isWorkload := it.Change.Risk, it.Words.Name != "" || it.Entry.Shared
+	c.restarts = c.restarts || risk.Level >= plan.Restart
+	c.endsTasks = c.endsTasks || risk.Tasks > 0 || isWorkload
+}
+
+// beginChecks takes the baseline of the run.
+func (w *walker) beginChecks(ctx context.Context) {
+	c := &w.checks
+	c.changed, c.undone = map[string][]*planner.Item{}, map[string]bool{}
+	if c.examine = w.p.Examiner(); c.examine == nil {
+		return
+	}
+	for _, it := range w.p.Items {
+		if w.p.Options.Rollback && it.Change.IsChange() {
+			c.undone[it.Addr.Block()] = true
+		}
+	}
+	read, answered := w.reader(ctx, w.answers), map[string]plan.Facts{}
+	c.watched = w.p.Watched()
+	c.before = baselineOf(c.examine(func(asked map[string][]plan.Query) map[string]plan.Facts {
+		facts := read(asked)
+		maps.Copy(answered, facts)
+		return facts
+	}, c.watched))
+	c.lanes = slices.Sorted(maps.Keys(answered))
+}
+
+// reader reads the lanes that ok accepts.
+func (w *walker) reader(ctx context.Context, ok func(lane string) bool) plan.Reader {
+	return func(asked map[string][]plan.Query) map[string]plan.Facts {
+		asked = maps.Clone(asked)
+		maps.DeleteFunc(asked, func(lane string, _ []plan.Query) bool { return !ok(lane) })
+		facts, _ := w.readLanes(ctx, asked)
+		return facts
+	}
+}
+
+// check queues work that examines hosts. It begins when they are idle, and has all lanes that are idle by then.
+func (w *walker) check(ctx context.Context, hosts []string, work func(plan.Reader) []harm, then func([]harm)) {
+	w.queue = append(w.queue, func() bool {
+		if w.noting > 0 || slices.ContainsFunc(hosts, func(lane string) bool { return w.s.Busy[lane] }) {
+			return false
+		}
+		taken := map[string]bool{}
+		for _, lane := range slices.Concat(hosts, w.checks.lanes) {
+			if !w.s.Busy[lane] {
+				taken[lane], w.s.Busy[lane] = true, true
+			}
+		}
+		w.running++
+		go func() {
+			harms := work(w.reader(ctx, func(lane string) bool { return taken[lane] }))
+			w.results <- batchResult{then: func() {
+				for lane := range taken {
+					w.s.Busy[lane] = false
+				}
+				if ctx.Err() != nil {
+					w.res.Stopped, harms = true, nil
+				}
+				then(harms)
+			}}
+		}()
+		return true
+	})
+}
+
+// compare runs a comparison beside the walker, and tells what it waits for.
+func (w *walker) compare(ctx context.Context, c comparison, read plan.Reader) []harm {
+	e := plan.Event{Type: plan.Waiting, Lane: c.hosts[len(c.hosts)-1], Addr: "check"}
+	harms := c.lasting(ctx, read, func(h harm) {
+		e.Op, e.Line = "everything to work as before", h.text
+		w.results <- batchResult{event: new(e)}
+	})
+	if e.Op != "" {
+		w.results <- batchResult{event: &plan.Event{Type: plan.Waiting, Lane: e.Lane}}
+	}
+	return harms
+}
+
+// checkStages begins the check at which a stage waits, if there is one.
+func (w *walker) checkStages(ctx context.Context) {
+	for _, s := range w.p.Stages {
+		for done, barrier := range s.Checks {
+			if w.s.Paused(barrier) && !w.looking[barrier] {
+				w.looking[barrier] = true
+				w.checkStage(ctx, s, done)
+			}
+		}
+	}
+}
+
+// checkStage judges the batches of a stage that are done, and tries the tests of the next one before it changes.
+func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
+	c, tests, all := w.checks.stage, w.checks.tests, s.Hosts(len(s.Batches))
+	if done == 0 {
+		examine, drift := w.checks.examine, w.p.Drift(s)
+		c = comparison{restarts: s.Restarts, undone: w.checks.undone}
+		c.endsTasks = slices.ContainsFunc(s.Items, func(it *planner.Item) bool { return it.Change.Risk.Tasks > 0 })
+		c.examine = func(read plan.Reader, hosts []string) []plan.Report {
+			return append(examine(read, hosts), drift(read, hosts)...)
+		}
+	}
+	c.hosts = s.Hosts(done)
+	var next []string
+	if done < len(s.Batches) {
+		next = s.Tested[done]
+	}
+	nextTests := w.p.Tests(next)
+	w.check(ctx, all, func(read plan.Reader) (harms []harm) {
+		if done == 0 {
+			c.before = baselineOf(c.examine(read, all))
+		} else if harms = w.compare(ctx, c, read); harms != nil {
+			return harms
+		}
+		untried, passed := nextTests(read), tests
+		var wg sync.WaitGroup
+		wg.Go(func() { _, harms = runTests(ctx, w.lanes, passed, w.o.Stop) })
+		tests, _ = runTests(ctx, w.lanes, untried, w.o.Stop)
+		wg.Wait()
+		return harms
+	}, func(harms []harm) {
+		w.checks.stage, w.checks.tests = c, tests
+		if harms == nil {
+			w.s.Resume(s.Checks[done])
+			return
+		}
+		cause := w.failHosts(harms)
+		w.skip(w.s.Abandon(s.Checks[done]), cause.Key())
+	})
+}
+
+// checkMembers judges the hosts of the members that a rollout has changed so far. A host with further changes to come
+// may be between two states, so it is left to a later check.
+func (w *walker) checkMembers(ctx context.Context, c *rollout.State, then func()) {
+	unfinished := map[string]bool{}
+	for n, it := range w.s.Items {
+		if w.s.Todo(n) && w.p.Node(n).ChangesHost() && !w.p.Node(n).Gated {
+			unfinished[it.Lane] = true
+		}
+	}
+	w.checkHosts(ctx, func(lane string) bool {
+		m := member{c.Name, lane}
+		return w.mustServe(m) && !w.passed[m].Gated && !unfinished[lane]
+	}, then)
+}
+
+// checkLast judges all changed hosts before the run ends.
+func (w *walker) checkLast(ctx context.Context) {
+	w.checkHosts(ctx, func(string) bool { return true }, func() {})
+}
+
+// checkHosts compares some of the changed hosts with the start of the run. After a failure, that would only find its
+// consequences.
+func (w *walker) checkHosts(ctx context.Context, concerns func(lane string) bool, then func()) {
+	k := w.checks
+	c := comparison{examine: k.examine, before: k.before, restarts: k.restarts, endsTasks: k.endsTasks, undone: k.undone}
+	for _, lane := range k.watched {
+		if k.changed[lane] != nil && concerns(lane) {
+			c.hosts = append(c.hosts, lane)
+		}
+	}
+	if len(c.hosts) == 0 || w.ds.HasErrors() {
+		then()
+		return
+	}
+	w.check(ctx, c.hosts, func(read plan.Reader) []harm { return w.compare(ctx, c, read) }, func(harms []harm) {
+		w.failHosts(harms)
+		then()
+	})
+}

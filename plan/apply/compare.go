@@ -1,0 +1,168 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/fleet"
+)
+
+// A finding stops a run if it is new, concerns a changed host, and lasts this long. Requests fail while something is
+// unreachable. After a restart, daemons may have to elect a leader, and their clients may restart too.
+const (
+	unreachableLasts = 8 * time.Second
+	faultLasts       = 20 * time.Second
+	restartLasts     = 2 * time.Minute
+)
+
+// subject is what a report is about.
+type subject struct {
+	of               plan.Addr
+	kind, name, host string
+}
+
+// baseline has the reports from before a change. A subject that it lacks can't have become worse.
+type baseline map[subject]plan.Report
+
+func baselineOf(reports []plan.Report) baseline {
+	b := baseline{}
+	for _, r := range reports {
+		if s := subjectOf(r); !r.Unknown {
+			r.Findings = slices.Concat(b[s].Findings, r.Findings)
+			b[s] = r
+		}
+	}
+	return b
+}
+
+func subjectOf(r plan.Report) subject { return subject{r.Of, r.Kind, r.Name, r.Host} }
+
+// harm is something that worked before a change of these hosts, and no longer does.
+type harm struct {
+	hosts   []string
+	text    string
+	symptom plan.Symptom
+}
+
+// comparison finds what has become worse on some hosts. It runs beside the walker, so it shares nothing with it.
+type comparison struct {
+	examine plan.Examiner
+	before  baseline
+	hosts   []string
+	// restarts and endsTasks say what the run has done since the baseline.
+	restarts, endsTasks bool
+	// undone are the blocks that a rollback changes. Their reports expect what is declared.
+	undone map[string]bool
+}
+
+// lasting examines the hosts until nothing is worse than before, or something has stayed so for too long.
+func (c comparison) lasting(ctx context.Context, read plan.Reader, waiting func(harm)) []harm {
+	since := map[subject]time.Time{}
+	for began := time.Now(); ; {
+		asked := time.Now()
+		subjects, harms := c.worse(read)
+		still, lasts := map[subject]time.Time{}, time.Since(began) > 2*restartLasts
+		for i, s := range subjects {
+			if still[s] = since[s]; since[s].IsZero() {
+				still[s] = asked
+			} else if time.Since(since[s]) >= c.patience(harms[i].symptom) {
+				lasts = true
+			}
+		}
+		if len(harms) == 0 || lasts {
+			return harms
+		}
+		since = still
+		waiting(harms[0])
+		if !fleet.Sleep(ctx, lookAgain, nil) {
+			return nil
+		}
+	}
+}
+
+func (c comparison) patience(s plan.Symptom) time.Duration {
+	switch {
+	case s == plan.Unreachable:
+		return unreachableLasts
+	case c.restarts:
+		return restartLasts
+	}
+	return faultLasts
+}
+
+// worse returns the subjects that have more findings than before. Texts can't tell: they have numbers and times.
+func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
+	for _, r := range c.examine(read, c.hosts) {
+		was, known := c.before[subjectOf(r)]
+		old, now := c.faults(was), c.faults(r)
+		if !known || len(now) <= len(old) || c.undone[r.Of.Block()] {
+			continue
+		}
+		concerned := slices.Concat([]string{r.Host}, r.Peers, was.Peers)
+		hosts := slices.DeleteFunc(slices.Clone(c.hosts), func(h string) bool { return !slices.Contains(concerned, h) })
+		if len(hosts) == 0 {
+			continue
+		}
+		isNew := func(f plan.Finding) bool { return !slices.Contains(old, f) }
+		f := now[max(0, slices.IndexFunc(now, isNew))]
+		subjects, harms = append(subjects, subjectOf(r)), append(harms, harm{hosts, describe(r, f), f.Symptom})
+	}
+	return subjects, harms
+}
+
+// faults returns the findings of a report that can stop this run.
+func (c comparison) faults(r plan.Report) []plan.Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f plan.Finding) bool {
+		return f.OutOfService || f.Symptom == plan.Advisory || f.Symptom == plan.TasksMissing && c.endsTasks
+	})
+}
+
+func describe(r plan.Report, f plan.Finding) string {
+	name := strings.TrimSpace(r.Kind + " " + r.Name)
+	if r.Host != "" && r.Host != r.Name {
+		name = fmt.Sprintf("on %s, %s", r.Host, name)
+	}
+	return name + ": " + strings.TrimSuffix(f.Problem, ".")
+}
+
+// runTests runs operations by host. It returns those that pass, and what the others say.
+func runTests(ctx context.Context, lanes map[string]plan.Lane, tests map[string][]plan.Operation,
+	stop <-chan struct{}) (passed map[string][]plan.Operation, harms []harm) {
+	var mu sync.Mutex
+	passed = map[string][]plan.Operation{}
+	failed := fleet.Each(tests, func(lane string, ops []plan.Operation) error {
+		b := plan.Batch{Stop: stop}
+		for _, op := range ops {
+			b.Steps = append(b.Steps, plan.Step{Key: op.Describe(), Ops: []plan.Operation{op}})
+		}
+		if len(b.Steps) == 0 {
+			return nil
+		}
+		outcomes, err := lanes[lane].Run(ctx, b, func(plan.Progress) {})
+		mu.Lock()
+		defer mu.Unlock()
+		for i, out := range outcomes {
+			if out.Err == nil {
+				passed[lane] = append(passed[lane], ops[i])
+			} else if err == nil {
+				what := ops[i].Describe() + ": "
+				err = fmt.Errorf("%s%s", what, strings.TrimPrefix(out.Err.Error(), what))
+			}
+		}
+		return err
+	})
+	select {
+	case <-stop: // it has ended the tests
+		return passed, nil
+	default:
+	}
+	for _, e := range failed {
+		harms = append(harms, harm{hosts: []string{e.Lane}, text: strings.TrimRight(e.Err.Error(), ". \n")})
+	}
+	return passed, harms
+}

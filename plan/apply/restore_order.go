@@ -1,0 +1,186 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/rollout"
+)
+
+// A member that fails in its own step goes back at once: the plan has proved that its group can spare it. All other
+// restores take down members that may still do a part of their job, so they keep the rules of a rollout.
+
+// startRestore begins the way back of an item whose step has just failed. diag is the index of the diagnostic that
+// reports the failure.
+func (w *walker) startRestore(ctx context.Context, it *planner.Item, diag int) {
+	w.queueRestore(&restore{failed: it, diag: diag, host: it.Gated, urgent: true})
+	w.nextRestores(ctx)
+}
+
+func (w *walker) queueRestore(r *restore) {
+	if w.p.Options.Maintenance == "" {
+		w.restores = append(w.restores, r)
+	}
+}
+
+func (w *walker) endRestore(r *restore) {
+	w.restores = slices.DeleteFunc(w.restores, func(x *restore) bool { return x == r })
+	if r.host {
+		w.tellUnrestored(r)
+	}
+}
+
+// nextRestores begins those whose turn has come.
+func (w *walker) nextRestores(ctx context.Context) {
+	for _, r := range slices.Clone(w.restores) {
+		if r.begun || w.s.Busy[r.failed.Lane] || !r.urgent && !w.hasTurn(r) {
+			continue
+		}
+		r.begun = true
+		if c := w.quorumOf(r); c != nil && !r.urgent && !r.down {
+			w.proveRestore(ctx, r, c)
+		} else {
+			w.readWayBack(ctx, r)
+		}
+	}
+}
+
+// hasTurn reports whether the groups on its host can spare another member.
+func (w *walker) hasTurn(r *restore) bool {
+	restarts := func(it *planner.Item) bool { return it.Change.Risk.Level >= plan.Restart }
+	if !slices.ContainsFunc(w.checks.changed[r.failed.Lane], restarts) {
+		return true
+	}
+	for _, c := range w.s.Groups {
+		down := 0
+		for _, x := range w.restores {
+			if x.begun && c.Member(x.failed.Lane) != nil {
+				down++
+			}
+		}
+		if c.Member(r.failed.Lane) != nil && (c.Together && down > 0 || down >= c.Spare()) {
+			return false
+		}
+	}
+	return true
+}
+
+// quorumOf returns the group of a restore if it is a quorum whose members can be asked.
+func (w *walker) quorumOf(r *restore) *rollout.State {
+	if c := w.s.Group(r.failed.Group); c != nil && c.Together && c.Watched {
+		return c
+	}
+	return nil
+}
+
+// proveRestore counts the members that serve now, and leaves the member alone if the quorum depends on it.
+func (w *walker) proveRestore(ctx context.Context, r *restore, c *rollout.State) {
+	tries := map[member]int{}
+	for _, m := range c.Members {
+		if !m.Lost && !m.Leaving {
+			tries[member{c.Name, m.Lane}] = lookTries
+		}
+	}
+	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) {
+		serving := 0
+		for _, v := range seen {
+			if v.serves {
+				serving++
+			}
+		}
+		if lane := r.failed.Lane; !r.urgent && seen[member{c.Name, lane}].serves && serving == c.Need && c.Need < c.Size {
+			w.account(r.diag, fmt.Sprintf("%s wasn't restored: only %d of %d members serve, so its restart would cost "+
+				"the quorum. Repair the others, then run clusterform apply -rollback.", lane, serving, c.Size))
+			w.endRestore(r)
+			return
+		}
+		w.readWayBack(ctx, r)
+	}})
+}
+
+// readWayBack reads the host of a restore, if it has a working state to return to.
+func (w *walker) readWayBack(ctx context.Context, r *restore) {
+	if ctx.Err() != nil || !w.findWayBack(r) {
+		w.endRestore(r)
+		return
+	}
+	r.NoGates = w.quorumOf(r) != nil && slices.ContainsFunc(w.restores, func(x *restore) bool {
+		return x.down && !x.begun && x.failed.Group == r.failed.Group
+	})
+	read := func() (started bool) {
+		if started = !w.s.Busy[r.Lane]; started {
+			w.readMember(ctx, r, w.p.RestoreQueries(r.WayBack))
+		}
+		return started
+	}
+	if !read() {
+		w.queue = append(w.queue, read)
+	}
+}
+
+// suspectPeers restores the members that changed before a failed one, if the failure concerns them all: one at a time
+// after a trial, and all at once if the group has lost its leader.
+func (w *walker) suspectPeers(ctx context.Context, failed *planner.Item, diag int) {
+	c := w.s.Group(failed.Group)
+	if c == nil {
+		return
+	}
+	restoreAll := func() {
+		for _, lane := range slices.Backward(slices.Concat(c.Batches...)) {
+			if m := (member{c.Name, lane}); w.mustServe(m) {
+				w.failures[m] = diag
+				w.books[lane].history.end(w.passed[m], ledger.Failed)
+				w.queueRestore(&restore{failed: w.passed[m], diag: diag})
+			}
+		}
+	}
+	if g := w.p.Rules(c.Name); g.MayLead != nil && w.addChanged(map[member]int{}, c) {
+		w.awaitLeader(ctx, c, failed.Lane, quorumTries, func() {
+			w.account(diag, c.Name+" has no leader, so all its changed members go back.")
+			restoreAll()
+			for _, r := range w.restores {
+				r.urgent = r.urgent || r.failed.Group == c.Name
+			}
+		})
+	}
+	if failed.Trial {
+		restoreAll()
+	}
+}
+
+// awaitLeader calls otherwise if no member of a group comes to lead. The failed one is asked only if its lane is idle.
+func (w *walker) awaitLeader(ctx context.Context, c *rollout.State, failed string, tries int, otherwise func()) {
+	g, delay := w.p.Rules(c.Name), time.Duration(0)
+	if tries < quorumTries {
+		delay = lookAgain
+	}
+	w.queue = append(w.queue, func() bool {
+		reads := map[string][]plan.Query{}
+		for _, m := range c.Members {
+			if !m.Lost && !m.Leaving && (m.Lane != failed || !w.s.Busy[failed]) {
+				reads[m.Lane] = g.Ask(m.Lane)
+			}
+		}
+		if !w.idle(reads) {
+			return false
+		}
+		w.readAll(ctx, reads, delay, func(facts map[string]plan.Facts, _ map[string]error) {
+			for lane := range reads {
+				if facts[lane] == nil || g.MayLead(facts[lane]) {
+					return
+				}
+			}
+			if tries == 1 {
+				otherwise()
+			} else {
+				w.awaitLeader(ctx, c, failed, tries-1, otherwise)
+			}
+		})
+		return true
+	})
+}

@@ -1,0 +1,105 @@
+package apply
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
+)
+
+// mostHarms is how many findings an error lists.
+const mostHarms = 6
+
+// failHosts reports what has become worse, and restores the hosts concerned. It returns the item that it blames.
+func (w *walker) failHosts(harms []harm) (cause *planner.Item) {
+	var hosts, blocks []string
+	var failed []*planner.Item
+	at := len(w.ds)
+	for _, h := range harms {
+		for _, lane := range h.hosts {
+			if slices.Contains(hosts, lane) {
+				continue
+			}
+			changed := w.checks.changed[lane]
+			it := changed[len(changed)-1]
+			hosts, failed = append(hosts, lane), append(failed, it)
+			for _, x := range changed {
+				blocks = append(blocks, x.Addr.Block())
+			}
+			for _, group := range append(it.Groups(), hostPart) {
+				w.failures[member{group, lane}] = at
+			}
+			w.failAfterwards(it, h.text)
+			w.queueRestore(&restore{failed: it, diag: at, host: true})
+		}
+	}
+	if len(failed) == 0 {
+		return nil
+	}
+	cause = failed[0]
+	slices.Sort(blocks)
+	w.ds = append(w.ds, diag.Diagnostic{Summary: "Worse than before", Host: cause.Lane, Subject: cause.Source.Ptr(),
+		Within: cause.Within, Detail: w.explain(harms, slices.Compact(blocks), hosts)})
+	for _, text := range w.tell() {
+		w.account(at, text)
+	}
+	return cause
+}
+
+func (w *walker) explain(harms []harm, blocks, hosts []string) string {
+	var b strings.Builder
+	change := "the change of " + diag.Listed(blocks, 5)
+	if command := w.p.Options.Maintenance; command != "" {
+		change = command
+	}
+	fmt.Fprintf(&b, "These problems are new since %s on %s:\n", change, diag.Listed(hosts, 10))
+	for _, h := range harms[:min(len(harms), mostHarms)] {
+		b.WriteString("    " + strings.ReplaceAll(h.text, "\n", "\n    ") + "\n")
+	}
+	if more := len(harms) - mostHarms; more > 0 {
+		fmt.Fprintf(&b, "    and %d more\n", more)
+	}
+	if w.p.Options.Maintenance == "" {
+		b.WriteString("If you intend this, set lifecycle { gate = false } in the block. ")
+	}
+	return b.String() + advice
+}
+
+// tellUnrestored names the gated changes of a host that no restore can undo, such as commands.
+func (w *walker) tellUnrestored(r *restore) {
+	var stays []string
+	for _, it := range w.checks.changed[r.failed.Lane] {
+		_, recorded := r.Pasts[it.Key()]
+		repeated := slices.ContainsFunc(r.steps, func(x *planner.Item) bool { return x.Key() == it.Key() })
+		if it.Gated && !recorded && !repeated {
+			stays = append(stays, string(it.Addr))
+		}
+	}
+	if len(stays) > 0 && !w.p.Options.Rollback {
+		w.account(r.diag, fmt.Sprintf("clusterform can't undo %s on %s. Check that host before you apply again.",
+			diag.Listed(stays, 5), r.failed.Lane))
+	}
+}
+
+// tellHostsThatStay adds to the last failure of a stage which other hosts keep their changes.
+func (w *walker) tellHostsThatStay() {
+	last := -1
+	var changed []string
+	for _, lane := range slices.Sorted(maps.Keys(w.checks.changed)) {
+		outsideGroups := func(it *planner.Item) bool { return it.Gated && it.Group == "" }
+		switch at, failed := w.failures[member{hostPart, lane}]; {
+		case !slices.ContainsFunc(w.checks.changed[lane], outsideGroups):
+		case failed:
+			last = max(last, at)
+		default:
+			changed = append(changed, lane)
+		}
+	}
+	if last >= 0 && len(changed) > 0 && !w.p.Options.Rollback {
+		w.account(last, "The change stays on "+diag.Listed(changed, 10)+
+			". To undo it, run clusterform apply -rollback.")
+	}
+}

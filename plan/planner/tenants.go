@@ -1,0 +1,155 @@
+package planner
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+)
+
+// Any change of a host can break the members that serve there. So every such change is gated, except for those
+// that this file exempts. stages.go orders them.
+
+// tenant is a serving member on a host that the plan changes.
+type tenant struct {
+	group string      // as in a sentence
+	rules *plan.Group // nil for a group of another configuration
+	part  string      // see plan.Words
+	// hasGates: it belongs to a cluster. Otherwise it is a service that runs independently on each host.
+	hasGates bool
+	// quorum: the hosts of its group change one at a time.
+	quorum bool
+}
+
+// ChangesHost reports whether an item has operations that change its host, and not an API.
+func (it *Item) ChangesHost() bool {
+	return it.Change.IsChange() && len(it.Change.Ops) > 0 && !it.Gate && !it.NotAHost && len(it.Via) == 0 &&
+		!it.claim().Shared
+}
+
+// findTenants fills p.tenants. Only a plan with -target has to read them first.
+func (p *Plan) findTenants(ctx context.Context) (ds diag.List) {
+	changed := map[string]bool{}
+	for _, it := range p.Items {
+		if it.ChangesHost() && !p.Read.Drained[it.Lane] {
+			changed[it.Lane] = true
+		}
+	}
+	if len(changed) == 0 || p.Desired.Examiner == nil || p.Options.Destroy {
+		return nil
+	}
+	parts := slices.DeleteFunc(slices.Clone(p.Desired.Resources), func(r *plan.Resource) bool {
+		return r.Group == "" || !changed[r.Lane]
+	})
+	if len(p.Options.Targets) > 0 {
+		ds = p.Read.ReadMore(ctx, parts)
+	}
+	p.tenants = map[string][]tenant{}
+	gates, seen := p.groupsWithGates(), map[string]bool{}
+	for _, r := range parts {
+		g, member := p.Rules(r.Group), plan.MemberKey(r.Group, r.Lane)
+		if seen[member] || g == nil {
+			continue
+		}
+		seen[member] = true
+		if serves, _ := g.Serves(r.Lane, p.Read.Facts); serves {
+			p.tenants[r.Lane] = append(p.tenants[r.Lane], tenant{group: g.Name, rules: g,
+				part: r.Words.Part, hasGates: gates[g.Name], quorum: g.Together})
+		}
+	}
+	p.addForeignTenants(changed)
+	return ds
+}
+
+func (p *Plan) groupsWithGates() map[string]bool {
+	gates := map[string]bool{}
+	for _, r := range p.Desired.Resources {
+		if r.Gate && r.Group != "" {
+			gates[r.Group] = true
+		}
+	}
+	return gates
+}
+
+// addForeignTenants adds the members of other configurations. Ledgers don't say which groups are quorums, so all small
+// ones count as such.
+func (p *Plan) addForeignTenants(changed map[string]bool) {
+	hosts := map[string][]string{} // by group
+	for _, lane := range p.Read.Lanes {
+		for _, part := range p.foreignParts[lane] {
+			hosts[part.groupName()] = append(hosts[part.groupName()], lane)
+		}
+	}
+	for _, group := range slices.Sorted(maps.Keys(hosts)) {
+		lanes := slices.Compact(hosts[group])
+		t := tenant{group: group, hasGates: true, quorum: len(lanes) <= smallGroup}
+		for _, lane := range lanes {
+			if changed[lane] {
+				p.tenants[lane] = append(p.tenants[lane], t)
+			}
+		}
+	}
+}
+
+// markGated sets Item.Gated, and notes what blocks exempt from it.
+func (p *Plan) markGated() {
+	if len(p.tenants) == 0 || p.Options.Maintenance != "" {
+		return
+	}
+	gates, needPeers := p.groupsWithGates(), map[string]bool{}
+	hasMember := map[string]bool{} // by block and host: such a block knows when its other parts may change
+	for _, it := range p.Items {
+		if it.Group == "" {
+			continue
+		}
+		hasMember[plan.MemberKey(it.Addr.Block(), it.Lane)] = true
+		if it.Change.NeedsPeers {
+			needPeers[plan.MemberKey(it.Group, it.Lane)] = true
+		}
+	}
+	for _, it := range p.Items {
+		tenants := p.tenants[it.Lane]
+		switch {
+		case len(tenants) == 0 || !it.ChangesHost():
+		case it.Ungated:
+			it.Change.Notes = append(slices.Clip(it.Change.Notes), ungatedNote(it))
+		case p.harmAccepted(it), it.departs:
+		case slices.ContainsFunc(it.Groups(), func(group string) bool { return gates[group] }):
+		case p.disturbs(it):
+			it.Gated = true
+		case it.Change.NeedsPeers, needPeers[plan.MemberKey(it.Group, it.Lane)]:
+		case it.Group == "":
+			it.Gated = !hasMember[plan.MemberKey(it.Addr.Block(), it.Lane)]
+		default:
+			it.Gated = slices.ContainsFunc(tenants, func(t tenant) bool { return t.outranks(p.Rules(it.Group)) })
+		}
+	}
+}
+
+// outranks reports whether the tenant's safety comes before the pace that the rollout of a service has asked for.
+func (t tenant) outranks(service *plan.Group) bool {
+	toleratesFailures := service != nil && service.Budget != nil && *service.Budget > 0
+	return t.quorum || t.hasGates && !toleratesFailures
+}
+
+func ungatedNote(it *Item) string {
+	const note = "gate = false: %sapply doesn't check whether the members' hosts are worse than before"
+	if it.Group != "" {
+		return fmt.Sprintf(note, "")
+	}
+	return fmt.Sprintf(note, "all hosts change at once, and ")
+}
+
+// harmAccepted reports whether the user has asked for a change although something works less well after it.
+func (p *Plan) harmAccepted(it *Item) bool {
+	stopsMember := len(it.Change.Ends) > 0 && p.disturbs(it)
+	return it.Ungated || len(it.Change.UsedBy) > 0 || stopsMember
+}
+
+// disturbs reports whether an item is known to reach the member of another block.
+func (p *Plan) disturbs(it *Item) bool {
+	return slices.ContainsFunc(p.disturbances, func(d disturbance) bool { return d.item == it })
+}
