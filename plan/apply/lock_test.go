@@ -125,10 +125,10 @@ func TestLockOfALongRun(t *testing.T) {
 	})
 }
 
-// Two runs for different members of a quorum could stop both at once, so both need the same
+// Two runs for different members of a group could stop both at once, so both need the same
 // lock.
-func TestRunsForOneQuorum(t *testing.T) {
-	for together, want := range map[bool]bool{true: true, false: false} {
+func TestRunsForOneGroup(t *testing.T) {
+	for _, together := range []bool{true, false} {
 		d, lanes := Quorum(3, "1", OneByOne)
 		w := NewWorld(lanes...)
 		MustWalk(t, MustMake(t, d, w, Options{}), w)
@@ -138,7 +138,7 @@ func TestRunsForOneQuorum(t *testing.T) {
 		w.Lanes["m1"].Held = other
 		_, ds := apply.Walk(t.Context(), MustMake(t, d, w, Options{Limit: []string{"m3"}}), w,
 			apply.Options{Holder: Holder{Who: "me", Run: "r1", Since: time.Now()}})
-		if held := len(ds) == 1 && ds[0].Kind == diag.LockHeld && ds[0].Host == "m1"; held != want || ds.HasErrors() != want {
+		if held := len(ds) == 1 && ds[0].Kind == diag.LockHeld && ds[0].Host == "m1"; !held {
 			t.Errorf("together %v: %v", together, ds)
 		}
 		if w.Lanes["m1"].Held != other || w.Lanes["m3"].Held != nil {

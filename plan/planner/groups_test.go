@@ -45,9 +45,8 @@ func TestDrainedMemberCountsAsDown(t *testing.T) {
 	}
 }
 
-func TestRunsOnOneQuorumShareALock(t *testing.T) {
+func TestRunsOnOneGroupShareALock(t *testing.T) {
 	d := daemons("prod", "zk", "2")
-	d.Groups[0].Together = true
 	p := MustMake(t, d, servingDaemons(t), Options{Limit: []string{"c"}})
 	if got := p.Guarded(p.Touched()); !slices.Equal(got, []string{"a", "c"}) {
 		t.Errorf("the run locks %v", got)

@@ -148,13 +148,13 @@ func (p *Plan) stillPending(owed map[string][]string) map[string][]string {
 	return out
 }
 
-// Guarded adds the first member of each changing Together group to the lanes that a walk
-// touches. Otherwise two runs for different members could each take one down, in a quorum that
+// Guarded adds the first member of each changing group to the lanes that a walk
+// touches. Otherwise two runs for different members could each take one down, in a group that
 // tolerates the loss of one.
 func (p *Plan) Guarded(touched []string) []string {
 	out := slices.Clone(touched)
 	for _, g := range p.groups {
-		if !g.Together || len(g.Batches) == 0 {
+		if len(g.Batches) == 0 {
 			continue
 		}
 		var stay []string
