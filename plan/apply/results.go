@@ -41,6 +41,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			continue // skipped because of an earlier item
 		case !w.s.Todo(n) && r.err != nil && !cut:
 			w.countFailed(it, out, interrupted) // an earlier item has reported the lost lane
+			w.worked(it)
 			continue
 		}
 		w.failed(n, out, cut, did)
@@ -48,7 +49,9 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 			continue
 		}
 		w.worked(it)
-		if (it.Group != "" || it.Gated) && r.err == nil && w.p.Options.Maintenance == "" {
+		// After a lost connection, nothing has checked the member. The lane reconnects for its restore.
+		mayAnswer := r.err == nil || diag.KindOf(r.err) == diag.Unreachable
+		if (it.Group != "" || it.Gated) && mayAnswer && w.p.Options.Maintenance == "" {
 			failed, at = it, len(w.ds)-1
 		}
 		if back := w.newRevert(it, len(w.ds)-1); back != nil && r.err == nil {
@@ -58,6 +61,8 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 	w.startReverts(ctx, reverts, func() {
 		if failed != nil {
 			w.startRestore(ctx, failed, at)
+		}
+		if failed != nil && r.err == nil {
 			w.suspectPeers(ctx, failed, at)
 		}
 	})
