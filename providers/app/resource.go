@@ -301,7 +301,7 @@ func (s State) ended() int {
 	if s.Replaces {
 		return s.Running
 	}
-	return max(0, s.Running-s.Wanted)
+	return max(0, s.Running-s.Wanted) + s.Displaced
 }
 
 // risk returns what the change costs. If new tasks serve before the old ones end, the old ones
@@ -320,6 +320,9 @@ func (s State) risk() (plan.Risk, bool) {
 // traffic says what the change means to those who use the app.
 func (s State) traffic() string {
 	switch {
+	case s.Displaced > 0:
+		return fmt.Sprintf("replaces %s, because the platform ends running tasks before those that wait to start; "+
+			"%d of %d keep serving", providers.Count(s.Displaced, "task"), s.Least, s.Running)
 	case !s.Replaces && s.Wanted == s.Running:
 		return "no task is replaced"
 	case !s.Replaces && s.Wanted > s.Running:

@@ -119,6 +119,8 @@ type Capacity struct {
 	// downtime.
 	Least    int
 	Accepted bool
+	// Displaced is how many running tasks a lower number of instances ends although they are still wanted.
+	Displaced int
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
 	// Consequences are those of starting and ending its tasks, such as data that the new ones go on without. They

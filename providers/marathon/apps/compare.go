@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-version"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
@@ -256,6 +258,10 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	c.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
 	if s.Exists {
 		c.Least, c.Accepted = a.least(s)
+		// No request spares these tasks, so a refusal would only hold up the repair.
+		if c.Displaced = a.displaced(now, s); c.Displaced > 0 {
+			c.Least, c.Accepted = c.Least-c.Displaced, true
+		}
 		refused = cmp.Or(a.otherVolumes(now), a.excludesVolumes(in.Facts, now))
 	} else {
 		refused = cmp.Or(a.taken(in.Facts), a.enforced(in.Facts))
@@ -295,4 +301,17 @@ func (a App) least(s app.State) (int, bool) {
 		n--
 	}
 	return max(0, min(n, s.Running)), s.Wanted == 0 || persistent || a.def["upgradeStrategy"] != nil
+}
+
+// schedulesInstances is the first version in which a task that waits for an offer counts as an instance.
+var schedulesInstances = version.Must(version.NewVersion("1.8.0"))
+
+// displaced returns app.Capacity.Displaced for a deployment that hasn't found room for all tasks. Marathon ends staged
+// instances first, then running ones, and those that wait for an offer last (ScalingProposition.scala).
+func (a App) displaced(now shown, s app.State) int {
+	if s.Replaces || len(now.Deployments) == 0 || a.Version != nil && a.Version.LessThan(schedulesInstances) {
+		return 0
+	}
+	ended := min(s.Running, now.Instances-s.Wanted-now.TasksStaged)
+	return max(0, ended-max(0, s.Running-s.Wanted))
 }
