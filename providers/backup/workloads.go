@@ -113,6 +113,8 @@ type view struct {
 	onWorkers workloads
 	// agents has the ids of the workers that answer.
 	agents map[string]bool
+	// oldRegistry: the restore also brings back the list of workers that the backup has.
+	oldRegistry bool
 	// forgotten has the workloads with a task that doesn't occur in the copy, and foreign those with a task whose
 	// framework doesn't.
 	forgotten, foreign map[string]bool
@@ -126,7 +128,7 @@ func (r Restore) view(s scheduler, workers []worker, facts map[string]plan.Facts
 	for _, w := range workers {
 		agent, tasks := w.Tasks(facts[w.host])
 		if agent != "" && w.Cluster == s.Cluster {
-			v.agents[agent] = true
+			v.agents[agent], v.oldRegistry = true, r.Copies[w.Registry] != nil
 		}
 		for _, t := range tasks {
 			if !s.Runs(w.Worker, t) {
@@ -158,6 +160,22 @@ func (v view) running() (all workloads, known bool) {
 		all[name] = w
 	}
 	return all, v.err == nil || len(v.agents) > 0
+}
+
+// awaitsAgent reports whether an app of the backup has a task on an agent whose id no longer exists. Its scheduler
+// replaces the task only when the masters give that agent up.
+func (v view) awaitsAgent(then, now census.Workload) bool {
+	lost := func(t census.Task) bool { return t.Agent != "" && !v.knowsAgent(t.Agent) }
+	return v.oldRegistry && then.Kind != census.Job && slices.ContainsFunc(without(then.Tasks, now.Tasks), lost)
+}
+
+// knowsAgent also finds agents that aren't declared, if they have tasks.
+func (v view) knowsAgent(id string) bool {
+	known := v.agents[id]
+	for _, w := range v.workloads {
+		known = known || slices.ContainsFunc(w.Tasks, func(t census.Task) bool { return t.Agent == id })
+	}
+	return known
 }
 
 func without(tasks, others []census.Task) []census.Task {
@@ -209,6 +227,10 @@ func (r Restore) effects(s scheduler, v view) (effects []plan.Effect, notes []st
 			e = staysDown(then[name], now[name])
 		case recorded && known:
 			rule, detail := difference(then[name], now[name], v.err == nil)
+			if detail != "" && v.awaitsAgent(then[name], now[name]) {
+				detail += "; that takes about ten minutes (agent_reregister_timeout), because the restored masters " +
+					"first wait for an agent that was replaced or lost since the backup"
+			}
 			e = rule.On(name, detail, "")
 		case all[name].Kind == census.Claim:
 		case v.forgotten[name]:

@@ -348,3 +348,19 @@ func TestPresentDataIsSetAside(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestWaitForReplacedAgentsIsNamed(t *testing.T) {
+	for _, c := range []struct {
+		agent, registry string
+		waits           bool
+	}{{"S0", "zk", true}, {"S1", "zk", false}, {"", "zk", false}, {"S0", "not restored", false}} {
+		d, r := cluster(daemon.Store{}), restoreOf("web.1", told("web.2", "web.2"))
+		r.workers(d)[0].Registry = c.registry
+		r.Copies["zk"].Workloads["framework"][0].Tasks[0].Agent = c.agent
+		s := r.schedulers(d)[0]
+		effects, _ := r.effects(s, r.view(s, r.workers(d), r.Facts))
+		if strings.Contains(effects[0].Detail, "ten minutes") != c.waits {
+			t.Errorf("%+v: %v", c, effects)
+		}
+	}
+}

@@ -65,7 +65,8 @@ func health(addr plan.Addr, st app.State) (state, remedy string) {
 		return st.Problem(), "Run clusterform plan. If its platform has lost its state, restore a backup first"
 	case st.Unconfirmed > 0:
 		return plan.CountTasks(st.Unconfirmed) + " on unregistered agents",
-			"Bring the agents back, or wait: by default, the masters give them up after ten minutes"
+			"If the agents are down, bring them back. If they have new ids, wait: by default, the masters give " +
+				"the old ones up after ten minutes"
 	case st.Deployment.ID != "":
 		return "changing: deployment " + st.Deployment.ID, logs
 	case st.Unhealthy != "":

@@ -83,8 +83,8 @@ type Task struct {
 	// Process tells the starts of a task apart, where it can start again under its ID.
 	Process string `json:"process,omitempty"`
 	Serves  bool   `json:"serves,omitempty"`
-	// Agent is the id of its Mesos agent.
-	Agent string `json:"-"`
+	// Agent is the id of its Mesos agent. May be "".
+	Agent string `json:"agent,omitempty"`
 	// Interrupted: it ends when the daemon of the scheduler stops.
 	Interrupted bool `json:"-"`
 }
