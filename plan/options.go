@@ -30,6 +30,8 @@ type Options struct {
 	Drain *Drain
 	// EvenIfDrained names hosts that the plan must not leave out.
 	EvenIfDrained []string
+	// Lacks reports whether the configuration's checkout lacks a revision. It is nil without a checkout.
+	Lacks func(Revision) bool
 	// Baseline also collects the differences that a baseline could cover.
 	Baseline bool
 	// AllowUnreachable plans without the lanes that cannot be reached.
@@ -42,6 +44,12 @@ type Options struct {
 	Events Sink
 	// Now is the time used in events; nil means time.Now.
 	Now func() time.Time
+}
+
+// Revision is a commit of Git. Tree and Time are zero if they are unknown.
+type Revision struct {
+	Commit, Tree string
+	Time         int64 // of the commit, in seconds since 1970
 }
 
 func (o Options) Emit(e Event) {

@@ -94,6 +94,7 @@ func Head(ctx context.Context, git, dir string) (id string, modified bool) {
 func run(ctx context.Context, git, dir string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, git, args...)
 	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "GIT_NO_LAZY_FETCH=1") // a partial clone would fetch a missing commit
 	out, err := cmd.Output()
 	if ctx.Err() != nil {
 		err = fmt.Errorf("git took longer than %s", patience)

@@ -64,7 +64,7 @@ func (p *run) book(lane string, by plan.Holder) *book {
 		}
 	}
 	b.into, b.begun = plan.Hash(append([]byte(by.Run), b.written...))[:12], map[string]bool{}
-	b.drains(p, old)
+	b.drains(p, lane)
 	if p.Options.Rollback {
 		b.back = true
 		return b
@@ -90,18 +90,18 @@ func (p *run) book(lane string, by plan.Holder) *book {
 	return b
 }
 
-// drains keeps the drains of declared hosts, and adds that of this run.
-func (b *book) drains(p *run, old *ledger.Ledger) {
+// drains records the drains of declared hosts, with that of this run. A new ledger gets them from the others.
+func (b *book) drains(p *run, lane string) {
 	b.ledger.Drained = map[string]plan.Drain{}
-	if old != nil {
-		maps.Copy(b.ledger.Drained, old.Drained)
-	}
-	maps.DeleteFunc(b.ledger.Drained, func(host string, _ plan.Drain) bool { return !p.Desired.Declares(host) })
+	maps.Copy(b.ledger.Drained, p.Read.Drains)
 	if d := p.Options.Drain; p.Options.Maintenance == plan.Undrain {
 		b.undrain = d.Host
-	} else if d != nil && (b.ledger.Index || p.Read.Ledgers[d.Host] == old) {
+	} else if d != nil {
 		b.ledger.Drained[d.Host] = *d
 	}
+	maps.DeleteFunc(b.ledger.Drained, func(host string, _ plan.Drain) bool {
+		return !p.Desired.Declares(host) || host != lane && !b.ledger.Index
+	})
 }
 
 // before returns the entry of a shared object in another lane's ledger.

@@ -24,8 +24,10 @@ type history struct {
 func (b *book) openHistory(p *run, lane string, o Options, removed map[string]string) {
 	h := &b.history
 	h.record = ledger.Record{Run: b.ledger.Run, By: b.ledger.By, Begun: o.Holder.Since.UTC().Truncate(time.Millisecond),
-		Operation: cmp.Or(o.Operation, p.Options.Maintenance, "apply"), Commit: o.Commit, Modified: o.Modified,
-		Program: o.Program, Outcome: ledger.Unfinished}
+		Operation: cmp.Or(o.Operation, p.Options.Maintenance, ledger.Apply), Program: o.Program,
+		Commit: o.Head.Commit, Tree: o.Head.Tree, Committed: o.Head.Time, Modified: o.Modified,
+		Partial: p.Options.Partial() || len(p.Unreachable)+len(p.Read.Paused) > 0 || p.Later(),
+		Outcome: ledger.Unfinished}
 	switch {
 	case p.Options.Destroy:
 		h.record.Operation = "destroy"

@@ -24,8 +24,9 @@ import (
 type Options struct {
 	Holder plan.Holder
 	// These are for the history; see ledger.Record. The plan's options give the default of Operation.
-	Operation, Commit, Program string
-	Modified                   bool
+	Operation, Program string
+	Head               plan.Revision
+	Modified           bool
 	// Stop, when closed, starts nothing new; what runs is finished.
 	Stop <-chan struct{}
 	// LockTimeout is how long to wait for locks that others hold; 0 gives up

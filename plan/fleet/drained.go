@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -11,10 +12,14 @@ import (
 
 // drains finds the drained hosts, and adds a warning to ds for those that the plan leaves out. These
 // may be switched off. A drain doesn't protect a host from being removed.
-func (r *State) drains(d *plan.Desired, o plan.Options, ds diag.List) diag.List {
-	all := ledger.Drains(r.Ledgers)
+func (r *State) drains(ctx context.Context, d *plan.Desired, o plan.Options, ds diag.List) diag.List {
+	ledgers := r.Ledgers
+	if slices.ContainsFunc(r.Lanes, r.lacksLedger) {
+		ledgers = r.AllLedgers(ctx)
+	}
+	r.Drains = ledger.Drains(ledgers)
 	for _, host := range r.Lanes {
-		drain, drained := all[host]
+		drain, drained := r.Drains[host]
 		if !drained || !d.Declares(host) || o.Destroy {
 			continue
 		}
@@ -30,6 +35,15 @@ func (r *State) drains(d *plan.Desired, o plan.Options, ds diag.List) diag.List 
 	}
 	return ds
 }
+
+// lacksLedger reports whether only other hosts can tell if a host of the plan is drained.
+func (r *State) lacksLedger(lane string) bool {
+	_, isHost := r.desired.Members[lane]
+	return isHost && r.Planned(lane) && !r.Ledgers[lane].Exists()
+}
+
+// Reinstalled reports whether a host has lost its ledger since it was drained.
+func (r *State) Reinstalled(host string) bool { return r.Drained[host] && r.lacksLedger(host) }
 
 // Unpaused returns the resources without those on paused hosts. Objects in an API aren't on the
 // host that reaches it.

@@ -22,6 +22,7 @@ type State struct {
 	desired *plan.Desired
 	options plan.Options
 	all     plan.Lanes
+	outside *State // see AllLedgers
 
 	Lanes    []string // all lanes concerned, sorted
 	Facts    map[string]plan.Facts
@@ -37,6 +38,8 @@ type State struct {
 	Beside map[string]bool
 	// Drained hosts count as down; see plan.Drain. Paused are those of them that the plan leaves out.
 	Drained, Paused map[string]bool
+	// Drains has the records of all drained hosts that the ledgers know.
+	Drains map[string]plan.Drain
 	// Locked are the lanes that were read under their lock, held those that another run has
 	// locked.
 	Locked map[string]plan.Lane
@@ -56,7 +59,11 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 	diag.List) {
 	queries, beside := QueriesByLane(kept), map[string]bool{}
 	if o.Partial() {
-		whole := QueriesByLane(withGroups(d, kept))
+		concerned := d.Resources // of maintenance: a host's outage matters to the groups on other hosts too
+		if o.Maintenance == "" {
+			concerned = withGroups(d, kept)
+		}
+		whole := QueriesByLane(concerned)
 		for name := range d.Members {
 			if o.Drain != nil {
 				whole[name] = slices.Clip(whole[name]) // any host may be an index host, and record the drain
@@ -100,7 +107,7 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 	ds = append(ds, r.forget(d, o)...)
 	ds = append(ds, r.shrunk(d, o)...)
 	sort.Strings(r.Lanes)
-	return r, r.drains(d, o, ds)
+	return r, r.drains(ctx, d, o, ds)
 }
 
 func (r *State) isIndex(lane string) bool { return r.Ledgers[lane] != nil && r.Ledgers[lane].Index }
@@ -383,6 +390,23 @@ func (r *State) Peek(ctx context.Context, queries map[string][]plan.Query) *Stat
 	o.Lock = nil
 	extra.wave(ctx, r.desired, queries, r.all, o)
 	return extra
+}
+
+// AllLedgers returns the plan's ledgers with those of the hosts that a partial plan hasn't read. The first call costs a
+// round trip on these hosts. It skips those that the user has excluded by name, because they may hang.
+func (r *State) AllLedgers(ctx context.Context) map[string]*ledger.Ledger {
+	if r.outside == nil {
+		unread := map[string][]plan.Query{}
+		for host := range r.desired.Members {
+			if r.Ledgers[host] == nil && r.Errs[host] == nil && !slices.Contains(r.options.Limit, "!"+host) {
+				unread[host] = nil
+			}
+		}
+		r.outside = r.Peek(ctx, unread)
+	}
+	all := maps.Clone(r.outside.Ledgers)
+	maps.Copy(all, r.Ledgers)
+	return all
 }
 
 // With returns the facts of all lanes, with further facts and a ledger for one of them.

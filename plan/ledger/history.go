@@ -1,7 +1,10 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -35,6 +38,11 @@ type Record struct {
 	// Commit is HEAD of the configuration's repository. Modified: tracked files differed from it.
 	Commit   string `json:"commit,omitempty"`
 	Modified bool   `json:"modified,omitempty"`
+	// Tree and Committed are as in plan.Revision. They are for checkouts that don't have the commit.
+	Tree      string `json:"tree,omitempty"`
+	Committed int64  `json:"committed,omitempty"`
+	// Partial: the run left out hosts, resources or later passes.
+	Partial bool `json:"partial,omitempty"`
 	// Outcome is that of the whole run.
 	Outcome string `json:"outcome"`
 	// Changes are the first of the changes that it began, those that didn't succeed first. More
@@ -46,6 +54,39 @@ type Record struct {
 	Restored bool `json:"restored,omitempty"`
 	// Removed are hosts that the run set out to remove; they lose their own records.
 	Removed []string `json:"removed,omitempty"`
+}
+
+// Apply is the Operation of a run that applies the configuration.
+const Apply = "apply"
+
+// Revision returns the commit from which the run was made.
+func (r *Record) Revision() plan.Revision {
+	return plan.Revision{Commit: r.Commit, Tree: r.Tree, Time: r.Committed}
+}
+
+// Run has one record of a run, for the fields that all of them share, and the records by lane.
+type Run struct {
+	*Record
+	On map[string]*Record
+}
+
+// Runs returns the runs in the histories of ledgers, the newest first.
+func Runs(ledgers map[string]*Ledger) []Run {
+	runs := map[string]Run{}
+	for _, lane := range slices.Sorted(maps.Keys(ledgers)) {
+		for _, r := range ledgers[lane].History {
+			if r == nil {
+				continue
+			}
+			if _, known := runs[r.Run]; !known {
+				runs[r.Run] = Run{r, map[string]*Record{}}
+			}
+			runs[r.Run].On[lane] = r
+		}
+	}
+	return slices.SortedFunc(maps.Values(runs), func(a, b Run) int {
+		return cmp.Or(b.Begun.Compare(a.Begun), cmp.Compare(a.Run, b.Run))
+	})
 }
 
 // Change is a change of one resource in a Record.

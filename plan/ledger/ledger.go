@@ -136,12 +136,16 @@ func Pending(ledgers map[string]*Ledger) map[string][]string {
 	return out
 }
 
-// Drains returns the drained hosts. A host's own ledger decides, if it was read.
+// Exists reports whether the ledger was read from a file on its lane. It may be nil.
+func (l *Ledger) Exists() bool { return l != nil && (l.Name != "" || l.Run != "") }
+
+// Drains returns the drained hosts. A host's own ledger decides. Without that, as on a host that is switched off or was
+// installed again, the index hosts do.
 func Drains(ledgers map[string]*Ledger) map[string]plan.Drain {
 	out := map[string]plan.Drain{}
 	for lane, l := range ledgers {
 		for host, d := range l.Drained {
-			if host == lane || ledgers[host] == nil && !d.At.Before(out[host].At) {
+			if host == lane || !ledgers[host].Exists() && !d.At.Before(out[host].At) {
 				out[host] = d
 			}
 		}

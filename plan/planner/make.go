@@ -125,6 +125,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		ds = append(ds, p.findTenants(ctx)...)
 		ds = append(ds, p.guardMembers(ctx)...)
 		ds = append(ds, p.inquire(ctx)...)
+		ds = append(ds, p.guardNewerRuns(ctx)...)
 		return p, p.prove(ds)
 	}
 	if !o.Destroy {
@@ -144,7 +145,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		for again := true; again; again = p.dropBaselines() {
 			p.planApply(kept, orphans)
 		}
-		if more, sds := p.readShared(ctx, p.disturbed()); more {
+		if more, sds := p.readShared(ctx, p.orMaintained(p.disturbed())); more {
 			ds = append(ds, sds...)
 			p.planApply(kept, orphans)
 		}
@@ -154,6 +155,8 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	ds = append(ds, p.findTenants(ctx)...)
 	ds = append(ds, p.guardMembers(ctx)...)
 	ds = append(ds, p.inquire(ctx)...)
+	ds = append(ds, p.guardNewerRuns(ctx)...)
+	p.guardMaintenance()
 	return p, p.prove(ds)
 }
 

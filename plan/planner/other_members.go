@@ -21,7 +21,7 @@ var disturbsMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 		"removes its user, or replaces its package, one of its files, or something in its data directory.",
 	Unchecked: "whether the other members serve; units that depend on a restarted one; the scripts of other packages; " +
 		"commands other than `systemctl`, `service` and init scripts with a literal name or pattern; " +
-		"files that no ledger lists, and links to a file that have another name; what `patch` and `reboot` take down"}
+		"files that no ledger lists, and links to a file that have another name"}
 
 // memberPart is an object on a host that belongs to the member of a group.
 type memberPart struct {

@@ -80,7 +80,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 			Detail: fmt.Sprintf("A rollback restores files, packages, services and apps. "+
 				"The rollout also changed these, which stay as they are: %s.", diag.Listed(stays, 12))})
 	}
-	return ds
+	return append(ds, p.keptByEarlierRuns(todo)...)
 }
 
 // returns reports whether a rollback creates a removed object of an API again. It doesn't if another

@@ -84,7 +84,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 		by := Holder()
 		o.Lock = &by
 	}
-	o.Events = s.view.Event
+	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
 	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 	defer p.Release()
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
@@ -208,7 +208,7 @@ func (s *Session) staleFile(how How, moved ...string) diag.Diagnostic {
 func (s *Session) Plan(ctx context.Context, o plan.Options, vo view.PlanOptions) (*planner.Plan, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o.Events = s.view.Event
+	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
 	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
 	s.show(p, ds, vo)
@@ -259,12 +259,13 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 	if p.Options.Lock != nil {
 		by = *p.Options.Lock
 	}
-	head, modified := commit.Head(ctx, "git", s.config.Dir)
+	id, modified := commit.Head(ctx, "git", s.config.Dir)
+	head := commit.Describe(ctx, "git", s.config.Dir, id)
 	events := s.view.Event
 	if how.Echo {
 		events = s.echo
 	}
-	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Commit: head, Modified: modified, Operation: how.operation,
+	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Head: head, Modified: modified, Operation: how.operation,
 		Program: s.o.Program, Holder: by, Stop: stop, LockTimeout: how.LockTimeout,
 		Parallelism: p.Options.Parallelism, Events: events})
 	end()

@@ -1,0 +1,54 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// Maintenance takes a whole host out of service, with everything that any configuration runs there.
+
+var maintainsForeignMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "`patch`, `reboot`, `exec -rolling` or `drain` works on a host that another configuration's ledger lists " +
+		"as a member of a group."}
+
+// orMaintained returns all groups for maintenance that has work to do, and otherwise the given ones. The gates of one
+// group use what others share: a master is tested with a task on an agent.
+func (p *Plan) orMaintained(groups []*plan.Group) []*plan.Group {
+	if p.Options.Maintenance != "" && !p.Empty() {
+		return p.Desired.Groups
+	}
+	return groups
+}
+
+// guardMaintenance refuses to take down the members of other configurations. Consent overrides that, because two
+// configurations with members on one host would otherwise block each other.
+func (p *Plan) guardMaintenance() {
+	if p.Options.Maintenance == "" || p.Options.Maintenance == plan.Undrain {
+		return
+	}
+	named := map[string]bool{}
+	for _, it := range p.Items {
+		for _, part := range p.foreignParts[it.Lane] {
+			member := plan.MemberKey(part.groupName(), it.Lane)
+			if !it.Change.IsChange() || named[member] || p.hasMember(it, part) {
+				continue
+			}
+			named[member] = true
+			it.Change.Effects = append(slices.Clip(it.Change.Effects), maintainsForeignMember.On(
+				"a member of "+part.groupName(),
+				"this run can't keep that group's quorum, move its tasks, or wait until the member serves again",
+				fmt.Sprintf("Run this command in the configuration %q.", part.owner)))
+		}
+	}
+}
+
+// hasMember reports whether this configuration rolls the same member, as it does after it got a new name.
+func (p *Plan) hasMember(step *Item, part memberPart) bool {
+	return slices.Contains(step.Groups(), part.group) &&
+		slices.ContainsFunc(p.foreignParts[step.Lane], func(other memberPart) bool {
+			own, listed := p.Read.Ledgers[step.Lane].EntryOf(step.Resource, other.Claim)
+			return other.groupName() == part.groupName() && listed && own.Group == part.group
+		})
+}
