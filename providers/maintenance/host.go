@@ -35,6 +35,11 @@ type service struct {
 	member bool // of a group, which counts on it afterwards
 }
 
+func (s service) isAbsentMember(f plan.Facts) bool {
+	have, _ := steps.Service{Name: s.Name}.In(f)
+	return s.member && !have.Loaded
+}
+
 // progress is the content of a host's marker. The next run with the same request continues from it.
 type progress struct {
 	Work  string    `json:"work"`
@@ -205,7 +210,7 @@ func (h *host) drain(in plan.Input) plan.Change {
 // missing refuses a host whose gates could never pass.
 func (h *host) missing(f plan.Facts) string {
 	for _, s := range h.services {
-		if have, _ := (steps.Service{Name: s.Name}).In(f); s.member && !have.Loaded {
+		if s.isAbsentMember(f) {
 			return fmt.Sprintf("The service %s is declared, but isn't installed. Apply the configuration first, or "+
 				"skip the host: -limit='!%s'.", s.Name, h.name)
 		}
@@ -304,10 +309,32 @@ func (h *host) start(in plan.Input) plan.Change {
 	c.Finders = append(c.Finders, e.Returned...)
 	c.Transition = e.Transition
 	if h.Operation == Undrain {
-		c.Action, c.Deltas = plan.Update, []plan.Delta{{Field: "in_service", Before: "false", After: "true"}}
-		return c
+		return h.undrain(in, c)
 	}
 	return h.guarded(in, c)
+}
+
+// undrain completes the start of a host that returns to service.
+func (h *host) undrain(in plan.Input, c plan.Change) plan.Change {
+	c.Deltas = []plan.Delta{{Field: "in_service", Before: "false", After: "true"}}
+	if h.awaitsApply(in.Facts) {
+		c = plan.Change{Deltas: []plan.Delta{{Field: "drained", Before: "true", After: "false"}},
+			Notes: []string{"the host lacks its ledger or a declared service, so this only ends its drain; " +
+				"run clusterform apply to return it to service"}}
+	}
+	c.Action = plan.Update
+	for _, x := range h.evacuators {
+		first := x.Evacuate(in).Undrain
+		c.Ops, c.Notes = slices.Concat(first.Ops, c.Ops), append(c.Notes, first.Notes...)
+		c.Refusal = cmp.Or(c.Refusal, first.Refusal)
+	}
+	return c
+}
+
+// awaitsApply reports whether undrain must leave the start of a host to apply, which skips it while it is drained.
+func (h *host) awaitsApply(f plan.Facts) bool {
+	absent := func(s service) bool { return s.isAbsentMember(f) }
+	return h.Operation == Undrain && (h.Reinstalled || slices.ContainsFunc(h.services, absent))
 }
 
 // guarded completes a change that takes the host down. The plan has proved the quorums; once the

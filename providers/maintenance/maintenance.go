@@ -46,6 +46,8 @@ type Request struct {
 	// BootTimeout bounds a reboot, until the host has started its services.
 	BootTimeout time.Duration
 	Now         time.Time
+	// Reinstalled: the host of an Undrain has lost its ledger since it was drained.
+	Reinstalled bool
 
 	// more: other hosts follow, so the markers stay.
 	more bool
@@ -197,7 +199,7 @@ func (h *host) resources() (list []*plan.Resource) {
 	returns := slices.DeleteFunc(slices.Clone(h.gates), func(g *plan.Resource) bool { return !g.Return })
 	for _, g := range append(stays, returns...) {
 		list = append(list, &plan.Resource{Addr: g.Addr, Lane: g.Lane, Source: g.Source, Within: g.Within,
-			Spec: triggered{g.Spec}, Gate: true, Return: g.Return, Group: g.Group, OtherGroups: []string{allHosts},
+			Spec: triggered{g.Spec, h}, Gate: true, Return: g.Return, Group: g.Group, OtherGroups: []string{allHosts},
 			Needs: []string{list[len(list)-1].Key()}, Triggers: []string{started}})
 	}
 	if h.Operation != Undrain {
@@ -218,10 +220,13 @@ func (reading) Claim() plan.Claim           { return plan.Claim{} }
 func (reading) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 // triggered is a gate that does nothing on a host without work.
-type triggered struct{ plan.Spec }
+type triggered struct {
+	plan.Spec
+	host *host
+}
 
 func (g triggered) Diff(in plan.Input) plan.Change {
-	if len(in.Changed) == 0 {
+	if len(in.Changed) == 0 || g.host.awaitsApply(in.Facts) {
 		return plan.NoChange()
 	}
 	return g.Spec.Diff(in)

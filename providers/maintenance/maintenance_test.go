@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -198,5 +199,33 @@ func TestRebootWaitsForInhibitors(t *testing.T) {
 	got := c.changes(Reboot, Always, "")
 	if !strings.Contains(got, "blocked by dump (PID 7: A") || !strings.Contains(got, "against shutdown; reboot") {
 		t.Error(got)
+	}
+}
+
+func TestLimitReadsTheWholeCluster(t *testing.T) {
+	c := newCluster(t, "m1 a1 a2")
+	c.group("masters", "m1", 1)
+	c.group("agents", "a1 a2", 1)
+	apps := steps.File{Path: "/tmp/apps"}
+	c.d.Groups[1].Shared = []*plan.Resource{{Lane: "m1", Spec: reading{apps}}}
+	for _, host := range []string{"a1", "m1"} {
+		p, ds := c.plan(host)
+		if _, asked := apps.In(p.Read.Facts["m1"]); !asked || !p.Read.Answered("a2") || ds.HasErrors() {
+			t.Errorf("the plan for %s has read %v, and the apps: %t; %v", host, p.Read.Lanes, asked, ds)
+		}
+	}
+}
+
+func TestUndrainStartsNothingOnABareHost(t *testing.T) {
+	c := newCluster(t, "h1 h2")
+	c.group("cache", "h1 h2", 1)
+	c.stop("cache", "h1")
+	c.d.Resources = append(c.d.Resources, &plan.Resource{Addr: "service.cache", Lane: "h1", Group: "cache",
+		Spec: linux.Service{Name: "cache", Running: linux.On()}})
+	r := Request{Operation: Undrain, Hosts: []string{"h1"}, Reboot: Never}
+	o := plan.Options{Maintenance: Undrain, Limit: r.Hosts, Drain: &plan.Drain{Host: "h1"}}
+	p, ds := planner.Make(t.Context(), r.Desired(c.d), c.hosts, o)
+	if _, more := apply.Walk(t.Context(), p, c.hosts, apply.Options{}); ds.HasErrors() || more.HasErrors() {
+		t.Error(ds, more)
 	}
 }

@@ -56,6 +56,10 @@ func (s *Session) maintain(ctx context.Context, m Maintenance, o plan.Options, h
 	for again := how.Approved; ; {
 		o.Limit = m.Hosts // also keeps the plan away from hosts that have left the configuration
 		p, ds := planner.Make(ctx, d, s.lanes, o)
+		if m.Operation == maintenance.Undrain && !m.Reinstalled && p.Read.Reinstalled(m.Hosts[0]) {
+			m.Reinstalled = true
+			return s.maintain(ctx, m, o, how)
+		}
 		if part, begun := m.Begun(declared, p.Read.Facts); begun && !resumed && ctx.Err() == nil {
 			s.view.Say("An earlier run didn't finish on " + diag.Listed(part.Hosts, 10) +
 				". This plan finishes it; the other hosts follow in the next one.")

@@ -21,6 +21,9 @@ type Evacuation struct {
 	Rebooted []plan.EffectFinder
 	// Returned finds what is lost when the gates take the host back into service.
 	Returned []plan.EffectFinder
+	// Undrain has the operations, notes and refusal with which undrain begins, if the gates alone wouldn't return the
+	// member to service.
+	Undrain plan.Change
 }
 
 // Evacuate implements Evacuator.

@@ -16,6 +16,9 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 		c.Finders = append(c.Finders, hostData{metrics: a.Metrics, window: a.Window})
 	}
 	known := a.known(s, id, now.Flags, in)
+	if a.Window != nil {
+		e.Undrain = a.Window.takeOver(id, known, f)
+	}
 	if a.Window == nil || id == "" || !known.connected || h.Closed {
 		switch {
 		case h.Tasks() > 0:
@@ -40,4 +43,25 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 	c.Ops = a.Window.Leave(in, id, known.Machine, metrics, wayOut(byDraining, Drained, Vacating), !a.MayKill)
 	e.Moved = a.Window.recovered(in, id)
 	return e
+}
+
+// takeOver writes the marker for an agent that is out of service without one, so that Back returns it. Back never ends
+// a window that somebody else has scheduled.
+func (w Window) takeOver(id string, known standing, f plan.Facts) (c plan.Change) {
+	was := w.marker(f)
+	scheduled := known.mode != "" && was.machine == Machine{}
+	switch {
+	case known.mode == machineDown:
+		c.Refusal = plan.Unsafe("Somebody else took its machine down for maintenance, so the masters reject its " +
+			"agent. First POST the machine to /machine/up on the leading master.")
+	case scheduled && id == "": // the marker went with the host's disk
+		c.Ops = []plan.Operation{w.set(marker{way: Vacating, machine: known.Machine})}
+	case scheduled && was.way == "":
+		c.Refusal = plan.Unsafe("Somebody else put its machine into the maintenance schedule. First POST a schedule " +
+			"without it to " + SchedulePath + " on the leading master.")
+	case known.Deactivated && was.id != id:
+		c.Ops = []plan.Operation{w.set(marker{Drained, id, was.machine})}
+		c.Notes = []string{"its agent is " + known.Service() + " by somebody else; this reactivates it"}
+	}
+	return c
 }

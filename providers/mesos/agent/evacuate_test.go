@@ -43,3 +43,33 @@ func TestNoDrainDuringAnother(t *testing.T) {
 		}
 	}
 }
+
+func TestUndrainWithoutAMarker(t *testing.T) {
+	const id = "d46f7d8e-3ef9-46c2-ae20-a42a9e47438f-S0"
+	const scheduled = `{"draining_machines": [{"id": {"hostname": "a1", "ip": "10.0.0.1"}}]}`
+	view := &MastersView{Lanes: []string{"m1"}, Marker: MarkerOf("x")}
+	a := State{WorkDir: "/w", Window: &Window{Marker: view.Marker}, Masters: view}
+	s := process.Daemon{Want: map[string]string{"hostname": "a1", "ip": "10.0.0.1"}}
+	for name, c := range map[string]struct{ id, marker, machines, want string }{
+		"drained by hand":   {id: id, want: "drained " + id},
+		"drained by a run":  {id: id, marker: "drained " + id},
+		"scheduled by hand": {id: "S9", machines: scheduled, want: "a schedule without it"},
+		"installed again":   {machines: scheduled, want: "vacating a1 10.0.0.1"},
+	} {
+		in := plan.Input{
+			Facts: plan.Facts{view.Marker.Key(): steps.FileFact{Kind: steps.Regular, Content: []byte(c.marker)}},
+			Lanes: map[string]plan.Facts{"m1": {AskAgents(view.Masters, "").Key(): answer(t, "agents-drained"),
+				askMachines(view.Masters).Key(): steps.HTTPFact{Status: 200, Body: []byte(c.machines)}}}}
+		if c.id != "" {
+			in.Facts[a.Latest().Key()] = steps.FileFact{Kind: steps.Symlink, Target: c.id}
+		}
+		first := a.Evacuate(s, process.Running{}, in).Undrain
+		got := first.Problem()
+		for _, op := range first.Ops {
+			got += op.(steps.Command).Script
+		}
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
