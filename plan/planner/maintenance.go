@@ -36,10 +36,14 @@ func (p *Plan) guardMaintenance() {
 				continue
 			}
 			named[member] = true
+			remedy := fmt.Sprintf("Run this command in the configuration %q.", part.owner)
+			if len(it.OtherGroups) > 0 {
+				remedy = "Both configurations have members here. Give the consent in the one with the quorums."
+			}
 			it.Change.Effects = append(slices.Clip(it.Change.Effects), maintainsForeignMember.On(
 				"a member of "+part.groupName(),
 				"this run can't keep that group's quorum, move its tasks, or wait until the member serves again",
-				fmt.Sprintf("Run this command in the configuration %q.", part.owner)))
+				remedy))
 		}
 	}
 }
