@@ -44,6 +44,11 @@ type Lane interface {
 	Close() error
 }
 
+// LoginTester is a Lane that can log in once more, beside its session.
+type LoginTester interface {
+	TestLogin(context.Context) error
+}
+
 // Reading is what a lane answered.
 type Reading struct {
 	Facts  Facts

@@ -28,7 +28,7 @@ type checks struct {
 
 	// stage compares with the start of the present stage. tests are those that passed before its present batch.
 	stage comparison
-	tests map[string][]plan.Operation
+	tests hostTests
 }
 
 // note records an item that has run.
@@ -53,7 +53,10 @@ func (w *walker) beginChecks(ctx context.Context) {
 			c.undone[it.Addr.Block()] = true
 		}
 	}
-	read, answered := w.reader(ctx, w.answers), map[string]plan.Facts{}
+	answered := map[string]plan.Facts{}
+	read := w.reader(ctx, func(lane string) bool { // a host that is excluded by name may hang
+		return w.answers(lane) && !slices.Contains(w.p.Options.Limit, "!"+lane)
+	})
 	c.watched = w.p.Watched()
 	c.before = baselineOf(c.examine(func(asked map[string][]plan.Query) map[string]plan.Facts {
 		facts := read(asked)
@@ -150,10 +153,10 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 		} else if harms = w.compare(ctx, c, read); harms != nil {
 			return harms
 		}
-		untried, passed := nextTests(read), tests
+		untried, passed := w.newTests(ctx, next, nextTests(read)), tests
 		var wg sync.WaitGroup
-		wg.Go(func() { _, harms = runTests(ctx, w.lanes, passed, w.o.Stop) })
-		tests, _ = runTests(ctx, w.lanes, untried, w.o.Stop)
+		wg.Go(func() { harms = passed.failures() })
+		tests = untried.passing()
 		wg.Wait()
 		return harms
 	}, func(harms []harm) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -128,41 +127,4 @@ func describe(r plan.Report, f plan.Finding) string {
 		name = fmt.Sprintf("on %s, %s", r.Host, name)
 	}
 	return name + ": " + strings.TrimSuffix(f.Problem, ".")
-}
-
-// runTests runs operations by host. It returns those that pass, and what the others say.
-func runTests(ctx context.Context, lanes map[string]plan.Lane, tests map[string][]plan.Operation,
-	stop <-chan struct{}) (passed map[string][]plan.Operation, harms []harm) {
-	var mu sync.Mutex
-	passed = map[string][]plan.Operation{}
-	failed := fleet.Each(tests, func(lane string, ops []plan.Operation) error {
-		b := plan.Batch{Stop: stop}
-		for _, op := range ops {
-			b.Steps = append(b.Steps, plan.Step{Key: op.Describe(), Ops: []plan.Operation{op}})
-		}
-		if len(b.Steps) == 0 {
-			return nil
-		}
-		outcomes, err := lanes[lane].Run(ctx, b, func(plan.Progress) {})
-		mu.Lock()
-		defer mu.Unlock()
-		for i, out := range outcomes {
-			if out.Err == nil {
-				passed[lane] = append(passed[lane], ops[i])
-			} else if err == nil {
-				what := ops[i].Describe() + ": "
-				err = fmt.Errorf("%s%s", what, strings.TrimPrefix(out.Err.Error(), what))
-			}
-		}
-		return err
-	})
-	select {
-	case <-stop: // it has ended the tests
-		return passed, nil
-	default:
-	}
-	for _, e := range failed {
-		harms = append(harms, harm{hosts: []string{e.Lane}, text: strings.TrimRight(e.Err.Error(), ". \n")})
-	}
-	return passed, harms
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // Touched are the lanes that a walk writes to: those with something to do, those
@@ -154,7 +155,10 @@ func (p *Plan) stillPending(owed map[string][]string) map[string][]string {
 func (p *Plan) Guarded(touched []string) []string {
 	out := slices.Clone(touched)
 	for _, g := range p.groups {
-		if len(g.Batches) == 0 {
+		staged := func(m *rollout.Member) bool {
+			return slices.ContainsFunc(p.On(m.Lane), func(it *Item) bool { return it.Gated })
+		}
+		if len(g.Batches) == 0 && !(g.Together && slices.ContainsFunc(g.Members, staged)) {
 			continue
 		}
 		var stay []string

@@ -72,6 +72,27 @@ func TestMastersKeepTheirQuorum(t *testing.T) {
 	}
 }
 
+func TestMastersWithoutALeaderChangeTogether(t *testing.T) {
+	const elected = `"master/elected":1,"registrar/queued_operations":0`
+	c := deployed(t, hostNames(3, 1), args{})
+	for first, want := range map[string]string{
+		elected + `,"registrar/registry_size_bytes":135`: "m2 m3 m1",
+		elected:              "m1+m2+m3",
+		`"master/elected":0`: "m1+m2+m3",
+	} {
+		var ms []plan.Member
+		for i, metrics := range []string{first, "", ""} {
+			n := c.Masters.Nodes[i]
+			ms = append(ms, plan.Member{Lane: n.Host.Name, Serving: true, Changing: true, Facts: plan.Facts{
+				c.Metrics(n).Key(): steps.HTTPFact{Status: 200, Body: []byte("{" + metrics + "}")},
+				master.State{WorkDir: c.Masters.WorkDir}.Log().Key(): steps.FileFact{Kind: steps.Dir}}})
+		}
+		if got := text(c.decideMasters(ms, nil).Batches); got != want {
+			t.Errorf("with %s: got %q, want %q", first, got, want)
+		}
+	}
+}
+
 // An unreachable master doesn't count as a new one: the others must keep the quorum of all masters.
 func TestLostMasterCounts(t *testing.T) {
 	c := &deployment{Cluster: &cluster.Cluster{Masters: cluster.Masters{Daemons: cluster.Daemons{WorkDir: "/var/lib/mesos"}}}}

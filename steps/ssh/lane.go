@@ -79,6 +79,25 @@ func (h *lane) connect(ctx context.Context) error {
 	return nil
 }
 
+// TestLogin implements plan.LoginTester.
+func (h *lane) TestLogin(ctx context.Context) error {
+	if h.machine != nil {
+		return nil
+	}
+	conn, err := h.dial(ctx, h.own)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	conn.Push()
+	sess, err := session.Start(ctx, conn.Client, h.elevation(conn))
+	if err != nil {
+		return h.broken(conn, "starting a shell", err)
+	}
+	sess.Close()
+	return nil
+}
+
 // dial makes a connection; own rules out one that ssh shares.
 func (h *lane) dial(ctx context.Context, own bool) (*dial.Conn, error) {
 	h.count.dials.Add(1)
