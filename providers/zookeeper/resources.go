@@ -189,6 +189,12 @@ func (g gate) Claim() plan.Claim     { return plan.Claim{} }
 func (g gate) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) > 0 {
 		ops := slices.Concat([]plan.Operation{g.wait}, g.others(in.Lanes), g.ensemble.clients.Back(in))
+		for i, op := range ops { // the server's log says why it turns its peers or clients away
+			if wait, ok := op.(steps.WaitFor); ok {
+				wait.Logs = g.wait.Logs
+				ops[i] = wait
+			}
+		}
 		return plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its server changes"}}
 	}
 	have, ok := g.own.In(in.Facts)

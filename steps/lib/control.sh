@@ -82,21 +82,41 @@ cf_dead() {
   cf_die "${1%.service} does not run: it is $cf_k."
 }
 
-# cf_said: of a log, the last lines, or those that tell why a daemon ended: an error of
-# glog's that pages of advice follow, or what stands before a usage. It leaves out stack
-# frames, and ZooKeeper's line for each question that a gate asks.
+# cf_said: at most 20 lines of a log, in their order. It prefers the line with which the daemon ended, or what stands
+# before a usage; then the latest errors and warnings, each kind once; then the last lines. What precedes the last
+# start counts only if the service manager made that start after a crash. It leaves out stack frames, the requests of
+# gates, and the advice of Mesos to erase all containers.
 cf_said() {
-  awk '/@ +(0x[0-9a-f]+|\(nil\)) / { next }
-  / - Processing [a-z][a-z][a-z][a-z] command from / { next }
-  { l[++n] = $0 }
-  /^Start(ed|ing) / { g = u = e = 0 }
-  /(^|: )[IWEF][0-9][0-9][0-9][0-9]+ [0-9][0-9]:/ { g = n; e = /(^|: )[EF][0-9]/ }
-  /(^|: )Usage: / { u = n }
+  awk 'function take(i, more) {
+    do { if (!(i in keep)) kept++; keep[i++] } while (more-- > 0 && i <= n && !head[i])
+  }
+  /^[ \t]*$|@ +(0x[0-9a-f]+|\(nil\)) |^[ \t]*at [^ ]+\(.*\)/ { next }
+  / - Processing [a-z][a-z][a-z][a-z] command from |\] HTTP (GET|POST) for |\] Processing call GET_/ { next }
+  {
+    glog = /(^|: )[IWEF][0-9][0-9][0-9][0-9]+ [0-9][0-9]:/
+    own = glog || /^(Start|Stopp)(ed|ing) |\.service:? |(^|[^A-Za-z])(INFO|WARN|ERROR|FATAL)[^A-Za-z]|level=/
+    if (own && !/(^|: )  /) skip = 0
+  }
+  /(^|: )Usage: / { fatal = n > from + 2 ? n - 2 : from + 1; usage = n; skip = 1 }
+  /If recovery failed due to|To remedy this do as follows/ { skip = 1 }
+  skip { next }
+  { l[++n] = $0; head[n] = own; tail[n] = glog ? 3 : 1 }
+  /[Ss]chedul(ed|ing) restart/ { crashed = 1 }
+  /^Start(ed|ing) / && !crashed { from = n; fatal = usage = 0 }
+  /^Started / { crashed = 0 }
+  glog ? /(^|: )F[0-9]|\] EXIT with status/ : /FATAL|EMERG|ALERT|level=fatal|^panic: |^terminate called/ { fatal = n }
+  glog ? /(^|: )W[0-9]/ : /WARN|level=warn/ { rank[n] = 1 }
+  glog ? /(^|: )E[0-9]/ : /ERROR|level=error|^Exception in / { rank[n] = 2 }
   END {
-    a = n - 19; b = n
-    if (u > g) { a = u - 5; b = u - 1 }
-    else if (e && g < a) { a = g; b = g + 11 }
-    for (i = a < 1 ? 1 : a; i <= b; i++) print l[i]
+    if (fatal && fatal <= n) take(fatal, 7)
+    if (usage) take(usage, 0)
+    for (r = 2; r > 0; r--) for (i = n; i > from && kept < 17 - 4 * r; i--) {
+      if (rank[i] != r) continue
+      kind = l[i]; gsub(/ *[0-9][0-9a-fx]*/, "", kind)
+      if (!seen[kind]++) take(i, tail[i])
+    }
+    last = fatal ? 4 : 20 - kept
+    for (i = 1; i <= n; i++) if (i in keep || i > n - last && (head[i] || !fatal)) print l[i]
   }'
 }
 
