@@ -94,6 +94,23 @@ func TestDrainTasks(t *testing.T) {
 	s.state("next", "TASK_FINISHED")
 }
 
+func TestFirstTaskAfterDrainedRestartOf190(t *testing.T) {
+	t.Parallel()
+	o := newOneOf(t, []string{"--allocation_interval=100ms"})
+	t.Cleanup(func() { killExecutors(o.work) })
+	o.ok("DRAIN_AGENT", `{"agent_id":{"value":"$AGENT"}}`)
+	waitFor(t, "the agent to be drained", func() bool { return strings.Contains(o.agents(), `"DRAINED"`) })
+	o.a.signal(syscall.SIGKILL)
+	o.a = startVersion(t, "1.9.0", "mesos-agent", nil, o.args...)
+	registered(t, o.agent)
+	o.ok("REACTIVATE_AGENT", `{"agent_id":{"value":"$AGENT"}}`)
+	s := subscribe(t, o.base, "", `,"checkpoint":true,`+capabilities)
+	s.launch("first", "true")
+	s.state("first", "TASK_DROPPED")
+	s.launch("second", "true")
+	s.state("second", "TASK_FINISHED")
+}
+
 // Marking an agent gone ends what runs on it.
 func TestGoneEndsTasks(t *testing.T) {
 	t.Parallel()

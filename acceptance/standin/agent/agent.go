@@ -47,6 +47,7 @@ type Agent struct {
 	frameworks map[string]*framework
 	past       []*framework
 	stopping   bool
+	staleDrain bool // it drops the next task
 	counters   map[string]float64
 }
 

@@ -51,6 +51,17 @@ func (a *Agent) run(in wire.Run) {
 	if f.info.Checkpoint {
 		e.meta = filepath.Join(runs, e.hello.Container)
 	}
+	if a.staleDrain {
+		a.staleDrain, e.exited = false, true
+		s := task.Status{State: task.Lost, Source: task.FromAgent, Reason: "REASON_AGENT_DRAINING",
+			Message: "The agent is draining"}
+		if f.info.Can("PARTITION_AWARE") {
+			s.State = "TASK_DROPPED"
+		}
+		e.meta = ""
+		a.status(e, s)
+		return
+	}
 	if err := a.startExecutor(e, runs); err != nil {
 		e.exited = true
 		a.log.Warnf("slave.cpp:6800", "Container '%s' for executor '%s' of framework %s failed to start: %s", e.hello.Container, id, fid, err)

@@ -127,8 +127,10 @@ func (a *Agent) kill(in wire.Kill) {
 	e.orders.Line(wire.Order{Type: "kill", Policy: policy, Killing: e.framework.info.Can("TASK_KILLING_STATE")})
 }
 
-// drain ends every task, each within its own grace period.
+// drain ends every task, each within its own grace period. An agent of 1.9.0 forgets a drain only when it removes a
+// framework, so an empty one keeps it (MESOS-10118; from the source, not from a recording).
 func (a *Agent) drain() {
+	a.staleDrain = len(a.frameworks) == 0 && !a.build.AtLeast("1.9.1")
 	for _, e := range a.all() {
 		policy := e.info.KillPolicy
 		a.log.Infof("slave.cpp:1100", "Killing task %s of framework %s because the agent is draining", e.hello.Executor, e.hello.Framework)

@@ -156,7 +156,7 @@ func (m *Master) enter(in wire.Registration, connected, again bool) {
 	a.out.Clear()
 	a.deactivated = reg.Deactivated[id]
 	delete(m.returning, id)
-	if reg.Draining[id] == agentDraining {
+	if reg.Draining[id] != "" {
 		a.tell(wire.Command{Type: "drain"})
 	}
 	m.admitted(id, in)

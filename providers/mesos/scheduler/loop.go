@@ -50,6 +50,7 @@ type job struct {
 	last      string    // what was seen last, for messages
 	uncertain time.Time // since when it is unknown whether the task was launched
 	held      bool      // another framework had its offer at the last look
+	dropped   bool      // the agent has dropped a task because of a drain
 	result    Result
 }
 
@@ -153,17 +154,12 @@ func (r *runner) tell(ctx context.Context, c called) {
 	}
 }
 
+// event leaves inverse offers unanswered. Maintenance doesn't affect a task of a few seconds, and an answer can abort a
+// master before 1.1.2 (MESOS-7119).
 func (r *runner) event(ctx context.Context, e Event) {
 	switch {
 	case e.Offers != nil:
 		r.offers(ctx, e.Offers.Offers)
-	case e.InverseOffers != nil:
-		// Scheduled maintenance doesn't affect a task of a few seconds.
-		var ids []message.ID
-		for _, o := range e.InverseOffers.Offers {
-			ids = append(ids, o.ID)
-		}
-		r.beside(ctx, nil, Call{Type: "ACCEPT_INVERSE_OFFERS", AcceptInverse: &Inverse{ids}})
 	case e.Update != nil:
 		r.update(ctx, e.Update.Status)
 	}
@@ -226,7 +222,7 @@ func (r *runner) update(ctx context.Context, s Status) {
 		return
 	}
 	if j.phase != killed && again(j, s) {
-		// A task that was launched with a withdrawn offer never ran.
+		j.dropped = j.dropped || s.Reason == draining
 		j.enter(unoffered)
 		j.last = s.Message
 		r.beside(ctx, nil, Call{Type: "REVIVE"})
@@ -259,12 +255,17 @@ func (r *runner) update(ctx context.Context, s Status) {
 	r.read(ctx, j)
 }
 
+const draining = "REASON_AGENT_DRAINING"
+
 // again reports whether a task certainly never ran because its launch was lost: the offer had been
-// withdrawn, or no leader got the call.
+// withdrawn, or no leader got the call. An agent of 1.9.0 that restarted while it was drained drops one task, and
+// only then forgets the drain (MESOS-10118).
 func again(j *job, s Status) bool {
 	switch s.Reason {
 	case "REASON_INVALID_OFFERS":
 		return true
+	case draining:
+		return j.running.IsZero() && terminal(s.State) && !j.dropped
 	case "REASON_RECONCILIATION":
 		return j.running.IsZero() && (s.State == unknown || terminal(s.State))
 	}
