@@ -1,6 +1,7 @@
 package mesos
 
 import (
+	"net"
 	"slices"
 	"time"
 
@@ -19,7 +20,14 @@ import (
 // workload is what runs on the agents. Blocks of frameworks add themselves to it.
 func (c *deployment) workload() *workload.Cluster {
 	n := max(1, len(c.Agents()))
-	return &workload.Cluster{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Budgets: c.Rollout,
+	lacks := map[string]workload.Runtimes{}
+	for _, g := range c.Groups {
+		has := workload.RuntimesOf(g.Values())
+		for _, node := range g.Nodes {
+			lacks[net.JoinHostPort(node.Reached(g.Flags))] = ^has
+		}
+	}
+	return &workload.Cluster{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Budgets: c.Rollout, Lacks: lacks,
 		Share: float64(c.Rollout.AtMost(n)) / float64(n),
 		Access: workload.Access{Rules: c.Rules(), File: c.Masters.File("acls").Claim(),
 			NoDeactivation: !c.MayDeactivate()}}

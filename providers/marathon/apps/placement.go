@@ -101,25 +101,6 @@ func room(agents []agent, def object, role string, enough int) (s space) {
 	}
 }
 
-// imageSupport returns the setting that all declared agents lack for the images of a definition,
-// "" for none.
-func (a App) imageSupport(def object) string {
-	c, image := member(def, "container"), hasImage(def)
-	switch docker := c != nil && c["type"] != "MESOS"; {
-	case image && docker && !a.declared.Docker:
-		return `"docker" in containerizers`
-	case image && !docker && !a.declared.Images:
-		return "image_providers"
-	}
-	return ""
-}
-
-func hasImage(def object) bool {
-	c := member(def, "container")
-	return c["docker"] != nil || c["appc"] != nil ||
-		slices.ContainsFunc(containers(def), func(c object) bool { return c["image"] != nil })
-}
-
 // takes returns how much of a resource an instance takes, with its persistent volumes.
 func takes(def object, resource string) float64 {
 	n := needs(def, resource)

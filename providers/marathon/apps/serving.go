@@ -124,6 +124,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	n := int(number(def["instances"], 1))
 	out := workload.App{
 		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
+		Runtime:  runtimeOf(def),
 		Prefix:   taskPrefix(id),
 		Portable: s.seen.app(s.Platform, id).portable,
 		Room:     func(agents []agent) int { return room(agents, def, anyRole, n).tasks },

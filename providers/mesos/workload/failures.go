@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -86,6 +87,32 @@ func (n *census) failures(changed map[string]watched) map[string]string {
 		}
 	}
 	return out
+}
+
+// failed lists the tasks that have failed on the agents that this run has changed.
+func (s Step) failed(now *census) []string {
+	return slices.Sorted(maps.Values(now.failures(s.c.allWatched())))
+}
+
+// hopeless says why a wait before the change of the agent must end: tasks fail on an agent of an earlier batch. The way
+// back of a changed agent goes on.
+func (s Step) hopeless(now *census) string {
+	if _, changed := s.c.allWatched()[s.agent]; changed {
+		return ""
+	}
+	return some(s.failed(now))
+}
+
+// keepsFailing reports whether an app lacks tasks, and the last two that ended have failed. Waiting won't mend it, and
+// the run may be its repair.
+func (n *census) keepsFailing(k appKey) bool {
+	a, _ := n.app(k)
+	if a.Prefix == "" || a.Serving >= a.Wanted {
+		return false
+	}
+	ended := providers.Filter(n.ended, a.owns)
+	last := len(ended) - 1
+	return last > 0 && ended[last].failure() != "" && ended[last-1].failure() != ""
 }
 
 func (n *census) failsElsewhere(a App, since *census, changed map[string]watched) bool {

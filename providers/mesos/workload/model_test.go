@@ -155,7 +155,7 @@ func (m *model) answers() plan.Facts {
 		x := App{App: rollout.App{Name: a.name, Wanted: a.wanted, Budget: a.budget}, Prefix: a.name + ".",
 			Room: func(agents []Agent) int { return min(a.wanted, len(agents)*a.perAgent) },
 			End:  func(task string) steps.Ask { return steps.Ask{Path: task} }}
-		if a.overlaps {
+		if x.Runtime = Docker; a.overlaps {
 			x.Succeed = &steps.Ask{Path: a.name}
 		}
 		for _, t := range a.tasks {

@@ -59,6 +59,8 @@ func (c *Cluster) Stays(lanes map[string]plan.Facts, agent string) string {
 			reasons = append(reasons, "no other agent can run a task of "+a.Name)
 		case a.Serving == 1 && slices.Contains(here, a.with(Serving)[0]):
 			reasons = append(reasons, "no other task of "+a.Name+" serves")
+		case now.keepsFailing(a.key()):
+			reasons = append(reasons, "new tasks of "+a.Name+" fail")
 		case a.End == nil && len(here) > max(1, a.Spare()):
 			reasons = append(reasons, fmt.Sprintf("%d tasks of %s would end together", len(here), a.Name))
 		case slices.ContainsFunc(here, func(t Task) bool { return c.moves.count(a, t) >= mostMoves }):

@@ -97,3 +97,41 @@ func TestFailuresOnChangedAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestFailureOnEarlierBatchEndsDrain(t *testing.T) {
+	m := newModel(2)
+	m.broken = "a1"
+	m.run(modelApp{name: "web", wanted: 3, perAgent: 3}, "a2", "a2", "a2")
+	m.do(m.step("a1").Watch(steps.File{}, func(plan.Facts) string { return "a1" }))
+	if last := m.roll([]string{"a2"}); !strings.Contains(last, "has failed on a1") || m.agents[1].Deactivated {
+		t.Errorf("after %d s: %q; %+v", m.now, last, m.agents[1])
+	}
+}
+
+func TestRepairDoesNotWaitForFailingApp(t *testing.T) {
+	m := newModel(3)
+	m.broken = "a1"
+	m.run(modelApp{name: "web", wanted: 3, perAgent: 1}, "a2", "a3")
+	m.tick()
+	m.tick()
+	began, s := m.now, m.step("a2")
+	if last := m.do(s.Resumed(), s.Ready()); last != "" || m.now > began {
+		t.Errorf("it waits for %d s: %s", m.now-began, last)
+	}
+}
+
+func TestAppLosesItsContainerizer(t *testing.T) {
+	m := newModel(2)
+	m.agents[1].PID = "slave(1)@10.0.0.22:5051"
+	m.run(modelApp{name: "web", wanted: 2, perAgent: 2}, "a1", "a1")
+	changes := drains("a1")
+	changes[0].Loses = Docker
+	for containerizers, refused := range map[string]bool{"mesos": true, "docker,mesos": false} {
+		other := RuntimesOf(map[string]string{"containerizers": containerizers})
+		m.Lacks = map[string]Runtimes{"10.0.0.22:5051": ^other}
+		_, ds := m.Outlook(m.lanes(), changes, nil, diag.Range{})
+		if ds.HasErrors() != refused || refused && !strings.Contains(ds.Error(), `"docker" in containerizers`) {
+			t.Errorf("the other agent has %s: %v", containerizers, ds)
+		}
+	}
+}

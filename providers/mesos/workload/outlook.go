@@ -27,6 +27,8 @@ type Change struct {
 	Moves, Drains bool
 	// ClosesAPI says that it will reject executors that call its operator API, and doesn't now.
 	ClosesAPI bool
+	// Loses are the runtimes that it has only before the change.
+	Loses Runtimes
 }
 
 // Outlook returns the worst moment of each app that loses tasks, and refuses changes after which
@@ -54,9 +56,10 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 		if a.Room == nil || now.noAgents != "" {
 			continue
 		}
-		if room := a.Room(after); room < a.Serving && room < a.Room(now.agents) {
+		able, why := c.able(a, after, changes)
+		if room := a.Room(able); room < a.Serving && room < a.Room(now.agents) {
 			refuse("App would have nowhere to run", stranded, a.Name, providers.Count(a.Serving, "serving task"),
-				room, a.Name, Setting)
+				why, room, a.Name, Setting)
 		}
 	}
 	if i := slices.IndexFunc(changes, func(x Change) bool { return x.ClosesAPI }); i >= 0 {
@@ -74,7 +77,7 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 	return costs, ds
 }
 
-const stranded = "%s has %s. After this change, the agents have room for %d, judging by its constraints, " +
+const stranded = "%s has %s.%s After this change, the agents have room for %d, judging by its constraints, " +
 	"resources, host ports and volumes. Nothing was changed.\n\n" +
 	"Change or remove the app first (apply -target=app.NAME), or keep suitable agents. " +
 	"To give up its tasks, add %q = \"100%%\" to %s."
@@ -199,6 +202,7 @@ func (x Change) after(was Agent) Agent {
 	const enough = 1e12
 	g := Agent{Hostname: cmp.Or(x.Flags["hostname"], was.Hostname, x.Host), Attributes: map[string]any{},
 		Resources: map[string]any{"cpus": enough, "mem": enough, "disk": enough, "ports": "[31000-32000]"}}
+	g.lacks = ^RuntimesOf(x.Flags)
 	maps.Copy(g.Resources, was.Resources)
 	if domain := x.Flags["domain"]; json.Valid([]byte(domain)) {
 		g.Domain = json.RawMessage(domain)

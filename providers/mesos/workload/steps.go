@@ -2,7 +2,6 @@ package workload
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -96,6 +95,9 @@ func (s Step) judge(now *census, drains bool) (v verdict) {
 	}
 	before := s.baseline()
 	for _, a := range now.apps {
+		if !drains && s.before.keepsFailing(a.key()) {
+			continue
+		}
 		here := a.on(s.agent)
 		if drains { // a task that has never served is no loss
 			was, _ := s.before.app(a.key())
@@ -166,7 +168,7 @@ func (s Step) recovery() (limit time.Duration) {
 		here := a.on(s.agent)
 		serves := slices.ContainsFunc(here, func(t Task) bool { return t.Health == Serving })
 		switch {
-		case len(here) == 0 || a.Serving >= a.Wanted:
+		case len(here) == 0 || a.Serving >= a.Wanted || s.before.keepsFailing(a.key()):
 		case serves && len(a.with(Starting)) > 0:
 			limit = startPatience
 		default:
@@ -181,6 +183,7 @@ func (s Step) Ready() plan.Operation {
 	w := s.wait("the apps on "+s.host+" to recover", func(f plan.Facts) []string {
 		return s.judge(s.watch(f), false).waits
 	})
+	w.Fails = func(_, f plan.Facts) string { return s.hopeless(s.read(f)) }
 	if w.Timeout, w.Anyway = s.recovery(), true; w.Timeout == 0 {
 		// The operation stays, or a saved plan would become stale when tasks come and go.
 		w.Queries, w.Until = nil, func(plan.Facts) (bool, string) { return true, "" }
@@ -211,6 +214,9 @@ func (s Step) nextInDrain(f plan.Facts, t steps.Turn) (m steps.Move) {
 	}
 	now := s.watch(f)
 	v, g := s.judge(now, true), now.agent(s.agent)
+	if len(v.waits) > 0 && v.stop == "" {
+		v.stop = s.hopeless(now)
+	}
 	if t.Expired || v.stop != "" && g.Drain.State == "" {
 		if g.Deactivated && g.Drain.State == "" { // a task that found no other agent can return to this one
 			m.Try = call("REACTIVATE_AGENT")
@@ -239,16 +245,15 @@ func (s Step) nextInDrain(f plan.Facts, t steps.Turn) (m steps.Move) {
 // Recovered waits until each app that lost a task on the agent serves as it did before. It fails as soon as a task
 // has failed on a changed agent.
 func (s Step) Recovered() plan.Operation {
-	failures := func(now *census) []string { return slices.Sorted(maps.Values(now.failures(s.c.allWatched()))) }
 	w := s.wait("the apps that ran on "+s.host+" to serve again", func(f plan.Facts) []string {
 		before := s.baseline()
 		if !slices.ContainsFunc(before.apps, func(a App) bool { return a.Serving > 0 }) && len(before.peaks) == 0 {
 			return nil // nothing served
 		}
 		now := s.read(f)
-		return append(failures(now), s.lacking(now, before, func(a App) int { return now.served(a, before) })...)
+		return append(s.failed(now), s.lacking(now, before, func(a App) int { return now.served(a, before) })...)
 	})
-	w.Fails = func(_, f plan.Facts) string { return some(failures(s.read(f))) }
+	w.Fails = func(_, f plan.Facts) string { return some(s.failed(s.read(f))) }
 	w.Timeout, w.Hint = s.timeout, hint
 	return w
 }
@@ -264,7 +269,12 @@ func (s Step) Unplaced() ([]plan.Query, func(plan.Facts) bool) {
 // they were complete before that run, so the step continues without them after a while.
 func (s Step) Resumed() plan.Operation {
 	w := s.wait("the apps that an earlier run moved from "+s.host+" to recover", func(f plan.Facts) []string {
-		return s.lacking(s.read(f), &census{}, func(a App) int { return a.Wanted })
+		return s.lacking(s.read(f), &census{}, func(a App) int {
+			if s.before.keepsFailing(a.key()) {
+				return 0
+			}
+			return a.Wanted
+		})
 	})
 	w.Timeout, w.Anyway = min(s.timeout, startPatience), true
 	return w

@@ -50,6 +50,8 @@ type App struct {
 	// Succeed is a request that starts a successor of the app's only task, and ends that task once the successor
 	// serves. It is nil if two of its tasks must not run at a time.
 	Succeed *steps.Ask
+	// Runtime is the one that its tasks need, 0 if that is unknown.
+	Runtime Runtimes
 	// Version changes with the app's definition.
 	Version string
 	// UsesAgentAPI says that its executors call the operator API of their agent, as those of pods do.
@@ -88,6 +90,8 @@ type Agent struct {
 	Domain                json.RawMessage           `json:",omitempty"`
 	Deactivated           bool
 	Drain                 struct{ State string } `json:"drain_info"`
+
+	lacks Runtimes // after its change
 }
 
 // Used are the resources of an agent that tasks have.
@@ -112,6 +116,8 @@ type Cluster struct {
 	Access     Access
 	// Share is the part of its tasks that a framework without a Platform or a budget may lose.
 	Share float64
+	// Lacks has the runtimes that declared agents are without, by ip:port.
+	Lacks map[string]Runtimes `json:"-"`
 
 	// The answers are parsed once, although the diff of every agent uses them.
 	mu     sync.Mutex
