@@ -430,6 +430,9 @@ type HTTPFact struct {
 	// Unsent says that the server accepted the connection, but the request wasn't sent on it,
 	// for example after a failed TLS handshake.
 	Unsent bool
+	// Certificates are those that a server with Lenient TLS presented, as PEM text. They are unknown on hosts whose
+	// sshd forwards nothing.
+	Certificates string `json:"-"`
 }
 
 // TimedOut implements plan.Expirer.

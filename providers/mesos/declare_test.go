@@ -17,7 +17,7 @@ type args = attrtest.Args
 var str, hidden, texts, hostObject, object, object1, nestedBlock = attrtest.Text, attrtest.Hidden, attrtest.Texts, attrtest.Host, attrtest.Object, attrtest.Strings, attrtest.Block
 
 // deployed is the cluster of a block with these masters, before it becomes resources.
-func deployed(t *testing.T, hosts []string, masters args) *deployment {
+func deployed(t *testing.T, hosts []string, masters args, more ...string) *deployment {
 	t.Helper()
 	var out *deployment
 	block := providers.Define("mesos", "", false, func(in *providers.Instance, b *cluster.Block) (_ providers.Expansion, ds diag.List) {
@@ -30,7 +30,8 @@ func deployed(t *testing.T, hosts []string, masters args) *deployment {
 	}
 	masters["hosts"] = "[host." + strings.Join(hosts, ", host.") + "]"
 	_, ds := conformance.Evaluate(t, t.TempDir(), []providers.Provider{{Blocks: []providers.Block{block}}}, addresses,
-		nestedBlock("mesos", "prod", args{"version": str("1.11.0"), "zk": str("zk://10.0.0.99:2181/mesos")}, nestedBlock("masters", "", masters)))
+		nestedBlock("mesos", "prod", args{"version": str("1.11.0"), "zk": str("zk://10.0.0.99:2181/mesos")},
+			append(more, nestedBlock("masters", "", masters))...))
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}

@@ -24,7 +24,7 @@ func (c *deployment) window(n cluster.Node) *agent.Window {
 	}
 	return &agent.Window{Keeper: c.Leader(), Marker: agent.MarkerOf(c.in.World.Name),
 		Drain: agent.DrainRule(c.Rollout.Drain), Timeout: c.Rollout.DrainTimeout, Host: n.Host.Name, Apps: c.apps,
-		Unscheduled: !c.MaySchedule()}
+		Unscheduled: !c.MaySchedule() || !release.SafeWindows.In(c.Version), CutOff: c.agentCutOff(n)}
 }
 
 // mastersView is nil where the masters don't accept clusterform's requests.

@@ -71,7 +71,7 @@ func (c *deployment) otherQuorum(m plan.Member) bool {
 // state of its service decides.
 func (c *deployment) masterServes(f plan.Facts) bool {
 	if h, ok := c.ownHealth(c.Masters.Nodes, f); ok {
-		return h.Recovered()
+		return h.Recovered() && !c.cutOff(&c.Masters.Daemons, f)
 	}
 	service, _ := steps.Service{Name: c.Masters.Service}.In(f)
 	return service.Running()
@@ -96,7 +96,7 @@ func (c *deployment) tooOld(facts map[string]plan.Facts) string {
 // askMaster returns the queries that masterServes needs.
 func (c *deployment) askMaster(lane string) []plan.Query {
 	if qs := c.askOne(c.Masters.Nodes)(lane); qs != nil {
-		return qs
+		return append(qs, c.AskTLS()...)
 	}
 	return []plan.Query{steps.Service{Name: c.Masters.Service}}
 }

@@ -19,7 +19,8 @@ import (
 )
 
 // masterTrial asks others about a changed master. A standby does nothing but keep its replica of the log, so its peers
-// must reach it. The leader changes last: after its restart, a changed master leads, and must do that job.
+// must reach it, and accept its certificate. The leader changes last: after its restart, a changed master leads, and
+// must do that job.
 func (c *deployment) masterTrial(n cluster.Node) trial {
 	return func(in plan.Input) (ops []plan.Operation, notes []string) {
 		own := c.Metrics(n)
@@ -30,9 +31,17 @@ func (c *deployment) masterTrial(n cluster.Node) trial {
 		if at, _ := own.Where(in.Facts); c.Election.Standalone && at.URL != own.URL {
 			return ops, nil // its agents learn the new address later
 		}
+		lapsed, cutOff := c.lapsedAgents(in.Lanes)
+		if cutOff {
+			return ops, []string{"agents and frameworks reject the changed masters until they have changed too"}
+		}
 		masters := c.leaderNow(in.Lanes)
 		ops = append(ops, c.agentsBack(in.Lanes, masters)...)
 		waits, frameworkTests := c.frameworksAfterLeader(in, h, masters)
+		if lapsed {
+			return append(ops, waits...),
+				[]string{"no task tests the changed masters: agents start none until they have the new certificate"}
+		}
 		test, notes := c.leaderTest(in)
 		return slices.Concat(ops, waits, test, frameworkTests), notes
 	}
@@ -52,13 +61,17 @@ func (c *deployment) reachedByPeer(n cluster.Node, lanes map[string]plan.Facts) 
 	own.Timeout, advertised.Timeout = 5*time.Second, 5*time.Second
 	wait := steps.WaitFor{
 		What:    "the master on " + n.Host.Name + " to be reachable at " + address,
-		Queries: []plan.Query{advertised}, Timeout: 20 * time.Second,
+		Queries: append(c.AskTLS(), advertised), Timeout: 20 * time.Second,
 		Hint: "Masters replicate their log through that address. Check advertise_ip, advertise_port and firewalls.",
 		Until: func(f plan.Facts) (bool, string) {
 			const uptime, slack = "master/uptime_secs", 3
 			it, there := operator.HealthOf(f, own), operator.HealthOf(f, advertised)
-			if answer, _ := advertised.In(f); answer.Status == 0 && !answer.Untrusted {
+			answer, _ := advertised.In(f)
+			if answer.Status == 0 && !answer.Untrusted {
 				return false, there.Last
+			}
+			if why := c.peerRejects(answer, f); why != "" {
+				return false, "the master on " + peer.Host.Name + " rejects its certificate: " + why
 			}
 			other := it.Metrics != nil && math.Abs(it.Metrics[uptime]-there.Metrics[uptime]) > slack
 			return !other, "another program answers there"

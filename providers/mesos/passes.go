@@ -110,6 +110,7 @@ type switched struct {
 }
 
 var switches = []switched{
+	unverified,
 	{
 		title: "TLS beside plain connections",
 		why: "TLS-only and plaintext daemons can't talk to each other. This pass makes every daemon accept both. " +

@@ -129,10 +129,10 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	svc, gate := c.run(r, ro)
 	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
 	svc.In, svc.Asks = append(svc.In, c.mastersRestarted()), append(svc.Asks, c.askSecrets()...)
-	svc.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+	svc.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		losesLog := state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts))
 		return plan.Impossible(cmp.Or(losesLog, c.tooOld(facts)))
-	}
+	})
 	if state.Rebuild != nil {
 		res := ro.d.Add("registry", *state.Rebuild, ro.ready)
 		res.Group, res.Gate, res.Triggers = "", true, []string{svc.Key()}
@@ -162,7 +162,8 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 		ro.networks(g.Networks)
 	}
 	ro.libraries()
-	_, gate := c.run(r, ro)
+	svc, gate := c.run(r, ro)
+	guardImageStore(g, svc)
 	test := c.agentTest(g, n)
 	switch {
 	case window != nil:
@@ -253,6 +254,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	d.Service.Role, ro.gate.watch = process, c.watched(ro, process.Host)
 	svc = d.Run("service", append([]string{work, logs}, ro.before...)...)
 	c.account(ro, process, flags, svc)
+	c.guardCertificate(ro, svc)
 	return svc, d.Gate("gate", ro.gate, ro.ready)
 }
 

@@ -49,6 +49,13 @@ func TestAgentInAnotherDirectory(t *testing.T) {
 		}
 	}
 
+	// The directory may name an agent that ran there earlier.
+	w.link("a1", "/data/mesos/meta/slaves/latest", "/data/mesos/meta/slaves/earlier")
+	p, _ = w.plan(declare("drain"), plan.Options{})
+	if serves, fault := p.Rules("mesos.prod.agents").Serves("a1", p.Read.Facts); !serves {
+		t.Errorf("the agent counts as down: %s", fault)
+	}
+
 	w.walk(declare("replace"), plan.Options{})
 	if _, there := w.hosts["a1"].Files[old]; !there {
 		t.Error("the old directory was removed")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"net"
 	"net/http"
@@ -100,12 +101,13 @@ func relax(conf *tls.Config) {
 	conf.CipherSuites = suites()
 	conf.InsecureSkipVerify = true // VerifyConnection does it
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
-		own, between := s.PeerCertificates[0], x509.NewCertPool()
+		own, between := *s.PeerCertificates[0], x509.NewCertPool()
+		own.NotAfter = own.NotBefore.AddDate(1000, 0, 0) // it may end before it begins, or before its authority does
 		for _, c := range s.PeerCertificates[1:] {
 			between.AddCert(c)
 		}
 		o := x509.VerifyOptions{Roots: conf.RootCAs, Intermediates: between, CurrentTime: own.NotBefore}
-		if err := trusted(own, o); err != nil {
+		if err := trusted(&own, o); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 		}
 		return nil
@@ -123,6 +125,14 @@ func trusted(own *x509.Certificate, o x509.VerifyOptions) error {
 		}
 		o.CurrentTime = invalid.Cert.NotBefore
 	}
+}
+
+// presented returns the certificates of the server as PEM text.
+func presented(conn *tls.Conn) (text string) {
+	for _, c := range conn.ConnectionState().PeerCertificates {
+		text += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))
+	}
+	return text
 }
 
 // suites are Go's defaults and two that Go doesn't offer by default: with its default settings,

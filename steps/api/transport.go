@@ -104,7 +104,12 @@ func (r *Route) roundTrip(ctx context.Context, q steps.HTTP, keep bool,
 	timer := time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) })
 	defer timer.Stop()
 	var accepted, ready atomic.Bool // a dial may outlast its request
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { ready.Store(true) }}
+	var secured atomic.Pointer[tls.Conn]
+	trace := &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		conn, _ := got.Conn.(*tls.Conn)
+		secured.Store(conn)
+		ready.Store(true)
+	}}
 	res, err := r.do(httptrace.WithClientTrace(context.WithValue(ctx, connected{}, &accepted), trace), q, keep)
 	if err == nil && takeOver != nil && takeOver(res) {
 		return steps.HTTPFact{Status: res.StatusCode, Header: res.Header, Taken: true}, nil
@@ -126,6 +131,9 @@ func (r *Route) roundTrip(ctx context.Context, q steps.HTTP, keep bool,
 	f, err := factOf(res)
 	if err != nil {
 		f.Error = "the answer broke off: " + err.Error()
+	}
+	if conn := secured.Load(); conn != nil && q.TLS.Lenient {
+		f.Certificates = presented(conn)
 	}
 	return f, nil
 }

@@ -41,10 +41,16 @@ var (
 	DockerImages = Pair{Program: "The containerizer docker of Apache's Mesos", Needs: "a Docker before 26",
 		Otherwise: "every new Docker task fails",
 		Remedy: `Declare version = "< 26" for Docker, set env = { ` + DockerAPI + ` = "1.44" } in the ` +
-			"agents block, or use ClusterD 0.5.0 or later",
+			"agents block (with Docker's classic image store), or use ClusterD 0.5.0 or later",
 		Below: 26, Packages: []string{"docker.io", "docker-ce", "docker-ee", "docker", "moby-engine"},
 		Version: steps.Output{Script: `PATH=$PATH:/usr/sbin:/usr/local/bin dockerd --version 2>/dev/null |
   sed -n 's/^Docker version \([0-9.]*\).*/\1/p'`}}
+	// With containerd's store, the default of a new Docker 29, no version of the API has that field (moby,
+	// daemon/containerd/image_inspect.go).
+	ClassicStore = Pair{Program: "Apache's Mesos with " + DockerAPI, Needs: "Docker's classic image store",
+		Otherwise: "every new Docker task fails",
+		Remedy: "Set features = { containerd-snapshotter = false } in Docker's daemon settings, " +
+			"or use ClusterD 0.5.0 or later"}
 	// It is the default of the flags authenticators and authenticatee. source.CRAMMD5 installs it.
 	CRAMMD5 = Pair{Program: "Mesos with credentials", Needs: "the SASL mechanism CRAM-MD5",
 		Otherwise: "nobody can authenticate"}
@@ -54,7 +60,7 @@ var (
 const DockerAPI = "DOCKER_API_VERSION"
 
 // Pairs returns the whole table.
-func Pairs() []Pair { return []Pair{JavaBindings, DockerImages, CRAMMD5} }
+func Pairs() []Pair { return []Pair{JavaBindings, DockerImages, ClassicStore, CRAMMD5} }
 
 // Problem describes a pair that doesn't work. cause is a sentence about the other program.
 func (p Pair) Problem(cause string) string {

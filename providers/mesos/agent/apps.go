@@ -28,6 +28,10 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 				x.ID, x.Flags, changing = a.Masters.idOf(a.Latest(), a.Metrics, m.Facts, lanes), d.Want, true
 				x.Drains = a.Window != nil && a.Incompatible != "replace"
 				x.ClosesAPI = ClosesAPI(d.Want) && !ClosesAPI(running)
+				proc.Mesos = nil // variables outlast a change of the flags
+				if arguments, read := settings.Running(proc); read && !m.Maintained {
+					x.Loses = workload.RuntimesOf(arguments) &^ workload.RuntimesOf(d.Wanted(running))
+				}
 				if m.Maintained { // the configuration isn't applied
 					x.Flags, x.Drains, x.ClosesAPI = running, a.Window != nil, false
 				}
@@ -45,19 +49,24 @@ func ClosesAPI(flags map[string]string) bool {
 	return settings.IsOn(flags["authenticate_http_readwrite"]) && !settings.IsOn(flags["authenticate_http_executors"])
 }
 
-// idOf returns the id of the agent on a host. With a new work_dir, only the masters know it.
+// idOf returns the id of the agent on a host. While it runs in another work_dir than the declared one, only the masters
+// know that: latest may name an agent that once ran there.
 func (o *MastersView) idOf(latest steps.File, metrics steps.HTTP, f plan.Facts, lanes map[string]plan.Facts) string {
-	if id := idOf(latest, f); id != "" {
+	listener, _ := metrics.Daemon.(process.Listener)
+	proc, _ := listener.Process().In(f)
+	running, _ := settings.Running(proc)
+	moves := running["work_dir"] != "" && State{WorkDir: running["work_dir"]}.Latest().Path != latest.Path
+	if id := idOf(latest, f); id != "" && !moves {
 		return id
 	}
 	at, _ := metrics.Where(f)
-	return o.At(lanes, at.URL, "", "")
+	return o.At(lanes, at.URL, running["advertise_ip"], running["advertise_port"])
 }
 
 // step returns the step of the agent with this id; ok is false if there is no such agent yet, or
 // if its apps are unknown.
 func (w *Window) step(in plan.Input, id string) (s workload.Step, ok bool) {
-	if w == nil || w.Apps == nil || id == "" {
+	if w == nil || w.Apps == nil || id == "" || w.cutOff(in.Facts) {
 		return s, false
 	}
 	return w.Apps.Step(in.Lanes, w.Host, id, w.Timeout), true

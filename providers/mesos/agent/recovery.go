@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -66,6 +67,13 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	}
 	if len(reasons) > 0 {
 		c.Notes = append(c.Notes, "the agent keeps its id: "+strings.Join(reasons, ", "))
+	}
+	if a.Window.cutOff(f) {
+		if c.Ops = slices.Insert(c.Ops, 0, a.Window.anew(id, f)); tasks > 0 {
+			c.Why = append(c.Why, "its executors reject both the old and the new certificate")
+			a.ends(c, tasks)
+		}
+		return
 	}
 	// After a restore onto new hosts, the leader that the agent has found is one of the former masters.
 	elsewhere := running["master"] != s.Want["master"] && known.Address == ""
@@ -284,7 +292,7 @@ func unbearable(running, want map[string]string) []string {
 func executorsApart(running, want map[string]string) string {
 	tls := func(f map[string]string) (on, alone bool) {
 		var env map[string]string
-		if json.Unmarshal([]byte(f["executor_environment_variables"]), &env) != nil {
+		if json.Unmarshal([]byte(f[executorVariables]), &env) != nil {
 			return false, false
 		}
 		for _, prefix := range []string{"LIBPROCESS_SSL_", "SSL_"} {
@@ -301,9 +309,21 @@ func executorsApart(running, want map[string]string) string {
 		return "executors that were started without TLS can't register again with a TLS-only agent"
 	case was && !is:
 		return "executors that were started with TLS can't register again with an agent without TLS"
+	case unverified.MatchString(running[executorVariables]) && verified.MatchString(want[executorVariables]) &&
+		!verified.MatchString(running[executorVariables]):
+		return "executors may still have an old certificate, which the agent would reject"
 	}
 	return ""
 }
+
+const executorVariables = "executor_environment_variables"
+
+// These match executorVariables. Verification is switched off, and not just unset, in the pass that replaces a rejected
+// certificate.
+var (
+	unverified = regexp.MustCompile(`SSL_VERIFY_(SERVER_)?CERT":"false"`)
+	verified   = regexp.MustCompile(`SSL_(VERIFY|REQUIRE)_\w*CERT":"true"`)
+)
 
 // anew replaces an agent that won't recover: it comes back as a new one, without its previous
 // tasks.

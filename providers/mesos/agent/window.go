@@ -26,9 +26,14 @@ type Window struct {
 	Timeout time.Duration // for tasks to move
 	Host    string
 	Apps    *workload.Cluster `json:"-"` // nil if they are unknown
-	// Unscheduled: access rules may deny the schedule, so only a step that can't move tasks otherwise uses it.
+	// Unscheduled: access rules may deny the schedule, or its change may abort the leading master. So only a step that
+	// can't move tasks otherwise uses it.
 	Unscheduled bool `json:"-"`
+	// CutOff reports whether the agent and its executors reject every daemon that has restarted. May be nil.
+	CutOff func(plan.Facts) bool `json:"-"`
 }
+
+func (w *Window) cutOff(f plan.Facts) bool { return w != nil && w.CutOff != nil && w.CutOff(f) }
 
 // Ways of being out of service, as written into the marker.
 const (

@@ -24,6 +24,19 @@ func (b *Block) BesidePlain() *Block {
 	return &out
 }
 
+// Unverified returns the block with daemons that verify no certificates. Its agents keep their tasks where they can:
+// no task starts on an agent that rejects the certificate of its executors.
+func (b *Block) Unverified() *Block {
+	out, ssl, rollout := *b, *b.SSL, rolloutBlock{}
+	ssl.VerifyCertificate.V, ssl.VerifyCertificate.Set, ssl.RequireClient.V = false, true, false
+	if b.Rollout != nil {
+		rollout = *b.Rollout
+	}
+	rollout.Drain.V, rollout.Drain.Set = "needed", true
+	out.SSL, out.Rollout = &ssl, &rollout
+	return &out
+}
+
 // Demand is an attribute that makes masters require a credential, with the names of its flags.
 type Demand struct {
 	From  string

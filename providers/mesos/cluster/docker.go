@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,7 +10,9 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -50,6 +53,24 @@ func (s *settling) docker(in *providers.Instance, a *agentsBlock, g *Group) {
 	if !e.External {
 		g.Engine = e
 	}
+	if uses && g.needsOldAPI() && e.DefaultsToContainerd() {
+		s.add(diag.Warnf(d.Range, "Docker needs its classic image store", "%s",
+			minimum.ClassicStore.Refusal("A new Docker 29 or later uses containerd's store.")))
+	}
+}
+
+// needsOldAPI reports whether the agents ask for an old version of Docker's API because they can't read later ones.
+func (g *Group) needsOldAPI() bool {
+	return asksOldAPI(g.environment[minimum.DockerAPI]) && !release.Docker26.In(g.Version)
+}
+
+// ImageStore returns the question to the engines of such agents, and nil for others.
+func (g *Group) ImageStore() *process.ImageStore {
+	if !g.needsOldAPI() || !g.HasContainerizer("docker") {
+		return nil
+	}
+	socket := cmp.Or(g.Flags["docker_socket"].Value, docker.DefaultSocket)
+	return process.AskImageStore(socket, g.environment[minimum.DockerAPI])
 }
 
 // asksOldAPI reports whether a version of Docker's API still describes images as Apache's Mesos expects.

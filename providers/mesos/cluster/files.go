@@ -172,7 +172,7 @@ func (c *Cluster) Preflight(d *Daemons, n Node) *process.Preflight {
 			continue
 		}
 		p.Engine, p.Added, p.Ephemeral = g.Engine != nil, g.companions, amount.Parse(g.resources["ephemeral_ports"]).Ranges
-		p.PullTimeout = g.pullTimeout
+		p.PullTimeout, p.Store = g.pullTimeout, g.ImageStore()
 		p.OwnDockerAPI = inImage(g.From) || asksOldAPI(g.environment[minimum.DockerAPI])
 		for _, disk := range g.disks {
 			if disk.Kind.V != "path" {

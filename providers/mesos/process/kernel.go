@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -46,6 +47,9 @@ func (p *Preflight) CheckQueries() (qs []plan.Query) {
 	if pair := p.limit(); pair != nil {
 		qs = append(qs, pair.Version)
 	}
+	if p.Store != nil {
+		qs = append(qs, p.Store.Output)
+	}
 	return qs
 }
 
@@ -53,6 +57,9 @@ func (p *Preflight) CheckQueries() (qs []plan.Query) {
 func (p *Preflight) Check(f plan.Facts) []plan.Report {
 	if pair := p.limit(); pair != nil {
 		return append(p.checkIsolators(f), pair.Check(f)...)
+	}
+	if p.Store != nil && p.Store.Unfit(f) {
+		return append(p.checkIsolators(f), minimum.ClassicStore.Report(InContainerd)...)
 	}
 	return p.checkIsolators(f)
 }

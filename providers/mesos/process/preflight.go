@@ -39,6 +39,8 @@ type Preflight struct {
 	Trust     *TrustStore
 	// OwnDockerAPI says that the agent's environment or image decides on the version of Docker's API.
 	OwnDockerAPI bool `json:"-"`
+	// Store is nil if any image store of Docker will do.
+	Store *ImageStore `json:"-"`
 	// PullTimeout says that clusterform chose executor_registration_timeout, because tasks have images.
 	PullTimeout bool `json:"-"`
 }

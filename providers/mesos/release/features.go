@@ -31,6 +31,7 @@ const (
 	ExclusiveIsolators Feature = "1.5.0"  // agents exit with two of a kind
 	ReservingAgents    Feature = "1.6.0"  // static reservations need reserve_resources: src/master/master.cpp
 	ResizedVolumes     Feature = "1.6.0"  // docs/persistent-volume.md
+	SafeWindows        Feature = "1.7.0"  // the end of a window can no longer abort the leading master: MESOS-7966
 	OddNumbersCrash    Feature = "1.8.0"  // attributes that aren't finite or positive numbers crash agents
 	OddNumbersPass     Feature = "1.12.0" // they no longer do
 	Draining           Feature = "1.9.0"  // DRAIN_AGENT: docs/maintenance.md
