@@ -90,7 +90,7 @@ func (o Remove) Describe() string { return "remove " + o.Path }
 // Traits say what it clears. Removing an empty directory clears nothing.
 func (o Remove) Traits() plan.Traits {
 	if o.OnlyEmpty {
-		return plan.Traits{}
+		return plan.Traits{Incidental: true}
 	}
 	return plan.Traits{Clears: o.Path, Below: o.Recursive}
 }

@@ -64,6 +64,7 @@ func TestAcceptanceClusterD(t *testing.T) {
 		for _, h := range []string{"a1", "a2"} {
 			suite.Want(t, suite.On(t, s, h, "systemctl is-active "+service+"; systemctl is-enabled "+service+
 				"; dpkg-query -S /usr/bin/mesos-init-wrapper"), "^active\nenabled\n"+pkg+":")
+			suite.Want(t, suite.On(t, s, h, "systemctl is-enabled mesos-master || true"), "^disabled")
 		}
 		for at, a := range mesostest.WantAgents(t, s, "m1", "a1", "a2") {
 			if a.ID != ids[at].ID {
@@ -75,7 +76,10 @@ func TestAcceptanceClusterD(t *testing.T) {
 
 	suite.Want(t, apply(0, older, ""), `ClusterD 0\.7\.1 replaces Mesos 1\.11\.0`, "don't purge mesos")
 	runs("the move", "mesos-agent", "aventer-mesos")
-	suite.Must(t, d, 0, "apply", "-rollback", "-auto-approve")
+	if r := suite.Must(t, d, 0, "apply", "-rollback", "-auto-approve"); strings.Contains(r.Stderr, "incomplete") {
+		t.Error(r.Stderr)
+	}
+	suite.Want(t, suite.On(t, s, "m1", "systemctl is-enabled mesos-slave || true"), "^disabled")
 	runs("the rollback", "mesos-slave", "mesos")
 	apply(0, mesosphere, "")
 

@@ -115,7 +115,8 @@ func (w *walker) planRestore(r *restore, facts plan.Facts) *planner.Plan {
 	unused := true
 	for _, it := range w.p.On(lane) {
 		past, recorded := r.Pasts[it.Key()]
-		if !it.IsProcess() || !recorded {
+		// A service that only had to stay off after an installation must do so again.
+		if !it.IsProcess() || !recorded || it.Change.Risk.Level == plan.Safe && len(it.Change.Deltas) == 0 {
 			continue
 		}
 		reloaded := it.Change.Risk.Level == plan.Reload // it has read the new files without a restart

@@ -180,3 +180,11 @@ func TestOwnLibraryIsRemovedLast(t *testing.T) {
 		t.Error("the library stays")
 	}
 }
+
+func TestLibraryOfTheClusterItself(t *testing.T) {
+	_, _, ds := declare(t, 1, clusterOf("1.11.0", download("mesos", "deb", "mesos.deb", nil)),
+		block(1, "1.10.26", args{"mesos": "mesos.prod", "libmesos": "package_source.mesos"}))
+	if ds.HasErrors() || !strings.Contains(told(ds), "a second package_source") {
+		t.Errorf("validate says %v", ds)
+	}
+}

@@ -57,7 +57,11 @@ func (d *processes) at(h *conformance.Host, in string) string {
 	if err != nil {
 		panic(err)
 	}
-	for service, usual := range map[string]string{"mesos-master": "5050", "mesos-slave": "5051"} {
+	agent := "mesos-slave"
+	if h.Services["mesos-agent"].Active == "active" {
+		agent = "mesos-agent"
+	}
+	for service, usual := range map[string]string{"mesos-master": "5050", agent: "5051"} {
 		for _, a := range d.as(h, service).args {
 			if port, ok := strings.CutPrefix(a, "--port="); ok {
 				usual = port
@@ -103,12 +107,15 @@ func (d *processes) answer(h *conformance.Host, q plan.Query) any {
 		switch {
 		case service == "mesos-master" && up(service):
 			return steps.HTTPFact{Status: 200, Body: fmt.Appendf(nil, `{"master/elected":1.0,"registrar/log/recovered":1.0,"master/frameworks_connected":%d.0}`, *d.frameworks)}
-		case service == "mesos-slave" && up(service):
+		case up(service):
 			return steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1.0,"slave/recovery_errors":0.0,"slave/tasks_running":3.0}`)}
 		}
 	case steps.Process:
 		if !strings.HasPrefix(q.Service, "mesos-") {
 			return nil
+		}
+		if up(q.Or) {
+			q.Service = q.Or
 		}
 		if !up(q.Service) {
 			delete(d.started[h], q.Service)

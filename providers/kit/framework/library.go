@@ -184,6 +184,11 @@ func (f *Framework) findLibrary(in *providers.Instance, b *Block) diag.List {
 			return ds
 		}
 	}
+	if own != nil && slices.ContainsFunc(f.Hosts(), func(h string) bool { return f.library(h).way == withDaemon }) {
+		return diag.Warnf(b.Libmesos.At, "libmesos has no effect", "%s is also the source of Mesos, so %s still loads "+
+			"the library of the daemons. To give it its own, declare a second package_source for libmesos. "+
+			"It may name the same package file.", b.Libmesos.V.ID, f.Title)
+	}
 	return nil
 }
 

@@ -67,7 +67,7 @@ func (f *Framework) guardFormerLibrary(host string, old, l library) {
 			return nil
 		}
 		return plan.Impossiblef("%s %s still loads %s on this host. "+
-			"Apply its change first, with the old source of Mesos.",
+			"Apply its change first, with the old source of Mesos, and with another package_source as libmesos.",
 			minimum.JavaBindings.Problem(coming.Why), f.Addr, old.path)
 	}, append(f.asksLibrary(), steps.System{})...)
 	old.bring.AlsoVerify(func(in plan.Input) []plan.Operation {

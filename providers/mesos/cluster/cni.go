@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
 // cniBlock is a network of the Container Network Interface.
@@ -59,6 +60,7 @@ var (
 // cni writes the networks and the two flags that an agent needs to use them.
 func (s *settling) cni(in *providers.Instance, a *agentsBlock, g *Group) {
 	if len(a.CNI) == 0 && a.CNIPlugins == nil {
+		s.noNetworks(a, g)
 		return
 	}
 	switch {
@@ -102,6 +104,22 @@ func (s *settling) cni(in *providers.Instance, a *agentsBlock, g *Group) {
 	}
 	n.Programs = slices.Sorted(maps.Keys(programs))
 	g.Networks = n
+}
+
+// noNetworks points both flags to an empty directory where the executor of Docker tasks reads them even if they aren't
+// set, and aborts.
+func (s *settling) noNetworks(a *agentsBlock, g *Group) {
+	const empty = "/etc/mesos/no-cni"
+	docker := slices.Contains(a.Containerizers.V, "docker") ||
+		strings.Contains(s.byHand["containerizers"].Value, "docker")
+	own := s.byHand.Has("network_cni_config_dir") || s.byHand.Has("network_cni_plugins_dir") ||
+		has(g.environment, "MESOS_NETWORK_CNI_CONFIG_DIR")
+	if !docker || own || inImage(g.From) || !release.DockerCNI.In(g.Version) {
+		return
+	}
+	s.usual("network_cni_config_dir", empty)
+	s.usual("network_cni_plugins_dir", empty)
+	g.Networks = &Networks{Dir: empty}
 }
 
 // network checks a network as the agent and its plugins do.

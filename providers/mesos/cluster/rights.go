@@ -53,6 +53,8 @@ var rights = []right{
 	{"creator", "destroy_volumes", readwrite, "", "remove volumes", optional},
 	{"frameworks", "register_frameworks", unasked, "", "run the task of the rollout block", required},
 	{"tasks", "run_tasks", unasked, "", "run the task of the rollout block", required},
+	{"test frameworks", "register_frameworks", unasked, "", "test changed agents and masters with a task", optional},
+	{"test tasks", "run_tasks", unasked, "", "test changed agents and masters with a task", optional},
 }
 
 // Frameworks always name their principal, so no switch is needed for them.
@@ -141,11 +143,18 @@ func (c *Cluster) declared(b *Block) map[string][]string {
 			out["creator"] = []string{c.KnownAs()}
 		}
 	}
-	if c.Rollout.Task != "" {
-		out["tasks"] = []string{"root"} // as package scheduler has it
-		for _, g := range c.Groups {
-			out["frameworks"] = append(out["frameworks"], g.OfferedTo())
+	frameworks, tasks := "frameworks", "tasks"
+	if c.Rollout.Task == "" {
+		// Without a principal, the rules would let anybody run tasks as root.
+		anonymous := c.principal(unasked) == ""
+		if anonymous || c.Rollout.Untested || !release.HTTPSchedulers.In(c.Version) || !c.acceptsRoot() {
+			return out
 		}
+		frameworks, tasks = "test frameworks", "test tasks"
+	}
+	for _, g := range c.Groups {
+		out[frameworks] = append(out[frameworks], g.OfferedTo())
+		out[tasks] = []string{"root"} // as package scheduler has it
 	}
 	return out
 }

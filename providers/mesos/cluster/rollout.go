@@ -103,8 +103,8 @@ func (c *Cluster) Untestable(g *Group) string {
 	case c.HasOwnRules():
 		return `the masters' own access rules may deny it. If they allow it, set task = "true" in the rollout block`
 	case !c.allows(unasked, "register_frameworks", g.OfferedTo()) || !c.allows(unasked, "run_tasks", "root"):
-		return `the access rules deny it. To allow it, set task = "true" in the rollout block, and add the acl blocks ` +
-			"that clusterform validate then prints"
+		return `the access rules deny it. Add the acl blocks that clusterform validate prints; without an operator, ` +
+			`first set task = "true" in the rollout block`
 	}
 	return ""
 }

@@ -20,6 +20,9 @@ import (
 // otherName maps the names of the agent's service to each other.
 var otherName = map[string]string{"mesos-slave": "mesos-agent", "mesos-agent": "mesos-slave"}
 
+// OtherName returns the name that the other families of packages have for the agent's service.
+func OtherName(service string) string { return otherName[service] }
+
 func (s Daemon) serviceQueries() []plan.Query {
 	qs := []plan.Query{s.Process()}
 	if other := otherName[s.Service.Name]; other != "" {

@@ -20,6 +20,7 @@ const developmentHead, mergedHead Feature = "1.12.0", "0.5.0"
 
 // ClusterD differs from Apache's Mesos in these, by the sources of its releases.
 const (
+	DockerCNI      Feature = "1.11.0+clusterd.0.3.0" // Docker's executor needs the flags of CNI: commit 958614b6a
 	WithoutJava    Feature = "1.11.0+clusterd.0.4.0" // it builds no Java bindings: commit df506035f
 	DockerCgroups2 Feature = "1.11.0+clusterd.0.4.0" // the containerizer docker needs no cgroups v1: CHANGELOG.md
 	Docker26       Feature = "1.11.0+clusterd.0.5.0" // it reads the images of Docker 26: commit 6a8cbbff2
