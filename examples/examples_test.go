@@ -108,6 +108,7 @@ func TestExamples(t *testing.T) {
 			hosts := conformance.Hosts{}
 			for n := range res.Hosts {
 				h := conformance.NewHost()
+				h.Now = h.Now.AddDate(5, 0, 0) // the certificates of the examples are valid then
 				h.Offers["zookeeper"] = []string{"3.8.0-11"}
 				h.Offers["curl"] = []string{"7.88.1-10"}
 				h.Offers["mesos"], h.Offers["marathon"] = []string{"1.11.0-2.0.1"}, []string{"1.10.26-1.debian9"}

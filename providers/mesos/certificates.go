@@ -22,14 +22,14 @@ func (c *deployment) guardCertificate(ro role, svc *plan.Resource) {
 	if !c.TLS.On {
 		return
 	}
-	asks, lookup := c.AskTLS(), c.askNames(ro)
+	asks, lookup := c.askTLS(), c.askNames(ro)
 	if lookup.Script != "" {
 		asks = append(asks, lookup)
 	}
 	svc.AlsoRefuse(func(lanes map[string]plan.Facts) *plan.Refusal {
 		f := lanes[svc.Lane]
-		declared := c.DeclaredTLS(ro.Daemons, f)
-		former, differs := c.FormerTLS(ro.Daemons, f)
+		declared := c.declaredTLS(ro.Daemons, f)
+		former, differs := c.formerTLS(ro.Daemons, f)
 		if declared.Downgrades() && (!differs || sameCertificate(former, declared)) {
 			return nil // they fall back to plain connections, as on the way to enabled = false
 		}
@@ -56,7 +56,7 @@ for ip in %s; do set -- $(getent hosts "$ip"); echo "$ip ${2:-$ip}"; done`
 
 // askNames looks up the masters that a daemon verifies by name. Its script is empty if there are none.
 func (c *deployment) askNames(ro role) (q steps.Output) {
-	declared := c.DeclaredTLS(ro.Daemons, nil)
+	declared := c.declaredTLS(ro.Daemons, nil)
 	var addresses []string
 	for _, n := range c.Masters.Nodes {
 		if ip, _ := n.Reached(c.Masters.Flags); n != ro.node && declared.LooksUp(ip) {
@@ -84,7 +84,7 @@ func missingName(t libprocess.TLS, lookup steps.Output, f plan.Facts) string {
 // on that has begun, and one that replaces a rejected certificate.
 func (c *deployment) splitByAuthority(former, declared libprocess.TLS, lanes map[string]plan.Facts) *plan.Refusal {
 	begun := func(n cluster.Node) bool {
-		_, differs := c.FormerTLS(&c.Masters.Daemons, lanes[n.Host.Name])
+		_, differs := c.formerTLS(&c.Masters.Daemons, lanes[n.Host.Name])
 		return !differs && lanes[n.Host.Name] != nil
 	}
 	why := former.Rejects(declared.Chain)
@@ -102,8 +102,8 @@ func lapsed(t libprocess.TLS) bool { return !t.Downgrades() && t.Rejects(t.Chain
 // cutOff reports whether a daemon that has yet to change rejects the declared certificate too, as after the end of its
 // authority. No order of restarts keeps it connected.
 func (c *deployment) cutOff(d *cluster.Daemons, f plan.Facts) bool {
-	former, _ := c.FormerTLS(d, f)
-	return lapsed(former) && former.Rejects(c.DeclaredTLS(d, f).Chain) != ""
+	former, _ := c.formerTLS(d, f)
+	return lapsed(former) && former.Rejects(c.declaredTLS(d, f).Chain) != ""
 }
 
 func (c *deployment) agentCutOff(n cluster.Node) func(plan.Facts) bool {
@@ -120,7 +120,7 @@ func (c *deployment) agentCutOff(n cluster.Node) func(plan.Facts) bool {
 func (c *deployment) lapsedAgents(lanes map[string]plan.Facts) (found, cutOff bool) {
 	for _, g := range c.Groups {
 		for _, n := range g.Nodes {
-			if former, _ := c.FormerTLS(&g.Daemons, lanes[n.Host.Name]); lapsed(former) {
+			if former, _ := c.formerTLS(&g.Daemons, lanes[n.Host.Name]); lapsed(former) {
 				return true, c.cutOff(&g.Daemons, lanes[n.Host.Name])
 			}
 		}
@@ -140,11 +140,11 @@ var unverified = switched{
 			if s.g != nil {
 				d = &s.g.Daemons
 			}
-			former, differs := c.FormerTLS(d, s.f)
+			former, differs := c.formerTLS(d, s.f)
 			if !differs {
 				return false
 			}
-			declared := c.DeclaredTLS(d, s.f)
+			declared := c.declaredTLS(d, s.f)
 			return !declared.Downgrades() && declared.Rejects(former.Chain) != "" &&
 				declared.Rejects(declared.Chain) == "" && former.Rejects(declared.Chain) == ""
 		})
@@ -155,9 +155,9 @@ var unverified = switched{
 
 // peerRejects says why the master on the host of these facts rejects the certificate that came with an answer.
 func (c *deployment) peerRejects(answer steps.HTTPFact, f plan.Facts) string {
-	peer, differs := c.FormerTLS(&c.Masters.Daemons, f)
+	peer, differs := c.formerTLS(&c.Masters.Daemons, f)
 	if !differs {
-		peer = c.DeclaredTLS(&c.Masters.Daemons, f)
+		peer = c.declaredTLS(&c.Masters.Daemons, f)
 	}
 	if peer.Downgrades() {
 		return ""

@@ -96,7 +96,7 @@ func (c *deployment) tooOld(facts map[string]plan.Facts) string {
 // askMaster returns the queries that masterServes needs.
 func (c *deployment) askMaster(lane string) []plan.Query {
 	if qs := c.askOne(c.Masters.Nodes)(lane); qs != nil {
-		return append(qs, c.AskTLS()...)
+		return append(qs, c.askTLS()...)
 	}
 	return []plan.Query{steps.Service{Name: c.Masters.Service}}
 }

@@ -61,7 +61,7 @@ func (c *deployment) reachedByPeer(n cluster.Node, lanes map[string]plan.Facts) 
 	own.Timeout, advertised.Timeout = 5*time.Second, 5*time.Second
 	wait := steps.WaitFor{
 		What:    "the master on " + n.Host.Name + " to be reachable at " + address,
-		Queries: append(c.AskTLS(), advertised), Timeout: 20 * time.Second,
+		Queries: append(c.askTLS(), advertised), Timeout: 20 * time.Second,
 		Hint: "Masters replicate their log through that address. Check advertise_ip, advertise_port and firewalls.",
 		Until: func(f plan.Facts) (bool, string) {
 			const uptime, slack = "master/uptime_secs", 3

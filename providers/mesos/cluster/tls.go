@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -229,6 +230,18 @@ func (c *Cluster) tlsFiles() []process.NamedFile {
 	}
 	return out
 }
+
+// VerificationFiles returns the declared contents of the files that say what a daemon presents and accepts.
+func (c *Cluster) VerificationFiles() map[string][]byte {
+	if !c.TLS.On {
+		return nil
+	}
+	return map[string][]byte{process.DefaultsPath: c.DefaultsFile().File.Content,
+		tlsCertificate: []byte(c.TLS.block.Certificate.V.Reveal()), tlsCA: []byte(c.TLS.block.CA.V.Reveal())}
+}
+
+// Environment returns the variables that are set by hand.
+func (d *Daemons) Environment() iter.Seq2[string, string] { return maps.All(d.environment) }
 
 // Plain says that nothing declares TLS for the daemons; variables may, without a tls block.
 func (c *Cluster) Plain(d *Daemons) bool {
