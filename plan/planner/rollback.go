@@ -80,7 +80,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 			Detail: fmt.Sprintf("A rollback restores files, packages, services and apps. "+
 				"The rollout also changed these, which stay as they are: %s.", diag.Listed(stays, 12))})
 	}
-	return ds
+	return append(ds, p.keptByEarlierRuns(todo)...)
 }
 
 // returns reports whether a rollback creates a removed object of an API again. It doesn't if another
@@ -164,6 +164,9 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		case changed:
 			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
 			c.Preinstall, c.PreventDestroy, c.Verify = false, false, nil
+			if past.Group == "" && !past.WasOwned() { // no group counts on it
+				c.Group, c.OtherGroups = "", nil
+			}
 			if plan.TraitsOf(c.Spec).Early {
 				early[c.Lane] = append(early[c.Lane], c.Key())
 				c.Needs, c.Triggers = nil, nil

@@ -18,13 +18,14 @@ import (
 
 // watch is what status and doctor ask of a daemon besides its metrics.
 type watch struct {
-	of      release.Component
-	version steps.HTTP // of masters; those know the versions of agents
-	marker  steps.File // of agents that a run took out of service
-	agent   agent.Connection
-	engine  *docker.Engine // may be nil
-	ports   reach.Ports
-	host    *process.Preflight
+	of        release.Component
+	version   steps.HTTP // of masters; those know the versions of agents
+	marker    steps.File // of agents that a run took out of service
+	agent     agent.Connection
+	engine    *docker.Engine // may be nil
+	ports     reach.Ports
+	host      *process.Preflight
+	whitelist whitelist // of masters
 }
 
 var (
@@ -33,7 +34,7 @@ var (
 )
 
 func (c *deployment) watched(ro role, host *process.Preflight) watch {
-	return watch{host: host, of: ro.Of, agent: ro.connection, engine: ro.engine,
+	return watch{host: host, of: ro.Of, agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
 
@@ -66,7 +67,7 @@ func (g gate) Check(in plan.Input) []plan.Report {
 func (g gate) StatusQueries() []plan.Query {
 	qs := append(process.Asked(g.own, g.wait.Logs), steps.Service{Name: g.wait.Logs})
 	if g.watch.of == release.Master {
-		return append(qs, g.watch.version)
+		return append(append(qs, g.watch.version), g.watch.whitelist.queries()...)
 	}
 	if e := g.watch.engine; e != nil {
 		qs = append(qs, e.Strays())
@@ -98,6 +99,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Findings = append(r.Findings, strays(g.watch.engine, in.Facts)...)
 		return []plan.Report{r}
 	}
+	r.Findings = append(r.Findings, g.watch.whitelist.findings(in)...)
 	role := "down"
 	switch h := operator.HealthOf(in.Facts, g.own); {
 	case h.Leads():

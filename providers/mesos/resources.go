@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -130,10 +131,10 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	svc, gate := c.run(r, ro)
 	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
 	svc.In, svc.Asks = append(svc.In, c.mastersRestarted()), append(svc.Asks, c.askSecrets()...)
-	svc.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+	svc.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		losesLog := state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts))
 		return plan.Impossible(cmp.Or(losesLog, c.tooOld(facts)))
-	}
+	})
 	if state.Rebuild != nil {
 		res := ro.d.Add("registry", *state.Rebuild, ro.ready)
 		res.Group, res.Gate, res.Triggers = "", true, []string{svc.Key()}
@@ -163,6 +164,7 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	}
 	ro.libraries()
 	svc, gate := c.run(r, ro)
+	guardImageStore(g, svc)
 	test := c.agentTest(g, n)
 	switch {
 	case window != nil:
@@ -239,7 +241,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	}
 	d.RestartOn(flagDir)
 	c.cramMD5(ro)
-	d.Service.Settle = settle
+	d.Service.Settle, d.Service.Named = settle, namedFiles(ro.Daemons)
 	d.Service.Peers = c.peers(ro, flags.Dir)
 
 	process := process.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),
@@ -257,7 +259,19 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	d.Service.Role, ro.gate.watch = process, c.watched(ro, process.Host)
 	svc = d.Run("service", append([]string{work, logs}, ro.before...)...)
 	c.account(ro, process, flags, svc)
+	c.guardCertificate(ro, svc)
 	return svc, d.Gate("gate", ro.gate, ro.ready)
+}
+
+// namedFiles returns the files from which flags take their values. Masters read only their whitelist again.
+func namedFiles(d *cluster.Daemons) (paths []string) {
+	for name, flag := range d.Flags {
+		if path, isFile := strings.CutPrefix(flag.Value, "file://"); isFile && name != "whitelist" {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 // unit adds the unit of a daemon that no package starts.

@@ -29,8 +29,7 @@ func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
 
 func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
 	for _, r := range list {
-		a := r.Spec.(app.Resource).App
-		asked[r.Lane] = append(append(asked[r.Lane], a.Queries()...), app.QueriesOf(a.Endpoints)...)
+		asked[r.Lane] = append(asked[r.Lane], statusQueries(r)...)
 	}
 }
 
@@ -44,6 +43,9 @@ func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out
 		st := a.Compare(plan.Input{Facts: facts[r.Lane], Owned: &plan.Claim{}})
 		row := view.App{Address: string(r.Addr), Name: a.Name(), Running: st.Running, Wanted: st.Wanted}
 		row.State, row.Remedy = health(r.Addr, st)
+		if row.Symptom = plan.TasksMissing; st.Unread != "" || st.Deployment.ID != "" {
+			row.Symptom = plan.Advisory // its platform has a report of its own, and others may deploy at any time
+		}
 		if st.Exists && o.config.Differs(st.Deltas) {
 			row.State += ", differs from the configuration"
 		}
@@ -63,7 +65,8 @@ func health(addr plan.Addr, st app.State) (state, remedy string) {
 		return st.Problem(), "Run clusterform plan. If its platform has lost its state, restore a backup first"
 	case st.Unconfirmed > 0:
 		return plan.CountTasks(st.Unconfirmed) + " on unregistered agents",
-			"Bring the agents back, or wait: by default, the masters give them up after ten minutes"
+			"If the agents are down, bring them back. If they have new ids, wait: by default, the masters give " +
+				"the old ones up after ten minutes"
 	case st.Deployment.ID != "":
 		return "changing: deployment " + st.Deployment.ID, logs
 	case st.Unhealthy != "":

@@ -53,6 +53,8 @@ type App struct {
 	// Try returns the calls that start a further instance on the agent with a hostname, and remove it again. It is nil
 	// unless the app's block allows that.
 	Try func(hostname string) []steps.Call
+	// Runtime is the one that its tasks need, 0 if that is unknown.
+	Runtime Runtimes
 	// Version changes with the app's definition.
 	Version string
 	// UsesAgentAPI says that its executors call the operator API of their agent, as those of pods do.
@@ -92,6 +94,8 @@ type Agent struct {
 	Domain                json.RawMessage           `json:",omitempty"`
 	Deactivated           bool
 	Drain                 struct{ State string } `json:"drain_info"`
+
+	lacks Runtimes // after its change
 }
 
 // Used are the resources of an agent that tasks have.
@@ -116,6 +120,8 @@ type Cluster struct {
 	Access     Access
 	// Share is the part of its tasks that a framework without a Platform or a budget may lose.
 	Share float64
+	// Lacks has the runtimes that declared agents are without, by ip:port.
+	Lacks map[string]Runtimes `json:"-"`
 
 	// The answers are parsed once, although the diff of every agent uses them.
 	mu     sync.Mutex
