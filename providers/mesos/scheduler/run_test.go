@@ -402,3 +402,10 @@ func TestSeveralTasks(t *testing.T) {
 		t.Errorf("%v: %+v", err, results)
 	}
 }
+
+func TestComplaintOfDocker(t *testing.T) {
+	const cause = "docker: Error response from daemon: failed to initialize logging driver."
+	if got := complaint(cause + "\n" + `level=error msg="error waiting for container: context canceled"`); got != cause {
+		t.Error(got)
+	}
+}

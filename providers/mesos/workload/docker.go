@@ -55,6 +55,9 @@ func (s Step) Move() plan.Operation {
 		if requests == 0 {
 			v = s.judge(now, true)
 		}
+		if len(v.waits) > 0 && v.stop == "" {
+			v.stop = s.hopeless(now)
+		}
 		m.State = providers.Count(len(left), "task") + " left"
 		switch {
 		case turn.Expired || v.stop != "":
