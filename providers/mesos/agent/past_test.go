@@ -155,3 +155,22 @@ func TestForgetfulFrameworks(t *testing.T) {
 		}
 	}
 }
+
+// The masters' list is older than an agent that has failed in a new work_dir, so only that directory has its id.
+func TestRestoreFromNewWorkDir(t *testing.T) {
+	declared := State{WorkDir: "/new", Incompatible: "drain"}
+	was := map[string]string{"work_dir": "/old"}
+	back, _ := declared.Return(plan.Snapshot{Alone: true}, was, nil)
+	facts := plan.Facts{}
+	for _, q := range back.Queries() {
+		if q.Key() == declared.Latest().Key() {
+			facts[q.Key()] = steps.FileFact{Kind: steps.Symlink, Target: "/new/meta/slaves/S2"}
+		}
+	}
+	c := plan.Change{Action: plan.Update, Risk: plan.Risk{Level: plan.Restart}}
+	running := map[string]string{"work_dir": "/new"}
+	back.(State).Recovery(process.Daemon{Want: was}, &c, running, plan.Input{Facts: facts})
+	if len(c.Deltas) != 1 || c.Deltas[0].Before != "S2" {
+		t.Errorf("it replaces %+v", c.Deltas)
+	}
+}

@@ -29,6 +29,7 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 	switch metrics, _ := a.Metrics.Where(f); {
 	case left != "":
 		id = a.Masters.At(in.Lanes, metrics.URL, running["advertise_ip"], running["advertise_port"])
+		id = cmp.Or(idOf(State{WorkDir: left}.Latest(), f), id) // in a restore, the masters' list is older
 	case latest.Kind == steps.Absent:
 		return
 	}

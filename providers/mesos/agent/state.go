@@ -29,6 +29,8 @@ type State struct {
 	// On a way back: failed says that its change has failed. replaced says that the change made it
 	// a new agent, from flags that weren't recorded.
 	failed, replaced bool
+	// undone is the work_dir of the change that a way back undoes.
+	undone string
 }
 
 func (a State) Latest() steps.File {
@@ -38,6 +40,9 @@ func (a State) Latest() steps.File {
 func (a State) Queries() []plan.Query {
 	qs := []plan.Query{a.Latest(), a.metadata(), a.Metrics, tasksOf(a.Metrics), FrameworksOf(a.Metrics),
 		AskAbilities(a.WorkDir)}
+	if a.undone != "" {
+		qs = append(qs, State{WorkDir: a.undone}.Latest())
+	}
 	if a.Window != nil {
 		qs = append(qs, a.Window.Marker)
 	}
@@ -89,7 +94,7 @@ func (a State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in p
 func (a State) Return(past plan.Snapshot, was, _ map[string]string) (process.Role, string) {
 	if len(was) > 0 {
 		a.Policy, a.failed = cmp.Or(was["reconfiguration_policy"], "equal"), past.Alone
-		a.WorkDir = cmp.Or(was["work_dir"], a.WorkDir)
+		a.undone, a.WorkDir = a.WorkDir, cmp.Or(was["work_dir"], a.WorkDir)
 		return a, ""
 	}
 	// It is unknown whether containers survive the previous flags, so the agent is drained.
