@@ -208,6 +208,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 	if ds.HasErrors() {
 		return false, false
 	}
+	s.run.addSecretArguments(b.schema, b.body)
 	addr := b.addr + plan.Addr(in.suffix)
 	inst := &providers.Instance{
 		Addr: addr, Block: b.addr, Type: it.block.Type, Label: it.block.Label,

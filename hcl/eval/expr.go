@@ -29,8 +29,9 @@ type expr struct {
 	// inst: its value differs from instance to instance.
 	inst bool
 	// order: the values behind the references are not looked at (depends_on).
-	order bool
-	at    diag.Range
+	order   bool
+	at      diag.Range
+	watcher watcher
 }
 
 // ref is a reference to something of the module: rest is what follows its name.
@@ -43,18 +44,21 @@ type ref struct {
 // value evaluates the expression in a context of flat names.
 func (e *expr) value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	if !e.native {
-		v, ds := e.Expression.Value(nested(e, ctx))
+		ctx = nested(e, ctx)
+		v, ds := e.Expression.Value(ctx)
+		if !e.watcher.secrets.Empty() {
+			e.watcher.watchJSON(e.Expression, ctx)
+		}
 		conceal(ds)
 		return v, ds
 	}
 	if name := e.plain(); name != "" {
-		if v, ok := lookup(ctx, name); ok {
+		if v, ok := lookup(ctx, name); ok && !v.IsMarked() {
 			return v, nil
 		}
 	}
-	v, ds := e.Expression.Value(ctx)
+	v, ds := e.watcher.evaluate(e.Expression, ctx)
 	if len(ds) > 0 {
-		conceal(ds)
 		explain(e.Expression.(hclsyntax.Expression), ctx, ds)
 	}
 	return v, ds
@@ -201,30 +205,6 @@ func keysOf(v cty.Value) ([]string, bool) {
 	return nil, false
 }
 
-// conceal removes the reason from errors of functions that were called with sensitive values: the
-// reason may quote them, and redaction doesn't find short values.
-func conceal(ds hcl.Diagnostics) {
-	for _, d := range ds {
-		call, ok := hcl.DiagnosticExtra[hclsyntax.FunctionCallDiagExtra](d)
-		if !ok || d.Expression == nil || d.EvalContext == nil {
-			continue
-		}
-		args := []hcl.Expression{d.Expression}
-		if f, ok := d.Expression.(*hclsyntax.FunctionCallExpr); ok {
-			args = nil
-			for _, a := range f.Args {
-				args = append(args, a)
-			}
-		}
-		for _, a := range args {
-			if v, _ := a.Value(d.EvalContext); isSensitive(v) {
-				d.Detail = fmt.Sprintf("The call of %q failed. Its arguments are sensitive, so the reason is not shown.", call.CalledFunctionName())
-				break
-			}
-		}
-	}
-}
-
 func unknownAttribute(of, name string, names []string) string {
 	out := of + " has no attribute \"" + name + "\"."
 	if hint := diag.DidYouMean(name, names); hint != "" {
@@ -276,7 +256,7 @@ type within struct {
 // compile resolves the references of an expression and reports those that name
 // nothing. ok is false then.
 func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
-	out = &expr{Expression: e, at: config.Range(e.Range())}
+	out = &expr{Expression: e, at: config.Range(e.Range()), watcher: watcher{p.run.secrets}}
 	ok = true
 	native, isNative := e.(hclsyntax.Expression)
 	out.native = isNative
@@ -295,6 +275,7 @@ func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
 	rw := &rewriter{p: p, w: w, out: out, ok: true}
 	_ = hclsyntax.Walk(native, rw)
 	limits.Bound(native)
+	out.watcher.watchParts(native)
 	return out, rw.ok
 }
 

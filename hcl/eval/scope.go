@@ -91,7 +91,8 @@ func (r *run) newScope(p *program, parent *scope, call *item, suffix string) *sc
 		root = s.external.dir()
 	}
 	dir := p.cfg.Source.Dir
-	env := functions.Env{Dir: absolute(dir), Files: r.files, Secret: r.addSecrets, Home: r.env["HOME"]}
+	env := functions.Env{Dir: absolute(dir), Files: r.files, Secret: r.addSecrets, Home: r.env["HOME"],
+		Watch: watcher{r.secrets}.watch}
 	module := env.Dir
 	if dir == "" {
 		env.Dir, env.FS = absolute(r.dir), p.cfg.Source.FS

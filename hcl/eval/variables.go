@@ -444,13 +444,3 @@ func unmark(v cty.Value) cty.Value {
 	u, _ := v.UnmarkDeep()
 	return u
 }
-
-// addSecrets makes the run redact every string in v.
-func (r *run) addSecrets(v cty.Value) {
-	_ = cty.Walk(unmark(v), func(_ cty.Path, e cty.Value) (bool, error) {
-		if e.Type() == cty.String && e.IsKnown() && !e.IsNull() {
-			r.secrets.Add(secret.New(e.AsString()))
-		}
-		return true, nil
-	})
-}

@@ -3,8 +3,9 @@ package secret
 import (
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"net/url"
-	"sort"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -19,67 +20,104 @@ const shortest = 4
 // forms. Secrets that are common words stay in names; see words.go. Safe for
 // concurrent use. The zero Set is ready.
 type Set struct {
-	mu    sync.RWMutex
-	seen  map[string]bool
-	forms []string // longest first
-	repl  *strings.Replacer
-	words map[string]bool // the forms that are common words; forms lacks them
+	mu    sync.Mutex
+	texts map[string]standing
+	// search is nil after a change: a configuration may add thousands of secrets before the first text is redacted.
+	search *search
 }
+
+// standing is what a set knows of a text.
+type standing int
+
+const (
+	unknown standing = iota
+	exempt
+	derived
+	published
+	declared
+)
+
+// A document with a secret also has values such as true, 1.10 and /etc, so derived secrets must be longer.
+const (
+	shortestDerived = 6
+	// shortestDerivedWord is the length below which a common word is hidden only where it looks like a password.
+	shortestDerivedWord = 8
+)
 
 // Add makes the set know t. Unset and very short secrets are ignored.
-func (s *Set) Add(t Text) {
-	v := t.Reveal()
-	if s == nil || len(v) < shortest {
+func (s *Set) Add(t Text) { s.note(t.Reveal(), declared, published) }
+
+// AddDerived is Add for a value that was computed from a secret.
+func (s *Set) AddDerived(t Text) { s.note(t.Reveal(), derived, unknown) }
+
+// Exempt makes later calls of AddDerived ignore a text.
+func (s *Set) Exempt(text string) { s.note(text, exempt, unknown) }
+
+// Publish is Exempt that also undoes earlier calls of AddDerived. It never undoes Add.
+func (s *Set) Publish(text string) { s.note(text, published, derived) }
+
+// note gives a text a standing, unless it has a higher one than overrides.
+func (s *Set) note(text string, next, overrides standing) {
+	if s == nil || len(text) < shortest {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.seen == nil {
-		s.seen, s.words = map[string]bool{}, map[string]bool{}
+	if s.texts == nil {
+		s.texts = map[string]standing{}
 	}
-	if s.seen[v] {
-		return
+	if s.texts[text] <= overrides {
+		s.texts[text], s.search = next, nil
 	}
-	s.seen[v] = true
-	for _, f := range forms(v) {
-		switch {
-		case len(f) < shortest, s.seen["\x00"+f]:
-		case commonWord.MatchString(f):
-			s.words[f] = true
-		default:
-			s.seen["\x00"+f] = true
-			s.forms = append(s.forms, f)
-		}
-	}
-	s.repl = nil
 }
 
-// replacer builds the replacer again when secrets were added since: a
-// configuration may add thousands before the first text is redacted.
-func (s *Set) replacer() *strings.Replacer {
-	s.mu.RLock()
-	r, empty := s.repl, len(s.forms) == 0
-	s.mu.RUnlock()
-	if r != nil || empty {
-		return r
-	}
+// Empty reports whether the set knows no text.
+func (s *Set) Empty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.repl != nil {
-		return s.repl
+	return len(s.texts) == 0
+}
+
+// search finds the forms of a set's secrets. It never changes.
+type search struct {
+	replacer *strings.Replacer // nil for none
+	// words are the forms that are common words. Each says whether it is also hidden where it stands alone.
+	words map[string]bool
+}
+
+func (s *Set) currentSearch() *search {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.search == nil {
+		s.search = newSearch(s.texts)
 	}
-	sort.Slice(s.forms, func(i, j int) bool {
-		if len(s.forms[i]) != len(s.forms[j]) {
-			return len(s.forms[i]) > len(s.forms[j])
+	return s.search
+}
+
+func newSearch(texts map[string]standing) *search {
+	out, others := &search{words: map[string]bool{}}, map[string]bool{}
+	for text, is := range texts {
+		if is != declared && is != derived {
+			continue
 		}
-		return s.forms[i] < s.forms[j]
-	})
-	pairs := make([]string, 0, 2*len(s.forms))
-	for _, f := range s.forms {
+		for _, f := range forms(text) {
+			switch {
+			case len(f) < shortest, others[f], is == derived && texts[f] == published:
+			case commonWord.MatchString(f):
+				out.words[f] = out.words[f] || is == declared || len(f) >= shortestDerivedWord
+			case is == declared || len(f) >= shortestDerived:
+				others[f] = true
+			}
+		}
+	}
+	var pairs []string
+	for _, f := range slices.SortedFunc(maps.Keys(others), func(a, b string) int { return len(b) - len(a) }) {
 		pairs = append(pairs, f, Redacted)
 	}
-	s.repl = strings.NewReplacer(pairs...)
-	return s.repl
+	if pairs != nil {
+		out.replacer = strings.NewReplacer(pairs...)
+	}
+	return out
 }
 
 // Redact returns text with every known secret replaced by Redacted. The text may come from anywhere.
@@ -93,15 +131,14 @@ func (s *Set) redact(text string, wordsAlone bool) string {
 	if s == nil || text == "" {
 		return text
 	}
-	if r := s.replacer(); r != nil {
-		text = r.Replace(text)
+	find := s.currentSearch()
+	if find.replacer != nil {
+		text = find.replacer.Replace(text)
 	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if len(s.words) == 0 {
+	if len(find.words) == 0 {
 		return text
 	}
-	return redactWords(text, s.words, wordsAlone)
+	return redactWords(text, find.words, wordsAlone)
 }
 
 // unescapeHTML turns the JSON of json.Marshal into that of most other encoders.

@@ -29,7 +29,7 @@ var (
 const surroundings = 64
 
 // redactWords hides words in the lines that look as if they had a secret, and after the options for passwords. With
-// alone, it also hides those that aren't part of a name.
+// alone, it also hides those that aren't part of a name, if their value in words is true.
 func redactWords(text string, words map[string]bool, alone bool) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
@@ -37,15 +37,16 @@ func redactWords(text string, words map[string]bool, alone bool) string {
 		done := 0
 		for _, at := range token.FindAllStringIndex(line, -1) {
 			from, to := at[0], at[1]
-			if !words[line[from:to]] && strings.HasSuffix(line[:from+1], "-p") {
+			if _, is := words[line[from:to]]; !is && strings.HasSuffix(line[:from+1], "-p") {
 				from++ // mysql -pWORD
 			}
-			if !words[line[from:to]] {
+			alsoAlone, is := words[line[from:to]]
+			if !is {
 				continue
 			}
 			before := line[max(0, from-surroundings):from]
 			inName := beforeName.MatchString(before) || afterName.MatchString(line[to:])
-			if alone && !inName || beforePassword.MatchString(before) || hasSecret() {
+			if alone && alsoAlone && !inName || beforePassword.MatchString(before) || hasSecret() {
 				out.WriteString(line[done:from] + Redacted)
 				done = to
 			}

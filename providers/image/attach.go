@@ -34,8 +34,6 @@ func (x *expander) sign() {
 	case b.Key.Set && keyless:
 		x.errorf(b.Key.At, "Key and identity", "An image is signed either with a key or keyless. Remove key, or the arguments for keyless signing.")
 	case b.Key.Set:
-		x.in.World.Secrets.Add(b.Key.V)
-		x.in.World.Secrets.Add(b.Password.V)
 		key, err := signature.Parse(b.Key.V.Reveal(), b.Password.V.Reveal())
 		if err != nil {
 			x.errorf(b.Key.At, "Unsuitable key", "The image can't be signed with this key: %v.", err)
@@ -52,7 +50,6 @@ func (x *expander) sign() {
 }
 
 func (x *expander) keyless(b *signBlock) {
-	x.in.World.Secrets.Add(b.Token.V)
 	k := &signature.Keyless{Identity: b.Identity.V, Issuer: b.Issuer.V, Token: b.Token.V, TokenFile: x.path(b.TokenFile.V), Root: signature.PublicRoot(),
 		Fulcio: strings.TrimSuffix(b.Fulcio.Or(signature.PublicFulcio), "/"), Rekor: strings.TrimSuffix(b.Rekor.Or(signature.PublicRekor), "/")}
 	for _, u := range []providers.Attr[string]{b.Fulcio, b.Rekor} {

@@ -152,7 +152,6 @@ func (x *expander) caches() {
 		case c.Mode.Set && c.Mode.V != "min" && c.Mode.V != "max":
 			x.errorf(c.Mode.At, "Unknown mode", "mode is \"min\" or \"max\", not %q.", c.Mode.V)
 		}
-		x.in.World.Secrets.Add(k.Key)
 		x.p.Caches = append(x.p.Caches, k)
 	}
 }
@@ -217,7 +216,6 @@ func expandBuilder(in *providers.Instance, b *builderBlock) (providers.Expansion
 		if r.Username.Set != r.Password.Set {
 			ds = append(ds, diag.Errorf(r.Range, "User without a password", "username and password go together.")...)
 		}
-		in.World.Secrets.Add(r.Password.V)
 		d.Registries = append(d.Registries, images.Registry{Host: r.Host, Username: r.Username.V, Password: r.Password.V, Plain: r.Plain.V, Insecure: r.Insecure.V, CA: r.CA.V})
 	}
 	return providers.Expansion{Handle: d}, ds

@@ -243,7 +243,6 @@ func (x *expander) secrets() {
 			x.errorf(s.Range, "Duplicate secret", "There are two secrets %q.", s.Name)
 		}
 		seen[s.Name] = true
-		x.in.World.Secrets.Add(s.Value.V)
 		x.r.Secrets = append(x.r.Secrets, images.Secret{Name: s.Name, At: s.Range, Value: images.SecretValue{Text: s.Value.V, File: x.path(s.File.V), Env: s.Env.V}, Version: s.Version.V})
 	}
 }

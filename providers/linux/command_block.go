@@ -64,7 +64,6 @@ func expandCommand(in *providers.Instance, b *commandBlock) (providers.Expansion
 	if b.RunOn.Set && len(b.RunOn.V.Paths) > 0 {
 		ds = append(ds, diag.Errorf(b.RunOn.At, "A path cannot be watched here", "run_on doesn't accept paths, because the host doesn't record whether a command ran before or after a path changed. Refer to the block that writes the file.")...)
 	}
-	in.World.Secrets.Add(b.Stdin.V)
 	return forHosts(in, ds, func(m *maker, lane string) {
 		s := Command{
 			ID: string(in.Addr), Label: b.Label.Or(string(in.Addr)), Script: b.Command.V, Stdin: b.Stdin.V, Dir: b.Dir.V, Env: b.Env.V,

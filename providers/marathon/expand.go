@@ -21,9 +21,6 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}
-	if b.Auth != nil {
-		in.World.Secrets.Add(b.Auth.Password.V)
-	}
 	ds = append(ds, f.Tenant.Check(in.Range)...)
 	hosts, api := f.Hosts(), f.API
 	api.Proxied = true

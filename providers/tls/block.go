@@ -163,7 +163,6 @@ func (b *certificateBlock) authority(in *providers.Instance, s *Certificate) dia
 		return nil
 	}
 	s.CA = &Authority{Certificate: strings.TrimSpace(b.CA.Certificate.V) + "\n", Key: b.CA.Key.V}
-	in.World.Secrets.Add(s.CA.Key)
 	cert, err := parseCertificate([]byte(s.CA.Certificate))
 	if err != nil {
 		return diag.Errorf(b.CA.Certificate.At, "Not a certificate", "The authority's certificate is unreadable: %s. It must be PEM text, which starts with -----BEGIN CERTIFICATE-----.", err)
@@ -223,7 +222,6 @@ func (b *certificateBlock) keystore(in *providers.Instance, s *Certificate) diag
 	}
 	s.Keystore = &Keystore{Path: k.Path.V, Format: k.Format.Or(Formats[0]), Alias: k.Alias.Or(strings.ToLower(in.Label)), Password: k.Password.V}
 	s.Keystore.Verifier = verifier(k.Password.V, in.World.Name+" "+k.Path.V)
-	in.World.Secrets.Add(s.Keystore.Password)
 	var ds diag.List
 	if !slices.Contains(Formats, s.Keystore.Format) {
 		ds = append(ds, diag.Errorf(k.Format.At, "Unknown form of keystore", "format must be one of %s, not %q.", strings.Join(Formats, ", "), s.Keystore.Format)...)

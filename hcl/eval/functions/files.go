@@ -257,7 +257,7 @@ func addFiles(t map[string]function.Function, e Env) {
 	})
 	t["templatestring"] = templateFunc(t, "template", func(text string) (string, hcl.Expression, error) {
 		const name = "the template"
-		x, ds := limits.Template([]byte(text), "")
+		x, ds := e.parseTemplate(text, "")
 		if ds.HasErrors() {
 			return name, nil, templateError(name, ds)
 		}
@@ -358,10 +358,18 @@ func (e Env) template(p string) (hcl.Expression, error) {
 	if x := e.Files.templates[key]; x != nil {
 		return x, nil
 	}
-	x, ds := limits.Template([]byte(src), p)
+	x, ds := e.parseTemplate(src, p)
 	if ds.HasErrors() {
 		return nil, templateError("the template "+p, ds)
 	}
 	e.Files.templates[key] = x
 	return x, nil
+}
+
+func (e Env) parseTemplate(text, name string) (hcl.Expression, hcl.Diagnostics) {
+	x, ds := limits.Template([]byte(text), name)
+	if !ds.HasErrors() && e.Watch != nil {
+		x = e.Watch(x)
+	}
+	return x, ds
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 
 	"github.com/hashicorp/hcl/v2/ext/tryfunc"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
 // Env is what functions may know about the module that calls them.
@@ -30,6 +31,8 @@ type Env struct {
 	Files *Files
 	// Secret is told about every value that becomes sensitive; may be nil.
 	Secret func(cty.Value)
+	// Watch returns a template that tells of the sensitive values that it computes; may be nil.
+	Watch func(hclsyntax.Expression) hclsyntax.Expression
 	// Home is what ~ stands for, "" when there is no home.
 	Home string
 }

@@ -19,10 +19,11 @@ import (
 func templateFunc(all map[string]function.Function, first string, parse func(string) (name string, x hcl.Expression, err error)) function.Function {
 	var inner map[string]function.Function
 	return function.New(&function.Spec{
-		Params: []function.Parameter{{Name: first, Type: cty.String}, {Name: "vars", Type: cty.DynamicPseudoType}},
-		Type:   function.StaticReturnType(cty.DynamicPseudoType),
+		Params: []function.Parameter{{Name: first, Type: cty.String},
+			{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true}},
+		Type: function.StaticReturnType(cty.DynamicPseudoType),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			vars := args[1]
+			vars, ofAll := args[1].Unmark()
 			if t := vars.Type(); !t.IsObjectType() && !t.IsMapType() {
 				return cty.DynamicVal, function.NewArgErrorf(1, "must be an object with the variables of the template")
 			}
@@ -36,7 +37,9 @@ func templateFunc(all map[string]function.Function, first string, parse func(str
 				delete(inner, "templatestring")
 			}
 			ctx := &hcl.EvalContext{Variables: map[string]cty.Value{}, Functions: inner}
-			maps.Copy(ctx.Variables, vars.AsValueMap())
+			for name, v := range vars.AsValueMap() {
+				ctx.Variables[name] = v.WithMarks(ofAll)
+			}
 			for _, tr := range expr.Variables() {
 				if _, ok := ctx.Variables[tr.RootName()]; !ok {
 					hint := ""
@@ -50,6 +53,12 @@ func templateFunc(all map[string]function.Function, first string, parse func(str
 			v, ds := expr.Value(ctx)
 			if ds.HasErrors() {
 				return cty.DynamicVal, templateError(name, ds)
+			}
+			// One sensitive variable makes the result sensitive as a whole, whatever the template does with it.
+			if args[1].ContainsMarked() {
+				_, given := args[1].UnmarkDeep()
+				plain, computed := v.UnmarkDeep()
+				v = plain.WithMarks(given, computed)
 			}
 			return v, nil
 		},
