@@ -46,13 +46,20 @@ func Edited(attribute, before, after string) []Edit {
 	return []Edit{{Delta: Delta{Field: attribute, Before: before, After: after}}}
 }
 
+// Renamed is a spec that can compare itself with the object that it replaces, which has another name or path. Of other
+// specs, the overview shows all values as new.
+type Renamed interface {
+	// Since returns the differences other than that name or path, and whether these are all. It is pure.
+	Since(in Input, old Orphan) (deltas []Delta, complete bool)
+}
+
 // Instance is a block after for_each, count and modules.
 type Instance struct {
 	Addr   Addr
 	Source diag.Range
 	// Block has its values.
 	Block interface {
-		// MainFacts returns a few of its short attributes, each with Field and After.
+		// MainFacts returns its plain attributes, each with Field and After.
 		MainFacts() []Delta
 	}
 }

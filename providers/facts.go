@@ -15,11 +15,8 @@ import (
 // Decoded is the struct of a block, as Schema.Decode has filled it.
 type Decoded struct{ Fields any }
 
-// mostFacts is how many attributes describe a new block.
-const mostFacts = 5
-
-// MainFacts returns the first attributes that are written in the block and fit on a line, and then the required ones
-// of its nested blocks. It leaves out secrets, maps and references.
+// MainFacts returns the attributes that are written in the block, and then the required ones of its nested blocks. It
+// leaves out secrets, maps and references.
 func (d Decoded) MainFacts() []plan.Delta {
 	fields, schema := d.Fields, SchemaOf(d.Fields)
 	if x, ok := fields.(Extended); ok {
@@ -34,7 +31,7 @@ func (d Decoded) MainFacts() []plan.Delta {
 	}
 	nested = Filter(nested, func(f fact) bool { return f.required })
 	all := append(asWritten(schema.facts(block, "")), asWritten(nested)...)
-	return Map(all[:min(len(all), mostFacts)], func(f fact) plan.Delta { return f.Delta })
+	return Map(all, func(f fact) plan.Delta { return f.Delta })
 }
 
 type fact struct {
@@ -53,7 +50,7 @@ func (s *Schema) facts(block reflect.Value, prefix string) (out []fact) {
 	for name, a := range s.Attrs {
 		attr := block.FieldByIndex(a.field)
 		text := strings.TrimSuffix(written(attr.Field(attrV).Interface()), "\n")
-		if attr.Field(attrSet).Bool() && text != "" && !strings.Contains(text, "\n") {
+		if attr.Field(attrSet).Bool() && text != "" {
 			at := attr.Field(attrAt).Interface().(diag.Range)
 			out = append(out, fact{plan.Delta{Field: prefix + name, After: text}, at, a.Required})
 		}

@@ -241,6 +241,12 @@ func TestUnusualPlans(t *testing.T) {
 		plan("a flag goes", in(`agents "default"`, `systemd_enable_support = "false"`, ""))
 		plan("another name of an app", in(`app "web"`, "\n", "\n name = \"www\"\n"))
 		plan("another path", in(`file "page"`, "index.html", "start.html"))
+		plan("another name, and edits", both(in(`app "web"`, "\n", "\n name = \"www\"\n"),
+			both(in(`app "web"`, "= 2", "= 1"), in(`app "web"`, "site:1.0", "site:2.0"))))
+		plan("another name of a job, and an edit", both(in(`job "report"`, "\n", "\n name = \"daily\"\n"),
+			in(`job "report"`, "0 2 *", "0 3 *")))
+		plan("a first acl", in(`mesos "prod"`, "\n",
+			"\n acl \"register_frameworks\" {\n principals = [\"spark\"]\n roles = [\"batch\"]\n}\n"))
 		plan("a route goes", in(`app "web"`, `route { host = "www.example.com" }`, ""))
 		plan("remove Metronome", both(remove(`metronome "main"`), remove(`job "report"`)))
 		plan("destroy", same, "-destroy", "-allow=kills,in-use,data-loss,access")

@@ -19,8 +19,10 @@ type editor struct {
 	causes map[string]*line
 	// successors has the lines of objects that replace others, by the ids of those.
 	successors map[string]*line
-	// formerPaths has, by its key, the path that a resource had until now.
-	formerPaths map[string]string
+	// formerPaths has, by the key of a resource, the removal of the path that it had until now.
+	formerPaths map[string]*Item
+	removals    map[*plan.Resource]*Item
+	facts       map[plan.Addr][]plan.Delta // see written
 	guessed     guesses
 }
 
@@ -60,14 +62,18 @@ const (
 
 func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
-		successors: map[string]*line{}, formerPaths: map[string]string{}, guessed: guesses{}}
+		successors: map[string]*line{}, formerPaths: map[string]*Item{}, removals: map[*plan.Resource]*Item{},
+		facts: map[plan.Addr][]plan.Delta{}, guessed: guesses{}}
 	running := v.running()
 	for _, x := range v.changes {
 		if x.Change.IsChange() {
 			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
 		}
 		if x.Removal && x.successor != "" {
-			e.formerPaths[x.successor] = x.Path()
+			e.formerPaths[x.successor] = x.Item
+		}
+		if x.Removal {
+			e.removals[x.Resource] = x.Item
 		}
 	}
 	var followers []*shownItem
@@ -158,12 +164,16 @@ func (e *editor) place(x *shownItem) bool {
 		e.add(b, x, e.departure(x)).members = true
 	case len(x.Predecessors) > 0 && action == plan.Create:
 		move := plan.Delta{Field: "runs as", Before: x.Predecessors[0].ID, After: x.claim().ID}
-		e.successors[move.Before] = e.add(b, x, lineText{action: plan.Update, Delta: move})
-	case e.formerPaths[x.Key()] != "" && action == plan.Create:
-		move := plan.Delta{Field: cmp.Or(x.attribute(""), "path"), Before: e.formerPaths[x.Key()], After: x.Path()}
-		e.successors[move.Before] = e.add(b, x, lineText{action: plan.Update, Delta: move})
+		e.succeed(b, x, move, x.Predecessors[0])
+	case e.formerPaths[x.Key()] != nil && action == plan.Create:
+		old := e.formerPaths[x.Key()]
+		move := plan.Delta{Field: cmp.Or(x.attribute(""), "path"), Before: old.Path(), After: x.Path()}
+		e.succeed(b, x, move, plan.Orphan{Claim: old.Entry.Claim, Removal: old.Resource})
 	case e.arrives(b, x):
 		e.add(b, x, e.arrival(b, x)).members = true
+		if b.whole {
+			e.detailBlock(b, x)
+		}
 	case e.isGenerated(x):
 		return false
 	default:
@@ -188,6 +198,7 @@ func (e *editor) describe(b *block, x *shownItem) bool {
 		e.add(b, x, x.whole())
 	case action == plan.Create && !e.Options.Rollback && (x.Words.Explain == nil || x.share.object != ""):
 		e.add(b, x, x.whole())
+		e.detail(b, x, x.attribute(""))
 	default:
 		return e.explain(b, x)
 	}
@@ -229,31 +240,6 @@ func (e *editor) arrival(b *block, x *shownItem) lineText {
 		whole.members = true
 	}
 	return text
-}
-
-// longestFact is the length from which a fact of a new block is left to -expand.
-const longestFact = 80
-
-func (e *editor) mainFacts(instance plan.Addr) string {
-	written := e.instances[instance].Block
-	if written == nil {
-		return ""
-	}
-	return facts(slices.DeleteFunc(written.MainFacts(), e.guessed.secret))
-}
-
-// facts lists the short values of something new.
-func facts(deltas []plan.Delta) string {
-	var list []string
-	for _, d := range deltas {
-		if strings.ContainsAny(d.After, " ,") {
-			d.After = `"` + d.After + `"`
-		}
-		if d.After != "" && len(d.After) < longestFact && !d.Closed && !strings.Contains(d.After, "\n") {
-			list = append(list, d.Field+" "+d.After)
-		}
-	}
-	return strings.Join(list, ", ")
 }
 
 // departure is the line of a block that is gone, or of a host that leaves a block.

@@ -12,19 +12,20 @@ import (
 // mostAlike is how many hosts or instances of a block may each have their own lines for the same edit.
 const mostAlike = 3
 
+const otherValues = "and other values; -expand shows all"
+
+func isArrival(l planfile.Line) bool { return l.Field == "" && l.Action == plan.Create }
+
 // foldHosts makes one line of those with which a block comes to many hosts, each with other facts.
 func foldHosts(lines []planfile.Line) []planfile.Line {
-	arrives := func(l planfile.Line) bool { return l.Field == "" && l.Action == plan.Create }
-	one, count := planfile.Line{Action: plan.Create}, 0
-	for _, l := range lines {
-		if arrives(l) {
-			one, count = joined(one, l), count+1
-		}
-	}
-	if count <= mostAlike {
+	all := slices.DeleteFunc(slices.Clone(lines), func(l planfile.Line) bool { return !isArrival(l) })
+	if len(all) <= mostAlike {
 		return lines
 	}
-	return append([]planfile.Line{one}, slices.DeleteFunc(lines, arrives)...)
+	for _, l := range all[1:] {
+		all[0] = joined(all[0], l)
+	}
+	return append(all[:1], slices.DeleteFunc(lines, isArrival)...)
 }
 
 // foldInstances makes one block of many instances that have the same edits, or that all come or go.
@@ -50,7 +51,7 @@ func likeness(b planfile.Block) string {
 	var key strings.Builder
 	key.WriteString(commonName(b))
 	for _, l := range b.Lines {
-		if l.Field == "" {
+		if l.Field == "" || isArrival(b.Lines[0]) && l.Action == plan.Create {
 			l.After = ""
 		}
 		fmt.Fprintf(&key, "\x00%s %#v %q", l.Action, l.Delta, l.Remark)
@@ -86,10 +87,10 @@ func folded(all []planfile.Block) planfile.Block {
 	return one
 }
 
-// joined returns a line that also stands for another, without the facts in which they differ.
+// joined returns a line that also stands for another, and says so if their values differ.
 func joined(l, other planfile.Line) planfile.Line {
-	if l.After != other.After {
-		l.After = ""
+	if l.After != other.After && !strings.HasSuffix(l.Remark, otherValues) {
+		l.Remark = strings.TrimPrefix(l.Remark+"; "+otherValues, "; ")
 	}
 	l.Hosts, l.Items = append(l.Hosts, other.Hosts...), append(l.Items, other.Items...)
 	return l

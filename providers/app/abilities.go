@@ -98,6 +98,12 @@ type Successor struct {
 	Spec *Spec
 }
 
+// Renamer is an app or a job that can be compared with the one that had its former name.
+type Renamer interface {
+	// WithName returns a copy whose Compare looks at the workload with that name.
+	WithName(name string) Workload
+}
+
 // JobComparer is a Comparer for jobs.
 type JobComparer interface {
 	Undeclared(f plan.Facts, next *providers.Instance, s *JobSpec) (fields []string, ok bool)

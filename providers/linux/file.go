@@ -375,6 +375,9 @@ func removeFile(c plan.Orphan) plan.Spec {
 		original.Path = c.Data["original"]
 		r.Asks = append(r.Asks, original)
 	}
+	if c.Leaving.Moved && !wasSecret(c) {
+		r.Asks = append(r.Asks, formerText(c))
+	}
 	var empty []plan.Operation
 	if c.Data["parents"] == "true" && !c.Adopted && !systemDirs[dir] {
 		empty = []plan.Operation{steps.Remove{Path: dir, OnlyEmpty: true}}

@@ -149,6 +149,12 @@ func defineSchedule(w *definition.Writer, s *app.Schedule) {
 // Name returns the job's name in Metronome.
 func (j Job) Name() string { return j.id }
 
+// WithName implements app.Renamer.
+func (j Job) WithName(name string) app.Workload {
+	j.id = name
+	return j
+}
+
 func (j Job) Data() map[string]string { return definition.Data(j.id, j.API, j.hidden) }
 
 func (j Job) Declared() string { return definition.Declared(j.def, j.hidden) }

@@ -22,8 +22,9 @@ const (
 
 // planOverview writes what changes, what users notice, and the order.
 func (s *Stream) planOverview(b *strings.Builder, v *planfile.Overview) {
-	for i, block := range v.Blocks {
-		if i == 0 || isParagraph(block) || isParagraph(v.Blocks[i-1]) {
+	blocks := s.condensed(v.Blocks)
+	for i, block := range blocks {
+		if i == 0 || isParagraph(block) || isParagraph(blocks[i-1]) {
 			b.WriteString("\n")
 		}
 		s.block(b, block)
@@ -105,6 +106,9 @@ func onHosts(hosts []string) string {
 
 func (s *Stream) edit(b *strings.Builder, l planfile.Line, width int) {
 	value, aside := s.editText(l)
+	if short, cut := withoutMiddle(value, longestValue); cut && l.Action == plan.Create {
+		value, aside = short, strings.TrimPrefix(aside+"; "+shortenedMark, "; ")
+	}
 	if aside != "" {
 		aside = s.paint(dim, "("+oneLine(aside)+")")
 	}

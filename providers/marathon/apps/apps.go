@@ -194,6 +194,12 @@ var _ app.App = App{}
 
 func (a App) Name() string { return a.id }
 
+// WithName implements app.Renamer.
+func (a App) WithName(name string) app.Workload {
+	a.id = name
+	return a
+}
+
 // Apply implements app.Workload.
 func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
 	call := a.deploy

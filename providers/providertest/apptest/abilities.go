@@ -30,6 +30,7 @@ var abilities = []ability{
 	{reflect.TypeFor[app.Starter](), "", "the checks against an `image` block"},
 	{reflect.TypeFor[app.Comparer](), app.Apps, "the drift that a move drops"},
 	{reflect.TypeFor[app.JobComparer](), app.Jobs, "the drift that a move drops"},
+	{reflect.TypeFor[app.Renamer](), "", "the old values of the edits beside a new name"},
 	{reflect.TypeFor[app.Storing](), app.Apps, "data in the platform's own fields"},
 	{reflect.TypeFor[app.Labeller](), app.Apps, "routes from labels"},
 	{reflect.TypeFor[app.PortHolder](), app.Apps, "the warning of a port that a proxy has too"},

@@ -117,6 +117,12 @@ func (a App) spec() object {
 
 func (a App) Name() string { return a.name }
 
+// WithName implements app.Renamer.
+func (a App) WithName(name string) app.Workload {
+	a.name = name
+	return a
+}
+
 func (a App) Declared() string { return a.text.Reveal() }
 
 // Stores implements app.Storing.

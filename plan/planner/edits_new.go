@@ -1,0 +1,98 @@
+package planner
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/secret"
+)
+
+// This file has the lines of new objects. It leaves no value out for its length: views shorten, after redaction.
+
+// longestFact is the length from which a fact of something new gets its own line.
+const longestFact = 80
+
+func isShort(d plan.Delta) bool {
+	return len(d.After) < longestFact && !d.Secret && !d.Closed && !strings.Contains(d.After, "\n")
+}
+
+// facts lists the short values of something new.
+func facts(deltas []plan.Delta) string {
+	var list []string
+	for _, d := range deltas {
+		switch {
+		case d.After == "" || !isShort(d):
+		case strings.ContainsAny(d.After, " ,"):
+			list = append(list, d.Field+` "`+d.After+`"`)
+		default:
+			list = append(list, d.Field+" "+d.After)
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// written returns the facts of a block, without the values that look like secrets.
+func (e *editor) written(instance plan.Addr) []plan.Delta {
+	all, known := e.facts[instance]
+	if block := e.instances[instance].Block; !known && block != nil {
+		for _, d := range block.MainFacts() {
+			if e.guessed.secret(d) {
+				d.After = secret.Redacted
+			}
+			all = append(all, d)
+		}
+		e.facts[instance] = all
+	}
+	return all
+}
+
+func (e *editor) mainFacts(instance plan.Addr) string { return facts(e.written(instance)) }
+
+// detailBlock adds the facts of a new block that don't fit on its line, and the content of a file.
+func (e *editor) detailBlock(b *block, x *shownItem) {
+	for _, d := range e.written(x.share.instance) {
+		if !isShort(d) {
+			e.add(b, x, lineText{action: plan.Create, Delta: d})
+		}
+	}
+	if x.name() == "" && x.Path() != "" {
+		e.detail(b, x, "")
+	}
+}
+
+// detail adds the values of a new resource that its line lacks.
+func (e *editor) detail(b *block, x *shownItem, name string) {
+	for _, d := range x.deltas {
+		isContent := x.Path() != "" && (d.Text || d.Field == "content")
+		if !d.Effect && (d.After != "" || d.Secret) && (isContent || x.Path() == "" && !isShort(d)) {
+			if dense := new(bytes.Buffer); name != "" && json.Compact(dense, []byte(d.After)) == nil {
+				d.After = dense.String() // the first lines of generated JSON say little
+			}
+			d.Field = strings.TrimPrefix(name+"."+d.Field, ".")
+			e.add(b, x, lineText{action: plan.Create, Delta: d})
+		}
+	}
+}
+
+const partlyCompared = "-expand shows all its settings"
+
+// succeed adds the lines of an object that replaces one with another name or path: that move, and all other edits.
+func (e *editor) succeed(b *block, x *shownItem, move plan.Delta, old plan.Orphan) {
+	text, edited := lineText{action: plan.Update, Delta: move}, *x.Item
+	if spec, compares := x.Spec.(plan.Renamed); compares && x.input != nil {
+		var complete bool
+		if edited.Change.Deltas, complete = spec.Since(*x.input, old); !complete {
+			text.remark = partlyCompared
+		}
+		edited.Change.Action = plan.Update
+	}
+	e.successors[move.Before] = e.add(b, x, text)
+	if removal := e.removals[old.Removal]; removal != nil {
+		edited.Entry = removal.Entry // it names the fields that had secrets
+	}
+	if !e.isGenerated(x) && (x.share.group == "" || x.name() == "") { // a daemon's settings have its edits
+		e.explain(b, &shownItem{&edited, x.index, e.shownDeltas(&edited, e.guessed), x.share})
+	}
+}
