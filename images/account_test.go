@@ -32,7 +32,7 @@ func TestAccounts(t *testing.T) {
 		"unknown group": {account: Account{Name: "app", UID: &uid, GID: 1000, Groups: []string{"www"}}, bad: `no group "www"`},
 	} {
 		r := &Recipe{Addr: "image.web", Stages: []*Stage{{From: Origin{Kind: FromScratch}, Steps: []Step{account(c.account)}}}}
-		g := NewGraph(amd64, bases)
+		g := NewGraph(amd64, bases, nameOnly)
 		g.Read = func(_ llb.State, _ ocispecs.Platform, path string) ([]byte, error) { return []byte(c.files[path]), nil }
 		if c.bad != "" {
 			if _, err := g.Image(r, amd64); err == nil || !strings.Contains(err.Error(), c.bad) {
@@ -57,7 +57,7 @@ func TestWorkdirOfTakenUser(t *testing.T) {
 	step := Step{Copy: &Copy{From: registry("a:1"), Take: &take.Request{With: take.Names{List: []string{"user"}}}}}
 	r := &Recipe{Addr: "image.web", Stages: []*Stage{{Workdir: "/work", Steps: []Step{step}}}}
 	b := &built{state: llb.Scratch()}
-	NewGraph(amd64, nil).enter(r, r.Final(), b)
+	NewGraph(amd64, nil, nameOnly).enter(r, r.Final(), b)
 	def, err := b.state.File(b.withApp(nil)).Marshal(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func TestTmpIsMadeBeforeItsUse(t *testing.T) {
 		"not asked for": {Stage{Workdir: "/tmp"}, false},
 	} {
 		b := &built{state: llb.Scratch()}
-		NewGraph(amd64, nil).enter(&Recipe{Stages: []*Stage{&c.stage}}, &c.stage, b)
+		NewGraph(amd64, nil, nameOnly).enter(&Recipe{Stages: []*Stage{&c.stage}}, &c.stage, b)
 		if first := b.config.History[0].CreatedBy; strings.HasSuffix(first, "make directory /tmp") != c.first {
 			t.Errorf("%s: the first step is %q", name, first)
 		}

@@ -43,6 +43,7 @@ type Graph struct {
 	// Native is the platform that the builder runs on.
 	Native  ocispecs.Platform
 	Resolve Resolve
+	Load    Load
 	// Dockerfile has a frontend make the image of a recipe with a Dockerfile.
 	Dockerfile func(r *Recipe, p ocispecs.Platform) (state llb.State, config, base []byte, err error)
 	// Look returns the existing files and directories on the way to a path, from the top. It
@@ -102,8 +103,8 @@ type Image struct {
 }
 
 // NewGraph makes an empty graph.
-func NewGraph(native ocispecs.Platform, resolve Resolve) *Graph {
-	return &Graph{Native: native, Resolve: resolve,
+func NewGraph(native ocispecs.Platform, resolve Resolve, load Load) *Graph {
+	return &Graph{Native: native, Resolve: resolve, Load: load,
 		sources: map[string]*llb.SourceMap{}, stages: map[stageKey]*built{}, bases: map[string]Base{}}
 }
 

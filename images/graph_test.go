@@ -51,7 +51,7 @@ type solved struct {
 
 func solve(t *testing.T, r *Recipe, p ocispecs.Platform) *solved {
 	t.Helper()
-	return solveWith(t, NewGraph(amd64, bases), r, p)
+	return solveWith(t, NewGraph(amd64, bases, nameOnly), r, p)
 }
 
 func solveWith(t *testing.T, g *Graph, r *Recipe, p ocispecs.Platform) *solved {
@@ -242,7 +242,7 @@ func TestOnBuild(t *testing.T) {
 	var said diag.List
 	g := NewGraph(amd64, func(string, ocispecs.Platform) (Base, error) {
 		return Base{Config: []byte(`{"config":{"OnBuild":["COPY . /app","RUN make"]}}`)}, nil
-	})
+	}, nameOnly)
 	g.Warn = func(ds diag.List) { said = append(said, ds...) }
 	if _, err := g.Image(&Recipe{Addr: "image.web", Stages: []*Stage{{From: registry("base:1")}}}, amd64); err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ func TestLinkKeepsDirectories(t *testing.T) {
 		r := &Recipe{Addr: "image.web", Stages: []*Stage{{From: registry("debian:12"), Steps: []Step{
 			{Copy: &Copy{From: Origin{Kind: FromStage, Name: "s"}, Sources: []string{"/x"}, To: to, Owner: "65532", Link: true}}}}}}
 		r.Stages = append([]*Stage{{Name: "s", From: Origin{Kind: FromScratch}}}, r.Stages...)
-		g := NewGraph(amd64, bases)
+		g := NewGraph(amd64, bases, nameOnly)
 		g.Look = func(_ llb.State, _ ocispecs.Platform, path string) ([]*fsutil.Stat, error) {
 			if path != to {
 				t.Errorf("it looks at %s", path)

@@ -75,8 +75,12 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 		if err != nil {
 			return placedList(err, at)
 		}
+		content, err := g.Load(program)
+		if err != nil {
+			return diag.Errorf(at, "A part of clusterform is missing", "%v.", err)
+		}
 		// A layer of its own, the same in all images.
-		g.write(b, at, "write the entrypoint", file{to: entrypoint.ProgramPath, content: program, mode: 0o755})
+		g.write(b, at, "write the entrypoint", file{to: entrypoint.ProgramPath, content: content, mode: 0o755})
 		list = append(list, file{to: entrypoint.SpecPath, content: text, mode: 0o444})
 	}
 	for _, t := range r.Templates {

@@ -157,11 +157,10 @@ func (g *Graph) Test(t Test, name string, files llb.State, image ocispecs.Image)
 // tester returns the program for the image's platform, or else for the builder's own, which can
 // start the programs that its kernel emulates.
 func (g *Graph) tester(image ocispecs.Platform) ([]byte, error) {
-	known := entrypoint.TesterPlatforms()
 	for _, p := range []ocispecs.Platform{image, g.Native} {
-		if name := p.OS + "/" + p.Architecture; slices.Contains(known, name) {
-			return entrypoint.Tester(name)
+		if program := entrypoint.For(entrypoint.Tester, p.OS+"/"+p.Architecture); program != nil {
+			return g.Load(program)
 		}
 	}
-	return nil, fmt.Errorf("tests need a builder for %s", strings.Join(known, " or "))
+	return nil, fmt.Errorf("tests need a builder for %s", strings.Join(entrypoint.Platforms(entrypoint.Tester), " or "))
 }

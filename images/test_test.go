@@ -13,7 +13,7 @@ func TestATestMountsTheVolumesOfTheImage(t *testing.T) {
 	image := ocispecs.Image{Platform: ocispecs.Platform{OS: "linux", Architecture: "amd64"}}
 	image.Config.Volumes = map[string]struct{}{"/data/": {}, "/data": {}, "/cache": {}}
 	test := Test{ReadOnly: true, Tmpfs: []string{"/cache"}}
-	state, err := NewGraph(image.Platform, nil).Test(test, "test", llb.Image("app:1"), image)
+	state, err := NewGraph(image.Platform, nil, nameOnly).Test(test, "test", llb.Image("app:1"), image)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -41,6 +42,8 @@ type Upload struct {
 	Size   int64
 	// Content, when not nil, is read instead of the file Local, such as its decrypted content.
 	Content io.ReaderAt `json:"-"`
+	// Program, when not nil, is what the lane loads as Content. Local then only names it.
+	Program *programs.Program `json:"-"`
 }
 
 // Open returns what At and Size refer to, and the function that closes it.

@@ -70,10 +70,10 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - name: Build the embedded programs again with their toolchain, and compare
+      - name: Build the programs for hosts and images, and compare them with the lock file
         run: |
-          read -r GOTOOLCHAIN _ <providers/onhost/binaries/SHA256SUMS
-          GOTOOLCHAIN=$GOTOOLCHAIN CLUSTERFORM_ACCEPTANCE_LONG=1 go test -v ./images/entrypoint/generate
+          GOTOOLCHAIN=auto go generate ./cmd/clusterform
+          CLUSTERFORM_ACCEPTANCE_LONG=1 go test -run TestBinaries ./images/entrypoint
 
   govulncheck:
     runs-on: ubuntu-24.04

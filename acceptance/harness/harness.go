@@ -63,6 +63,21 @@ const PlanForm = "CLUSTERFORM_PLAN"
 // ShowResources makes all further plans list their resources, which most suites check one by one.
 func ShowResources() error { return os.Setenv(PlanForm, "resources") }
 
+// KeepGoCaches lets runs with another HOME or XDG_CACHE_HOME use Go's present caches and settings. They then only
+// link clusterform's programs for hosts and images, instead of compiling them again.
+func KeepGoCaches() error {
+	names := []string{"GOCACHE", "GOMODCACHE", "GOENV"}
+	out, err := exec.Command("go", append([]string{"env"}, names...)...).Output()
+	if err != nil {
+		return fmt.Errorf("go env: %w", err)
+	}
+	values := strings.Split(string(out), "\n")
+	for i, name := range names {
+		err = errors.Join(err, os.Setenv(name, values[i]))
+	}
+	return err
+}
+
 // Long reports whether suites try all their cases, however long that takes, or only a sample.
 func Long() bool { return os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" }
 

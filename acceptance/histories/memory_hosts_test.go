@@ -119,10 +119,6 @@ func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	}
 	m.Now = time.Now().Add(-time.Second) // the host adds a second
 	err := carryOut()
-	if n := m.Files[followerPath]; n.Content != "" && n.Digest == "" { // every plan would hash megabytes
-		n.Digest = plan.Hash([]byte(n.Content))
-		m.Files[followerPath] = n
-	}
 	for _, service := range daemons {
 		s := m.Services[service]
 		if s.Active == "active" && s.Started.Equal(m.started[service]) {

@@ -45,6 +45,9 @@ func runSuite(m *testing.M) (code int) {
 	if binary, err = harness.Build(ctx, root, dir); err != nil {
 		return fail(err)
 	}
+	if err := harness.KeepGoCaches(); err != nil {
+		return fail(err)
+	}
 	if shared, err = rig.StartSmall(ctx, func(s string) { fmt.Println(s) }); err != nil {
 		return fail(err)
 	}

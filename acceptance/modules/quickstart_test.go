@@ -44,16 +44,11 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	t.Cleanup(down)
 	// With an empty cache, the image must be built. Go keeps its own.
 	cache := t.TempDir()
-	where, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	goCache := strings.TrimSpace(string(where))
 	quickstart := func() string {
 		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", "env --chdir="+t.TempDir(),
 			"./acceptance/quickstart", "-name", name)
 		cmd.Dir = root
-		cmd.Env = append(os.Environ(), harness.PlanForm+"=", "XDG_CACHE_HOME="+cache, "GOCACHE="+goCache)
+		cmd.Env = append(os.Environ(), harness.PlanForm+"=", "XDG_CACHE_HOME="+cache)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)

@@ -16,6 +16,8 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 )
 
+//go:generate go run ../internal/generate
+
 func main() {
 	if os.Getenv("GOGC") == "" {
 		cli.CollectRarely()

@@ -16,7 +16,6 @@ import (
 	"log"
 	"maps"
 	"net"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -31,6 +30,7 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -129,6 +129,9 @@ func (b *Builders) lane(name string) (*lane, error) {
 		finder: &builder.Finder{Decl: d, Env: b.o.Env, Dial: b.o.Dial, Cache: CacheDir(b.o.Env)},
 		solver: &solve.Solver{Env: b.o.Env, Registries: d.Registries, Store: b.store, Secrets: b.o.Secrets, Warn: b.warn, Bases: filepath.Join(CacheDir(b.o.Env), "bases")},
 		out:    &output.Outputs{Store: b.store, Registry: reg, Env: b.o.Env, Version: b.o.Version, Warn: b.warn}}
+	if b.o.Reading != nil {
+		l.solver.Say = func(text string) { b.o.Reading(name, text) }
+	}
 	b.lanes[name] = l
 	return l, nil
 }
@@ -205,20 +208,4 @@ func (b *Builders) Close() {
 }
 
 // CacheDir is where things are kept that may be removed at any time.
-func CacheDir(env func(string) string) string {
-	if d := env("CLUSTERFORM_CACHE_DIR"); d != "" {
-		return d
-	}
-	if d := env("XDG_CACHE_HOME"); filepath.IsAbs(d) {
-		return filepath.Join(d, "clusterform")
-	}
-	if h := env("HOME"); h != "" {
-		return filepath.Join(h, ".cache", "clusterform")
-	}
-	// Services often have no HOME. The cache must not be where other users of the machine can
-	// write.
-	if u, err := user.Current(); err == nil && filepath.IsAbs(u.HomeDir) {
-		return filepath.Join(u.HomeDir, ".cache", "clusterform")
-	}
-	return filepath.Join("/var/tmp", "clusterform")
-}
+func CacheDir(env func(string) string) string { return programs.CacheDir(env) }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"debug/elf"
 	"errors"
+	"os"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/programs"
 )
 
 var machines = map[string]elf.Machine{
@@ -19,19 +21,29 @@ var machines = map[string]elf.Machine{
 	"linux/ppc64le": elf.EM_PPC64, "linux/riscv64": elf.EM_RISCV, "linux/s390x": elf.EM_S390,
 }
 
-func TestBinaries(t *testing.T) {
-	if len(entrypoint.Platforms()) != len(machines) {
-		t.Errorf("platforms: %v", entrypoint.Platforms())
+func bytesFor(t testing.TB, platform string) []byte {
+	t.Helper()
+	program, err := entrypoint.For(entrypoint.Renderer, platform).Bytes(t.Context(), func(text string) { t.Log(text) })
+	if errors.Is(err, programs.ErrToolchain) {
+		t.Skip(programs.ErrToolchain)
+	} else if err != nil {
+		t.Fatal(err)
 	}
-	for _, platform := range entrypoint.Platforms() {
-		program, err := entrypoint.Binary(platform)
-		if err != nil {
-			t.Error(err)
-			continue
+	return program
+}
+
+func TestBinaries(t *testing.T) {
+	if len(entrypoint.Platforms(entrypoint.Renderer)) != len(machines) {
+		t.Errorf("platforms: %v", entrypoint.Platforms(entrypoint.Renderer))
+	}
+	for _, platform := range entrypoint.Platforms(entrypoint.Renderer) {
+		if size := entrypoint.For(entrypoint.Renderer, platform).Size; size > entrypoint.MaxSize {
+			t.Errorf("%s: %d bytes, more than %d", platform, size, entrypoint.MaxSize)
 		}
-		if len(program) > entrypoint.MaxSize {
-			t.Errorf("%s: %d bytes, more than %d", platform, len(program), entrypoint.MaxSize)
+		if platform != own() && os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") == "" {
+			continue // each platform compiles Go's own packages again
 		}
+		program := bytesFor(t, platform)
 		file, err := elf.NewFile(bytes.NewReader(program))
 		if err != nil {
 			t.Errorf("%s: %v", platform, err)
@@ -75,14 +87,14 @@ func TestPlatforms(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, variant := range []string{"linux/arm/v5", "linux/arm/v6", "linux/arm/v7"} {
-		if got, err := entrypoint.Binary(variant); err != nil || !bytes.Equal(got, arm) || !entrypoint.Supports(variant) {
+		if got, err := entrypoint.Binary(variant); err != nil || got.File != arm.File {
 			t.Errorf("%s: %v", variant, err)
 		}
 	}
 	for _, platform := range []string{"", "linux", "amd64", "linux/", "linux/mips64le", "windows/amd64", "linux/amd64/v2/x", "Linux/amd64", "linux/../x"} {
 		_, err := entrypoint.Binary(platform)
 		var d diag.Diagnostic
-		if !errors.As(err, &d) || entrypoint.Supports(platform) {
+		if !errors.As(err, &d) {
 			t.Errorf("%q: %v", platform, err)
 			continue
 		}

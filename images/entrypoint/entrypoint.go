@@ -14,8 +14,8 @@
 //   - the directories of the targets, writable by the user the container runs as;
 //   - Command(...) as its entrypoint. The image's command stays as it is.
 //
-// The rules of substitution are in package rules, which the program is built from;
-// go generate builds it. This package must not import anything above plan.
+// The rules of substitution are in package rules, which the program is built from.
+// This package must not import anything above plan.
 //
 // Start reading at Binary and Script.
 package entrypoint
@@ -23,8 +23,6 @@ package entrypoint
 import (
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
 )
-
-//go:generate go run ./generate ./program linux/386 linux/amd64 linux/arm linux/arm64 linux/ppc64le linux/riscv64 linux/s390x
 
 // What callers need of package rules.
 type (

@@ -23,10 +23,7 @@ func root(t *testing.T, spec entrypoint.Spec, files map[string]string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	program, err := entrypoint.Binary(own())
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := bytesFor(t, own())
 	app, err := os.ReadFile(probe(t))
 	if err != nil {
 		t.Fatal(err)

@@ -18,10 +18,7 @@ import (
 
 // install writes the program for the platform of this test.
 func install(t testing.TB, platform string) string {
-	program, err := entrypoint.Binary(platform)
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := bytesFor(t, platform)
 	path := filepath.Join(t.TempDir(), "entrypoint")
 	if err := writeFile(path, program, 0o755); err != nil {
 		t.Fatal(err)
@@ -78,7 +75,7 @@ func envsubst(t testing.TB) string {
 // forms lists every form that this machine can run.
 func forms(t *testing.T) map[string]form {
 	all := map[string]form{"program": program(own())}
-	if runtime.GOARCH == "amd64" {
+	if runtime.GOARCH == "amd64" && !testing.Short() {
 		// Kernels may be built or started without 32-bit programs.
 		if err := exec.Command(install(t, "linux/386"), "-help").Run(); errors.Is(err, syscall.ENOEXEC) {
 			t.Log("this kernel runs no 32-bit programs: the one for linux/386 is not tested")

@@ -1,25 +1,22 @@
-// Package onhost embeds the follower (providers/onhost/program), and installs it on hosts.
-// After a change of its source, go generate builds it again; a test says so.
+// Package onhost installs the follower (providers/onhost/program) on hosts, and embeds its source.
+// A change of that source needs a new lock file; a test says so.
 package onhost
 
 import (
 	"embed"
-	"strings"
+	"path"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
-//go:generate go run ../../images/entrypoint/generate -gzip=false ./program linux/amd64 linux/arm64
+//go:embed program/*.go program/internal/*/*.go wire/*/*.go
+var source embed.FS
 
-// The programs aren't compressed, so that Git can store a new build as its difference from the last one.
-//
-//go:embed binaries/linux-*
-var binaries embed.FS
-
-//go:embed binaries/SHA256SUMS
-var sums string
+// Program is the one program that hosts get.
+var Program = &programs.Source{Name: "program for hosts", Tree: source, Dir: "providers/onhost", Main: "program"}
 
 // Dir is where hosts have the program. Two blocks on one host can't own the same file, so each
 // kind of block uses its own name in it.
@@ -28,44 +25,63 @@ const Dir = "/usr/local/lib/clusterform"
 // architectures maps steps.SystemFact.Arch to Go's names.
 var architectures = map[string]string{"amd64": "amd64", "x86_64": "amd64", "arm64": "arm64", "aarch64": "arm64"}
 
-// Binary returns the program for Linux on amd64 or arm64.
-func Binary(arch string) ([]byte, error) { return binaries.ReadFile("binaries/linux-" + arch) }
-
-// File is the program for the host's architecture, at Path.
+// File is the program for the host's architecture, at Path. An earlier version stays until the lock file calls it
+// outdated for this use, which is the last part of Path.
 type File struct{ Path string }
 
-func (s File) file(content []byte) linux.File {
-	return linux.File{Path: s.Path, Content: content, Mode: 0o755, Parents: true}
+func (s File) use() string { return path.Base(s.Path) }
+
+func (s File) file(content steps.Upload) linux.File {
+	return linux.File{Path: s.Path, Source: &content, Mode: 0o755, Parents: true}
 }
 
-// binary stands for the content where only its kind matters.
-var binary = []byte{0}
+func (s File) Queries() []plan.Query { return append(s.file(steps.Upload{}).Queries(), steps.System{}) }
 
-func (s File) Queries() []plan.Query { return append(s.file(binary).Queries(), steps.System{}) }
+func (s File) Claim() plan.Claim { return s.file(steps.Upload{}).Claim() }
 
-func (s File) Claim() plan.Claim {
-	c := s.file(binary).Claim()
-	delete(c.Data, "sha256")
-	return c
+// released is a part of the digests in ledgers, so it never changes.
+const released = `go1.26.8 49b55540fe4fe5de87824c3d56fdc1e99295a6292f85d5545817c8717cd66897
+3ff2b1b05b58e7bb1f131540c74560b06de025632fe4997a82cd358f872c91db  linux/amd64
+ea5931ec7d6f4c7fc86141bf638fa1d1c3a0744ab537de1850ba4109e97dfce2  linux/arm64
+`
+
+// Digest implements plan.Digester: an outdated program is a changed declaration, not drift.
+func (s File) Digest() string { return s.digest(Program.Lock()) }
+
+func (s File) digest(lock programs.Lock) string {
+	text := s.Path + released
+	for _, v := range lock.Earlier {
+		text += v.Outdated[s.use()]
+	}
+	return text
 }
 
-// Digest implements plan.Digester: a new program is a changed declaration, not drift.
-func (s File) Digest() string { return s.Path + sums }
+func (s File) Diff(in plan.Input) plan.Change { return s.diff(in, Program.Lock()) }
 
-func (s File) Diff(in plan.Input) plan.Change {
+func (s File) diff(in plan.Input, lock programs.Lock) plan.Change {
 	system, asked := steps.System{}.In(in.Facts)
 	if !asked {
 		return plan.Change{Action: plan.Unknown}
 	}
 	arch := architectures[system.Arch]
-	have, _ := steps.File{Path: s.Path, Digest: true}.In(in.Facts)
-	if have.Mode == 0o755 && strings.Contains(sums, "\n"+have.Digest+"  linux/"+arch+"\n") {
-		return plan.NoChange() // without copying and hashing megabytes
-	}
-	content, err := Binary(arch)
-	if err != nil {
+	p := Program.Locked(lock, arch)
+	if p == nil {
 		return plan.Change{Refusal: plan.Impossiblef(
 			"%s exists for amd64 and arm64, and this host is %s.", s.Path, system.Arch)}
 	}
-	return s.file(content).Diff(in)
+	have, _ := steps.File{Path: s.Path, Digest: true}.In(in.Facts)
+	good, reasons := lock.Judge(s.use(), arch, have.Digest)
+	if good && have.Mode == 0o755 {
+		return plan.NoChange()
+	}
+	c := s.file(steps.Upload{Local: s.use(), Digest: p.Digest, Size: p.Size, Program: p}).Diff(in)
+	for i, d := range c.Deltas {
+		if d.Field == "source" {
+			c.Deltas[i].Field = "content" // as in baselines and saved plans
+		}
+	}
+	for _, reason := range reasons {
+		c.Notes = append(c.Notes, "the "+s.use()+" is outdated: "+reason)
+	}
+	return c
 }

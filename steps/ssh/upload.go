@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -42,8 +43,14 @@ func (h *lane) upload(ctx context.Context, b plan.Batch, on func(step int, text 
 		return "", nil, nil
 	}
 	failed = map[int]error{}
-	for _, w := range all {
-		if _, done, err := w.up.Open(); err != nil {
+	for i, w := range all {
+		if p := w.up.Program; p != nil {
+			content, err := p.Bytes(ctx, func(text string) { on(w.step, text) })
+			if err != nil {
+				failed[w.step] = err
+			}
+			all[i].up.Content = bytes.NewReader(content)
+		} else if _, done, err := w.up.Open(); err != nil {
 			failed[w.step] = fmt.Errorf("the file to upload is unreadable: %w", err)
 		} else {
 			done()

@@ -8,6 +8,7 @@ package suite
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -64,7 +65,7 @@ func run(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := harness.ShowResources(); err != nil {
+	if err := errors.Join(harness.ShowResources(), harness.KeepGoCaches()); err != nil {
 		return 0, err
 	}
 	flag.Parse()

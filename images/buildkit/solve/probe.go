@@ -66,7 +66,7 @@ func (l *Solver) Examine(ctx context.Context, c *builder.Conn, m images.Make, sa
 			return nil, err
 		}
 		subject := &Subject{ctx: ctx}
-		if subject.trial, err = newTrial(ctx, gw, c, res, p, false); err != nil {
+		if subject.trial, err = l.newTrial(ctx, gw, c, res, p, false); err != nil {
 			return nil, err
 		}
 		files, err := subject.trial.open(ctx, subject.trial.files, p)

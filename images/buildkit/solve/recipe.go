@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/images/take"
+	"github.com/clusterform/clusterform/plan/programs"
 )
 
 // recipe solves a recipe for its platforms. The builder resolves the base images, pinned to the
@@ -134,6 +135,14 @@ func (g *shared) resolver(ctx stdcontext.Context, gw gateway.Client, planned, fo
 	}
 }
 
+func (l *Solver) loader(ctx stdcontext.Context) images.Load {
+	say := l.Say
+	if say == nil {
+		say = func(string) {}
+	}
+	return func(p *programs.Program) ([]byte, error) { return p.Bytes(ctx, say) }
+}
+
 // connectGraph lets the graph of a session ask the builder, through the gateway of one image. The
 // caller holds g.mu for as long as it uses the graph.
 func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shared, c *builder.Conn, s *buildSession,
@@ -141,11 +150,11 @@ func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shar
 	resolve := g.resolver(ctx, gw, planned, found)
 	g.planned = planned
 	if g.graph == nil {
-		g.graph = images.NewGraph(c.Native(), resolve)
+		g.graph = images.NewGraph(c.Native(), nil, nil)
 		g.graph.Run = s.ID()
 		g.graph.NoCache, g.graph.Proxies = g.fresh, s.proxies
 	}
-	g.graph.Resolve, g.graph.Warn = resolve, l.Warn
+	g.graph.Resolve, g.graph.Load, g.graph.Warn = resolve, l.loader(ctx), l.Warn
 	g.graph.Look = func(files llb.State, p ocispecs.Platform, to string) ([]*fsutil.Stat, error) {
 		ref, err := evaluate(ctx, gw, files, p, imports)
 		if err != nil || ref == nil {

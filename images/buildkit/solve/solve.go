@@ -52,6 +52,8 @@ type Solver struct {
 	// Warn gets warnings about images that are built but may not be what the user wants; may be
 	// nil.
 	Warn func(diag.List)
+	// Say announces the build of one of clusterform's own programs; may be nil.
+	Say func(string)
 
 	commitsMu sync.Mutex
 	commits   map[string]commit.Commit // by directory

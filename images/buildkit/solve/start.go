@@ -31,7 +31,7 @@ func (l *Solver) checkStarts(ctx context.Context, gw gateway.Client, c *builder.
 		if len(img.Sources) == 0 {
 			continue
 		}
-		x, err := newTrial(ctx, gw, c, res, img.Platform, fresh)
+		x, err := l.newTrial(ctx, gw, c, res, img.Platform, fresh)
 		if err != nil {
 			return err
 		}

@@ -86,7 +86,7 @@ func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, g
 				"%s isn't tested for %s: the builder can't run its programs. %s.", r.Addr, platforms.FormatAll(p), remedy))
 			continue
 		}
-		x, err := newTrial(ctx, gw, c, res, p, g.fresh)
+		x, err := l.newTrial(ctx, gw, c, res, p, g.fresh)
 		if err != nil {
 			return err
 		}

@@ -29,9 +29,9 @@ type trial struct {
 	on      string // names the platform, if the image has several
 }
 
-func newTrial(ctx context.Context, gw gateway.Client, c *builder.Conn, res *gateway.Result, p ocispecs.Platform,
-	fresh bool) (x *trial, err error) {
-	x = &trial{gw: gw, graph: images.NewGraph(c.Native(), nil)}
+func (l *Solver) newTrial(ctx context.Context, gw gateway.Client, c *builder.Conn, res *gateway.Result,
+	p ocispecs.Platform, fresh bool) (x *trial, err error) {
+	x = &trial{gw: gw, graph: images.NewGraph(c.Native(), nil, l.loader(ctx))}
 	x.graph.NoCache = fresh
 	x.files, x.image, err = finished(ctx, res, p)
 	return x, err

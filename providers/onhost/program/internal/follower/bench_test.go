@@ -82,7 +82,7 @@ func BenchmarkFollower(b *testing.B) {
 	}))
 	b.Cleanup(platform.Close)
 	r.put(table.PlatformsFile, []feed.Access{{Name: "old", Kind: "marathon", URLs: []string{platform.URL}}})
-	binary, err := onhost.Binary(runtime.GOARCH)
+	binary, err := onhost.Program.For(runtime.GOARCH).Bytes(b.Context(), func(text string) { b.Log(text) })
 	r.must(err)
 	r.must(os.WriteFile(r.root+"/follower", binary, 0o755))
 	follower := exec.Command(r.root+"/follower", "follow", r.root)

@@ -1,0 +1,143 @@
+// Package programs provides the executables that clusterform puts on hosts and into images. Git has only their
+// source, and a lock file with their digests. Plans need no more than that; cmd/internal/generate writes it.
+//
+// The package imports only leaves. Start reading at Program.Bytes.
+package programs
+
+import (
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/clusterform/clusterform/hcl/limits"
+)
+
+// Source is the embedded source of a program.
+type Source struct {
+	Name string // for messages
+	Tree fs.FS
+	Dir  string // of Tree in the project. The bytes depend on the import paths.
+	Main string // the main package in Tree
+
+	found sync.Map // bytes by digest, so that all hosts share them
+}
+
+// Package is the directory of the main package in the project, and its key in the lock file.
+func (s *Source) Package() string { return path.Join(s.Dir, s.Main) }
+
+// Lock returns the program's part of the lock file.
+func (s *Source) Lock() Lock { return locks()[s.Package()] }
+
+// For returns the program for Linux on an architecture, or nil if there is none.
+func (s *Source) For(arch string) *Program { return s.Locked(s.Lock(), arch) }
+
+// Locked is For with another lock.
+func (s *Source) Locked(l Lock, arch string) *Program {
+	if f, exists := l.Files[arch]; exists {
+		return &Program{File: f, source: s, lock: l, arch: arch}
+	}
+	return nil
+}
+
+// Program is an executable that may not have been built yet.
+type Program struct {
+	File
+	source *Source
+	lock   Lock
+	arch   string
+}
+
+func (p *Program) String() string { return fmt.Sprintf("%s (linux/%s)", p.source.Name, p.arch) }
+
+// Packed is where go generate puts the compressed program, relative to this package.
+func (p *Program) Packed() string { return "built/" + p.Digest + ".gz" }
+
+// FileOf identifies an executable.
+func FileOf(content []byte) File {
+	return File{Digest: fmt.Sprintf("%x", sha256.Sum256(content)), Size: int64(len(content))}
+}
+
+// Bytes returns the program: the embedded one, the one in the user's cache, or a new build, which it announces
+// with say. The result always has the locked digest. Callers must not change it.
+func (p *Program) Bytes(ctx context.Context, say func(string)) (content []byte, err error) {
+	if known, ok := p.source.found.Load(p.Digest); ok {
+		return known.([]byte), nil
+	}
+	if content = p.unpack(built); FileOf(content) != p.File {
+		if content, err = p.cachedOrBuilt(ctx, say); err != nil {
+			return nil, fmt.Errorf("clusterform was installed without its %s, and can't build it: %w.\n\n"+
+				"Use a release, or run \"go generate ./cmd/clusterform\" before \"go install\", on a machine with %s",
+				p, err, p.lock.Toolchain)
+		}
+	}
+	p.source.found.Store(p.Digest, content)
+	return content, nil
+}
+
+// unpack returns what it can read of the packed program.
+func (p *Program) unpack(from fs.FS) []byte {
+	f, err := from.Open(p.Packed())
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	r, err := gzip.NewReader(f)
+	if err != nil {
+		return nil
+	}
+	content, _ := limits.ReadAll(r)
+	return content
+}
+
+// cachedOrBuilt ignores the errors of the cache, which only saves time. A damaged or half-written file there has
+// another digest.
+func (p *Program) cachedOrBuilt(ctx context.Context, say func(string)) ([]byte, error) {
+	dir := filepath.Join(CacheDir(os.Getenv), "programs")
+	file := filepath.Join(dir, p.Digest)
+	if content, _ := limits.ReadLarge(file); FileOf(content) == p.File {
+		return content, nil
+	}
+	say(fmt.Sprintf("Building the %s with Go, once.", p))
+	// All programs have one lock, because their builds share Go's own packages.
+	turn := flock.New(filepath.Join(dir, "lock"))
+	defer turn.Close()
+	_ = os.MkdirAll(dir, 0o700)
+	_, _ = turn.TryLockContext(ctx, 100*time.Millisecond)
+	if content, _ := limits.ReadLarge(file); FileOf(content) == p.File {
+		return content, nil
+	}
+	content, err := p.Build(ctx)
+	if err == nil {
+		_ = os.WriteFile(file, content, 0o600)
+	}
+	return content, err
+}
+
+// CacheDir is where things are kept that may be removed at any time.
+func CacheDir(env func(string) string) string {
+	if d := env("CLUSTERFORM_CACHE_DIR"); d != "" {
+		return d
+	}
+	if d := env("XDG_CACHE_HOME"); filepath.IsAbs(d) {
+		return filepath.Join(d, "clusterform")
+	}
+	if h := env("HOME"); h != "" {
+		return filepath.Join(h, ".cache", "clusterform")
+	}
+	// Services often have no HOME. The cache must not be where other users of the machine can
+	// write.
+	if u, err := user.Current(); err == nil && filepath.IsAbs(u.HomeDir) {
+		return filepath.Join(u.HomeDir, ".cache", "clusterform")
+	}
+	return filepath.Join("/var/tmp", "clusterform")
+}
