@@ -46,6 +46,14 @@ type Upload struct {
 	Program *programs.Program `json:"-"`
 }
 
+// ProgramOf returns the one of clusterform's own programs that an operation uploads, or nil.
+func ProgramOf(op plan.Operation) *programs.Program {
+	if w, ok := op.(WriteFile); ok && w.Upload != nil {
+		return w.Upload.Program
+	}
+	return nil
+}
+
 // Open returns what At and Size refer to, and the function that closes it.
 func (u Upload) Open() (io.ReaderAt, func() error, error) {
 	if u.Content != nil {

@@ -82,6 +82,13 @@ func (l *Lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 					return nil, err
 				}
 				st.Ops[j] = steps.WriteFile{Path: o.Path, Mode: o.Mode, Backup: o.Backup, Upload: up}
+			case steps.WriteFile:
+				if p := steps.ProgramOf(o); p != nil && l.File.Has(p.Digest) {
+					if o.Upload, err = l.File.Upload(p.Digest); err != nil {
+						return nil, err
+					}
+					st.Ops[j] = o
+				}
 			case steps.Install:
 				if o.Via, err = l.way(ctx, tell(i)); err != nil {
 					return nil, err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -93,6 +94,7 @@ func TestLane(t *testing.T) {
 		steps.Fetch{URL: site + "/one", Path: "/etc/one", Digest: sum("one"), Mode: 0o600, Backup: true},
 		steps.Fetch{URL: "http://near.example/two", Path: "/etc/two", Digest: sum("two")},
 		steps.Install{Packages: []steps.PackageSpec{{Name: "a"}}},
+		steps.WriteFile{Upload: &steps.Upload{Program: &programs.Program{File: programs.FileOf([]byte("one"))}}},
 	}
 	if _, err := l.Run(t.Context(), plan.Batch{Steps: []plan.Step{{Ops: ops}}}, func(plan.Progress) {}); err != nil {
 		t.Fatal(err)
@@ -103,6 +105,9 @@ func TestLane(t *testing.T) {
 	}
 	if _, ok := h.ops[1].(steps.Fetch); !ok {
 		t.Errorf("what isn't in the bundle became %+v", h.ops[1])
+	}
+	if up := h.ops[3].(steps.WriteFile).Upload; up.Program != nil || up.Local != file {
+		t.Errorf("a program in the bundle became %+v", up)
 	}
 	via := h.ops[2].(steps.Install).Via
 	if via.Direct != "near.example" {

@@ -6,6 +6,7 @@
 package collect
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -80,6 +81,7 @@ func Content(ctx context.Context, o Options) ([]bundle.Item, diag.List) {
 		}
 	}
 	all := needs(second)
+	c.programs(ctx, all)
 	c.downloads(ctx, all)
 	if ctx.Err() == nil && !c.ds.HasErrors() {
 		c.packages(ctx, all)
@@ -152,6 +154,27 @@ func each[T any](ctx context.Context, list []T, f func(T)) {
 		g.Go(func() error { f(x); return nil })
 	}
 	_ = g.Wait() // f reports its errors itself
+}
+
+// programs adds clusterform's own programs for hosts: the machine that uses the bundle may be unable to build them.
+func (c *collector) programs(ctx context.Context, all []need) {
+	seen := map[string]bool{}
+	for _, n := range all {
+		p := steps.ProgramOf(n.op)
+		if p == nil || seen[p.Digest] {
+			continue
+		}
+		seen[p.Digest] = true
+		content, err := p.Bytes(ctx, c.Say)
+		if err == nil {
+			_, _, err = c.Maker.Put(bytes.NewReader(content))
+		}
+		if err == nil {
+			c.add(bundle.Item{Kind: bundle.Download, Name: p.String(), Digest: p.Digest, Size: p.Size})
+		} else if !c.stopped(ctx, err) {
+			c.fail(n.Source, "Bundle can't be written", "%s.", err)
+		}
+	}
 }
 
 // downloads gets the files that hosts download by URL.

@@ -32,13 +32,11 @@ func (s *Session) loadPrograms(ctx context.Context, p *planner.Plan) diag.List {
 func (s *Session) programsOf(c plan.Change) (needed []*programs.Program) {
 	_, connected := s.lanes.Hosts.(connector) // hosts in memory only take digests
 	for _, op := range c.Ops {
-		switch op := op.(type) {
-		case images.Make:
-			needed = append(needed, op.Programs()...)
-		case steps.WriteFile:
-			if connected && op.Upload != nil && op.Upload.Program != nil {
-				needed = append(needed, op.Upload.Program)
-			}
+		if build, ok := op.(images.Make); ok {
+			needed = append(needed, build.Programs()...)
+		}
+		if p := steps.ProgramOf(op); p != nil && connected && (s.o.Bundle == nil || !s.o.Bundle.Has(p.Digest)) {
+			needed = append(needed, p)
 		}
 	}
 	return needed
