@@ -44,8 +44,8 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	t.Cleanup(down)
 	// With an empty cache, the image must be built. Go keeps its own.
 	cache := t.TempDir()
-	quickstart := func() string {
-		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", "env --chdir="+t.TempDir(),
+	quickstart := func(wrapper string) string {
+		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", wrapper+"env --chdir="+t.TempDir(),
 			"./acceptance/quickstart", "-name", name)
 		cmd.Dir = root
 		cmd.Env = append(os.Environ(), harness.PlanForm+"=", "XDG_CACHE_HOME="+cache)
@@ -55,7 +55,10 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		}
 		return string(out)
 	}
-	out := quickstart()
+	// As in a container without privileges.
+	suite.Want(t, quickstart("setpriv --bounding-set=-sys_admin --inh-caps=-sys_admin "),
+		`mesos\.prod`, "Nothing was applied", "lacks CAP_SYS_ADMIN")
+	out := quickstart("")
 	if lines := strings.Count(out, "\n"); lines > 80 {
 		t.Errorf("it prints %d lines:\n%s", lines, out)
 	}
@@ -65,7 +68,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	if found == nil || url == nil {
 		t.Fatalf("it doesn't say how to go on:\n%s", out)
 	}
-	if again := quickstart(); strings.Count(again, "Nothing to do") != 2 {
+	if again := quickstart(""); strings.Count(again, "Nothing to do") != 2 {
 		t.Errorf("the second run has something to do:\n%s", again)
 	}
 	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "apps"),

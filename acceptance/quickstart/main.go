@@ -2,11 +2,13 @@
 // clusterform and the packages of the stand-ins, and applies examples/quickstart and then examples/apps.
 //
 // It runs clusterform as a user would, and only adds the variables and the base of the app's image. It needs Go and
-// root but no checkout, and keeps everything that it writes with the lab.
+// root but no checkout, and keeps everything that it writes with the lab. On a machine that can't make lab hosts, it
+// only shows the cluster's plan.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -66,6 +68,9 @@ func (q *quickstart) run(ctx context.Context) (err error) {
 	if q.source, err = harness.Root(); err != nil {
 		return err
 	}
+	if obstacles := lab.Obstacles(lab.Spec{}); obstacles.HasErrors() {
+		return q.preview(ctx, obstacles)
+	}
 	if q.real = q.mesos.File != ""; q.real {
 		if q.mesos, err = standin.PackageOf(ctx, q.mesos.File, standin.Options{Version: q.mesos.Version}); err != nil {
 			return err
@@ -75,7 +80,9 @@ func (q *quickstart) run(ctx context.Context) (err error) {
 	}
 	// A real agent needs control groups of version 1 for Docker. The lab gives them to hosts for a kubelet.
 	q.docker = standin.KnowsCgroup2(q.mesos.Version) && (!q.real || lab.HasCgroup1())
-	if err := q.prepare(ctx); err != nil {
+	if err := q.prepare(ctx); errors.Is(err, errNoHosts) && ctx.Err() == nil {
+		return errors.Join(err, q.preview(ctx, nil))
+	} else if err != nil {
 		return err
 	}
 	if err := q.applyCluster(ctx); err != nil {
@@ -105,6 +112,8 @@ func (q *quickstart) hosts() []lab.HostSpec {
 	return hosts
 }
 
+var errNoHosts = errors.New("making the lab hosts failed")
+
 // prepare makes the hosts while Go compiles the programs.
 func (q *quickstart) prepare(ctx context.Context) error {
 	spec := lab.Spec{Name: q.name, InstallTools: true, Base: lab.JavaBase(), Hosts: q.hosts(),
@@ -123,7 +132,10 @@ func (q *quickstart) prepare(ctx context.Context) error {
 				fmt.Println(e.Detail)
 			}
 		})
-		return err
+		if err != nil {
+			return fmt.Errorf("%w: %w", errNoHosts, err)
+		}
+		return nil
 	})
 	group.Go(func() error { return q.build(ctx, built) })
 	if err := group.Wait(); err != nil {

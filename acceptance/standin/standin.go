@@ -78,6 +78,13 @@ func BuildDeb(ctx context.Context, o Options) (string, error) {
 	}, func(o Options, bin, out string) error { return pack("deb", mesosphere.layout(), o, bin, out) }, mesos...)
 }
 
+// WriteEmptyDeb writes a package like that of BuildDeb, without its programs. It is only good for plans.
+func WriteEmptyDeb(version, file string) error {
+	l := mesosphere.layout()
+	l.binaries = nil
+	return pack("deb", l, Options{Version: version, Release: "1", Arch: "amd64"}, "", file)
+}
+
 // BuildRPM is BuildDeb for an rpm laid out like Apache's own, whose wrapper and
 // unit call the agent by its newer name in some places and not in others.
 func BuildRPM(ctx context.Context, o Options) (string, error) {

@@ -39,14 +39,15 @@ var tools = []struct {
 
 // machineFacts is what preflight looks at.
 type machineFacts struct {
-	OS      string // as in runtime.GOOS
-	Root    bool
-	ID      string   // ID and ID_LIKE of /etc/os-release
-	Release string   // PRETTY_NAME
-	Missing []string // commands of tools that are not installed
-	Overlay bool     // the lab's directory is on an overlay file system
-	Dir     string
-	Groups  bool // control groups can be made
+	OS       string // as in runtime.GOOS
+	Root     bool
+	ID       string   // ID and ID_LIKE of /etc/os-release
+	Release  string   // PRETTY_NAME
+	Missing  []string // commands of tools that are not installed
+	Overlay  bool     // the lab's directory is on an overlay file system
+	Dir      string
+	Groups   bool // control groups can be made
+	Confined bool // root may not make namespaces
 }
 
 // Instead ends every message that stops the lab on a machine.
@@ -56,6 +57,23 @@ const Instead = "Without a lab, clusterform works with any hosts that can be rea
 // part of Up.
 func Preflight(spec Spec) diag.List {
 	return judge(lookAtMachine(cmp.Or(spec.Dir, DefaultRoot), spec.driver()))
+}
+
+// Obstacles is Preflight for a lab with InstallTools: it leaves out the tools.
+func Obstacles(spec Spec) diag.List {
+	f := lookAtMachine(cmp.Or(spec.Dir, DefaultRoot), spec.driver())
+	f.Missing = nil
+	return judge(f)
+}
+
+// mayAdminister reports whether this process may make mounts and networks. Source: capabilities(7).
+func mayAdminister() bool {
+	const needed = 1<<12 | 1<<21 // CAP_NET_ADMIN, CAP_SYS_ADMIN
+	status, _ := os.ReadFile("/proc/self/status")
+	_, rest, _ := strings.Cut(string(status), "CapEff:")
+	var have uint64
+	_, err := fmt.Sscanf(rest, "%x", &have)
+	return err != nil || have&needed == needed
 }
 
 func lookAtMachine(dir string, d driver) machineFacts {
@@ -72,6 +90,7 @@ func lookAtMachine(dir string, d driver) machineFacts {
 			f.Missing = append(f.Missing, t.Command)
 		}
 	}
+	f.Confined = f.Root && !mayAdminister()
 	for _, h := range hierarchies(cgroupRoot) {
 		f.Groups = writable(h)
 		if !f.Groups {
@@ -108,6 +127,10 @@ func judge(f machineFacts) diag.List {
 	}
 	if f.Root && !f.Groups {
 		ds = append(ds, fail("Control groups cannot be made", "%s is missing or read-only, as inside a container without privileges. Each host needs control groups of its own; run the lab on the machine itself or in a privileged container. %s", cgroupRoot, Instead)...)
+	}
+	if f.Groups && f.Confined {
+		ds = append(ds, fail("Namespaces cannot be made", "Root lacks CAP_SYS_ADMIN or CAP_NET_ADMIN here. "+
+			"Run the lab on the machine itself or in a privileged container. %s", Instead)...)
 	}
 	if f.Overlay {
 		ds = append(ds, fail("The lab's directory is on an overlay file system", "%s is on an overlay, as inside a Docker container, and the kernel lays no second overlay over one. Choose a directory on a volume or another disk.", f.Dir)...)

@@ -143,6 +143,7 @@ func TestJudge(t *testing.T) {
 		"tools": {func(f *machineFacts) { f.Missing = []string{"systemd-nspawn", "iptables", "iptables-save"} },
 			[]string{"Tools for the lab are missing", "systemd-nspawn, iptables, iptables-save", "apt-get install --no-install-recommends iptables systemd-container\n", "reached over SSH"}},
 		"control groups": {func(f *machineFacts) { f.Groups = false }, []string{"Control groups cannot be made", "/sys/fs/cgroup is missing or read-only", "reached over SSH"}},
+		"capabilities":   {func(f *machineFacts) { f.Confined = true }, []string{"CAP_SYS_ADMIN", "privileged"}},
 		"overlay":        {func(f *machineFacts) { f.Overlay = true }, []string{"on an overlay file system", "/var/lib/x"}},
 		"several":        {func(f *machineFacts) { f.Root, f.Missing = false, []string{"mmdebstrap"} }, []string{"needs root", "mmdebstrap"}},
 	} {
