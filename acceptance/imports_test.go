@@ -44,6 +44,7 @@ var layers = []struct {
 	{"plan/rollout", 10},
 	{"hcl/limits", 5},
 	{"plan/graph", 5},
+	{"plan/lazy", 5},
 	{"plan/programs", 5},
 	{"plan/diag", 5},
 	{"plan/secret", 5},

@@ -5,13 +5,13 @@ import (
 	"crypto/x509"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 
 	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
@@ -100,7 +100,7 @@ func (t *tree) credentialIn(file string, layer int, secret bool) string {
 
 // assignment finds variables in a step of the history, where Dockerfiles also record their arguments. It skips values
 // that the shell computes.
-var assignment = regexp.MustCompile(`(?:^|\s)(\w+)=["']?([^\s"'$][^\s"']*)`)
+var assignment = lazy.Compile(`(?:^|\s)(\w+)=["']?([^\s"'$][^\s"']*)`)
 
 // secretVariables names the variables whose values the image publishes, and which look like secrets.
 // Their path is $NAME.

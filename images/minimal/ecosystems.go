@@ -7,8 +7,9 @@ import (
 	"encoding/json"
 	"io"
 	"path"
-	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // This file has the readers for further ecosystems, and those that have none. Together with software.go and
@@ -99,7 +100,7 @@ func conda(_ string, data []byte) []Package {
 	return named("conda", p.Name, p.Version)
 }
 
-var rockspecName = regexp.MustCompile(`^(.+)-([^-]+-\d+)\.rockspec$`)
+var rockspecName = lazy.Compile(`^(.+)-([^-]+-\d+)\.rockspec$`)
 
 // rock reads the name of a rockspec. Its text is a program, but LuaRocks requires NAME-VERSION-REVISION.
 func rock(file string, _ []byte) []Package {
@@ -109,7 +110,7 @@ func rock(file string, _ []byte) []Package {
 	return nil
 }
 
-var otpVersion = regexp.MustCompile(`\{\s*vsn\s*,\s*"([^"]+)"`)
+var otpVersion = lazy.Compile(`\{\s*vsn\s*,\s*"([^"]+)"`)
 
 // otp reads the resource file of an application of Erlang or Elixir.
 func otp(file string, data []byte) []Package {

@@ -2,10 +2,11 @@ package minimal
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Runtime is software that opens files which its ELF headers don't name. Its lists are patterns of
@@ -21,8 +22,8 @@ type Runtime struct {
 	// Users are the accounts that it may switch to when it starts as root.
 	Users []string
 
-	file *regexp.Regexp // the path of its program or library, or of a link to that
-	tmp  bool           // it usually writes to /tmp
+	file *lazy.Regexp // the path of its program or library, or of a link to that
+	tmp  bool         // it usually writes to /tmp
 }
 
 // multiarch is the optional directory of Debian's libraries, such as /x86_64-linux-gnu.
@@ -30,73 +31,73 @@ const multiarch = `(?:/[^/]+-linux-[^/]+)?`
 
 // The layouts are those of Debian 12's packages, and of each project's own installation.
 var runtimes = []Runtime{
-	{Name: "Java", file: regexp.MustCompile(`^(.*)/lib/(?:[^/]+/)?(?:jli/)?libjli\.so$`), tmp: true,
+	{Name: "Java", file: lazy.Compile(`^(.*)/lib/(?:[^/]+/)?(?:jli/)?libjli\.so$`), tmp: true,
 		Core:  []string{"$1/lib/server/libjvm.so", "$1/lib/*/server/libjvm.so", "$1/lib/libjava.so"},
 		Files: []string{"$1/lib", "$1/conf", "$1/release", "$1/legal", "$1/jre/lib", "/etc/mime.types"},
 		Omit:  []string{"$1/lib/src.zip", "$1/lib/ct.sym"}},
-	{Name: "Java's fonts", file: regexp.MustCompile(`/libfontmanager\.so$`),
+	{Name: "Java's fonts", file: lazy.Compile(`/libfontmanager\.so$`),
 		Files: []string{"/usr/{lib,lib64,lib/*-linux-*}/libfontconfig.so.1"}},
 	// Wheels rename the library. The npm packages of sharp and of Skia have it built in.
 	{Name: "Fontconfig",
-		file:  regexp.MustCompile(`/(?:(?:libfontconfig(?:-\w+)?|libvips-cpp)\.so\.[\d.]+|skia[^/]*\.node)$`),
+		file:  lazy.Compile(`/(?:(?:libfontconfig(?:-\w+)?|libvips-cpp)\.so\.[\d.]+|skia[^/]*\.node)$`),
 		Files: []string{"/etc/fonts", "/usr/{,local/}share/fonts"}},
-	{Name: "Python", file: regexp.MustCompile(`^(.*)/(?:bin/|lib(?:64)?` + multiarch + `/lib)(python\d\.\d+t?)(?:\.so.*)?$`),
+	{Name: "Python", file: lazy.Compile(`^(.*)/(?:bin/|lib(?:64)?` + multiarch + `/lib)(python\d\.\d+t?)(?:\.so.*)?$`),
 		Files: []string{"$1/{lib,lib64,local/lib}/$2", "$1/lib/python3/dist-packages", "/etc/mime.types"},
 		Omit: []string{"$1/{lib,lib64}/$2/{test,idlelib,ensurepip,tkinter,turtledemo,lib2to3,config-*}",
 			"$1/{lib,lib64}/$2/lib-dynload/{_tkinter.*,_test*,_ctypes_test.*,xxlimited*}",
 			"$1/**/{site,dist}-packages/{pip,pip-*}",
 			// Images get new file times, so Python would reject the compiled files as stale.
 			"$1/**/__pycache__"}},
-	{Name: "Python", file: regexp.MustCompile(`^(.*)/bin/python[\d.]*$`), // a virtual environment
+	{Name: "Python", file: lazy.Compile(`^(.*)/bin/python[\d.]*$`), // a virtual environment
 		Files: []string{"$1/pyvenv.cfg", "$1/lib/python*/site-packages"},
 		Omit:  []string{"$1/lib/python*/site-packages/{pip,pip-*}", "$1/**/__pycache__"}},
 	// Debian moves some built-in modules out of the library.
-	{Name: "Node", file: regexp.MustCompile(`^(.*)/lib` + multiarch + `/libnode\.so.*$`),
+	{Name: "Node", file: lazy.Compile(`^(.*)/lib` + multiarch + `/libnode\.so.*$`),
 		Files: []string{"$1/share/nodejs/{acorn,acorn-walk,cjs-module-lexer,minimatch}/{package.json,lexer.js,dist}",
 			"$1/share/nodejs/undici/{package.json,undici-fetch.js,lib/llhttp}"}},
-	{Name: "Ruby", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libruby[-.\d]*\.so.*$`),
+	{Name: "Ruby", file: lazy.Compile(`^(.*)/lib(?:64)?` + multiarch + `/libruby[-.\d]*\.so.*$`),
 		Files: []string{"$1/{lib,lib64,lib/*-linux-*,share}/{ruby,rubygems-integration}", "/var/lib/gems"},
 		Omit:  []string{"$1/lib/ruby/*/rdoc/generator/template", "{$1/lib/ruby,/var/lib}/gems/*/{cache,doc}"}},
 	// Debian's PHP reads the time zones of the system, and fails without them.
-	{Name: "PHP", file: regexp.MustCompile(`^(.*)/s?bin/php(?:-fpm)?[\d.]*$`),
+	{Name: "PHP", file: lazy.Compile(`^(.*)/s?bin/php(?:-fpm)?[\d.]*$`),
 		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo",
 			"/var/lib/php/sessions"},
 		Omit: []string{"$1/lib/php/[0-9]*/build", "/usr/share/zoneinfo/{right,posix,localtime}",
 			"/var/lib/php/sessions/?*"}},
-	{Name: "PHP-FPM", file: regexp.MustCompile(`^(.*)/sbin/php-fpm[\d.]*$`),
+	{Name: "PHP-FPM", file: lazy.Compile(`^(.*)/sbin/php-fpm[\d.]*$`),
 		Files: []string{"{,$1}/var/log", "/run/php"},
 		Omit:  []string{"{,$1}/var/log/?*", "/run/php/?*"}},
-	{Name: "nginx", file: regexp.MustCompile(`^(.*)/sbin/nginx$`), tmp: true,
+	{Name: "nginx", file: lazy.Compile(`^(.*)/sbin/nginx$`), tmp: true,
 		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "$1/share/nginx/html",
 			"/var/{lib,cache,log}/nginx", "{,/var}/run"},
 		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*", "/run/?*"},
 		Users: []string{"www-data", "nginx", "nobody"}},
-	{Name: "nginx's Lua module", file: regexp.MustCompile(`^(.*)/lib(?:64)?/nginx/modules/ngx_\w+_lua_module\.so$`),
+	{Name: "nginx's Lua module", file: lazy.Compile(`^(.*)/lib(?:64)?/nginx/modules/ngx_\w+_lua_module\.so$`),
 		Files: []string{"$1/{share,lib,lib/*-linux-*}/lua/5.1", "$1/share/luajit-*"}},
-	{Name: "Perl", file: regexp.MustCompile(`^(.*)/bin/perl[\d.]*$`),
+	{Name: "Perl", file: lazy.Compile(`^(.*)/bin/perl[\d.]*$`),
 		Files: []string{"$1/{,local/}{share,lib,lib/*-linux-*}/{perl,perl5,perl-base}", "/etc/perl"},
 		Omit:  []string{"$1/**/*.pod", "$1/**/CORE"}},
-	{Name: "Tcl", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/lib(tcl\d\.\d+)\.so.*$`),
+	{Name: "Tcl", file: lazy.Compile(`^(.*)/lib(?:64)?` + multiarch + `/lib(tcl\d\.\d+)\.so.*$`),
 		Files: []string{"$1/{lib,share,share/tcltk}/$2"}},
-	{Name: "Git", file: regexp.MustCompile(`^(.*)/bin/git$`),
+	{Name: "Git", file: lazy.Compile(`^(.*)/bin/git$`),
 		Files: []string{"$1/{lib,libexec}/git-core/git{,-remote-http,-remote-https}", "$1/share/git-core/templates"}},
-	{Name: "libmagic", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libmagic\.so.*$`),
+	{Name: "libmagic", file: lazy.Compile(`^(.*)/lib(?:64)?` + multiarch + `/libmagic\.so.*$`),
 		Files: []string{"$1/share/{misc,file}/magic.mgc", "/etc/magic"}},
 	// Without policy.xml, ImageMagick has no limits, and reads the files and URLs that its input names.
-	{Name: "ImageMagick", file: regexp.MustCompile(`^((.*)/lib(?:64)?` + multiarch + `)/libMagickCore-[^/]+\.so.*$`),
+	{Name: "ImageMagick", file: lazy.Compile(`^((.*)/lib(?:64)?` + multiarch + `)/libMagickCore-[^/]+\.so.*$`),
 		Files: []string{"$1/ImageMagick-*/{modules,config}-*", "{/etc,$2/etc,$2/share}/ImageMagick-*"}},
 	// Without its tables, Poppler drops Chinese, Japanese and Korean text, and still succeeds.
-	{Name: "Poppler", file: regexp.MustCompile(`^(.*)/lib(?:64)?` + multiarch + `/libpoppler\.so.*$`),
+	{Name: "Poppler", file: lazy.Compile(`^(.*)/lib(?:64)?` + multiarch + `/libpoppler\.so.*$`),
 		Files: []string{"$1/share/poppler"}},
-	{Name: "the name service extrausers", file: regexp.MustCompile(`/libnss_extrausers\.so.*$`),
+	{Name: "the name service extrausers", file: lazy.Compile(`/libnss_extrausers\.so.*$`),
 		Files: []string{"/var/lib/extrausers/{passwd,group}"}},
-	{Name: "OpenSSL", file: regexp.MustCompile(`^(.*)/libcrypto\.so\.[\d.]+$`),
+	{Name: "OpenSSL", file: lazy.Compile(`^(.*)/libcrypto\.so\.[\d.]+$`),
 		Files: []string{"$1/ossl-modules", "/{usr/lib/ssl,etc/ssl,etc/pki/tls}/openssl.cnf"}},
 	// Each mechanism, even PLAIN, is a plugin. The settings beside them may have passwords.
-	{Name: "Cyrus SASL", file: regexp.MustCompile(`^(.*)/libsasl2\.so\.[\d.]+$`), Files: []string{"$1/sasl2/*.so*"}},
+	{Name: "Cyrus SASL", file: lazy.Compile(`^(.*)/libsasl2\.so\.[\d.]+$`), Files: []string{"$1/sasl2/*.so*"}},
 	// Alpine keeps the data of ICU in a file.
-	{Name: "ICU", file: regexp.MustCompile(`^(.*)/lib/libicudata\.so.*$`), Files: []string{"$1/share/icu/*/*.dat"}},
-	{Name: "ncurses", file: regexp.MustCompile(`/lib(?:tinfo|ncursesw?)\.so\.[\d.]+$`),
+	{Name: "ICU", file: lazy.Compile(`^(.*)/lib/libicudata\.so.*$`), Files: []string{"$1/share/icu/*/*.dat"}},
+	{Name: "ncurses", file: lazy.Compile(`/lib(?:tinfo|ncursesw?)\.so\.[\d.]+$`),
 		Files: []string{"/{etc,lib,usr/lib}/terminfo/*/{dumb,linux,vt100,xterm,xterm-256color}"}},
 }
 

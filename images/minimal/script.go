@@ -3,9 +3,10 @@ package minimal
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // scriptEndings are the endings of the files that interpreters run, by their names without a version.
@@ -16,7 +17,7 @@ var scriptEndings = map[string][]string{
 }
 
 // plainPath doesn't match options, code, patterns or lists of paths.
-var plainPath = regexp.MustCompile(`^[\w./][\w./@+-]*$`)
+var plainPath = lazy.Compile(`^[\w./][\w./@+-]*$`)
 
 // withoutScript are options after which an interpreter runs code or a module, or searches for the file.
 var withoutScript = []string{"-c", "-e", "-m", "-r", "-C", "-S", "--require", "--import"}

@@ -6,8 +6,9 @@ import (
 	"cmp"
 	"io"
 	"path"
-	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // This file finds the software that no package manager of the system knows. Each file is read with its
@@ -90,7 +91,7 @@ func npm(_ string, data []byte) []Package {
 	return named("npm", p.Name, p.Version) // files without them only configure a directory
 }
 
-var gemField = regexp.MustCompile(`(?m)^\s*\w+\.(name|version)\s*=\s*["']([^"']+)`)
+var gemField = lazy.Compile(`(?m)^\s*\w+\.(name|version)\s*=\s*["']([^"']+)`)
 
 func gem(_ string, data []byte) []Package {
 	f := map[string]string{}
@@ -113,8 +114,8 @@ func javaRuntime(_ string, data []byte) []Package {
 }
 
 var (
-	jarName = regexp.MustCompile(`^(.+?)(?:-(\d[^/]*))?\.[a-z]{3}$`)
-	pomFile = regexp.MustCompile(`^META-INF/maven/[^/]+/[^/]+/pom\.properties$`)
+	jarName = lazy.Compile(`^(.+?)(?:-(\d[^/]*))?\.[a-z]{3}$`)
+	pomFile = lazy.Compile(`^META-INF/maven/[^/]+/[^/]+/pom\.properties$`)
 )
 
 // jar returns the Maven artifacts in an archive, with those of the archives in it. An archive that
@@ -184,12 +185,12 @@ func contentOf(f *zip.File) []byte {
 var versioned = []struct {
 	name    string
 	files   []string
-	version *regexp.Regexp
+	version *lazy.Regexp
 }{
-	{"node", []string{"node", "libnode.so*"}, regexp.MustCompile(`node\.js/v(\d+\.\d+\.\d+)`)},
-	{"nginx", []string{"nginx"}, regexp.MustCompile(`nginx version: nginx/(\d+\.\d+\.\d+)`)},
-	{"python", []string{"python3*", "libpython3*.so*"}, regexp.MustCompile(`\x00(3\.\d+\.\d+(?:(?:a|b|rc)\d+)?)\x00`)},
-	{"busybox", []string{"busybox"}, regexp.MustCompile(`BusyBox v(\d+\.\d+\.\d+)`)},
+	{"node", []string{"node", "libnode.so*"}, lazy.Compile(`node\.js/v(\d+\.\d+\.\d+)`)},
+	{"nginx", []string{"nginx"}, lazy.Compile(`nginx version: nginx/(\d+\.\d+\.\d+)`)},
+	{"python", []string{"python3*", "libpython3*.so*"}, lazy.Compile(`\x00(3\.\d+\.\d+(?:(?:a|b|rc)\d+)?)\x00`)},
+	{"busybox", []string{"busybox"}, lazy.Compile(`BusyBox v(\d+\.\d+\.\d+)`)},
 }
 
 // programIn returns the versioned program that an ELF file is.

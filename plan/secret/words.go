@@ -1,10 +1,10 @@
 package secret
 
 import (
-	"regexp"
 	"strings"
 	"sync"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
@@ -13,16 +13,16 @@ import (
 
 var (
 	// commonWord matches the secrets that may be a word of a language, the name of a program, or a port.
-	commonWord = regexp.MustCompile(`^([A-Z]?[a-z]{1,12}|[A-Z]{1,12}|[0-9]{1,5})$`)
+	commonWord = lazy.Compile(`^([A-Z]?[a-z]{1,12}|[A-Z]{1,12}|[0-9]{1,5})$`)
 	// token matches a word, or an escape sequence whose last letter mustn't count as the start of one.
-	token = regexp.MustCompile(`\x1b\[[0-9;]*m|\\[nrt]|%[0-9A-F]{2}|[\pL\pN]+`)
+	token = lazy.Compile(`\x1b\[[0-9;]*m|\\[nrt]|%[0-9A-F]{2}|[\pL\pN]+`)
 
 	// beforeName and afterName match the surroundings of a word that is part of a name: of a path, an address, a
 	// host, an image or a block.
-	beforeName = regexp.MustCompile(`([\pL\pN\]][._-]|/|\w\["|\bin [a-z_]+ ")$`)
-	afterName  = regexp.MustCompile(`^([._/-][\pL\pN]|:[0-9]|" \{)`)
+	beforeName = lazy.Compile(`([\pL\pN\]][._-]|/|\w\["|\bin [a-z_]+ ")$`)
+	afterName  = lazy.Compile(`^([._/-][\pL\pN]|:[0-9]|" \{)`)
 	// beforePassword matches the short options in which programs take a password.
-	beforePassword = regexp.MustCompile(`(^|[\s"'])-[apwP]["', ]*$`)
+	beforePassword = lazy.Compile(`(^|[\s"'])-[apwP]["', ]*$`)
 )
 
 // surroundings is how many bytes before a word can matter.

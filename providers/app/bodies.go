@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,6 +13,7 @@ import (
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -229,7 +229,7 @@ func lines(b providers.Body) (out []string) {
 	return out
 }
 
-var notInVariable = regexp.MustCompile(`\W`)
+var notInVariable = lazy.Compile(`\W`)
 
 func literal(name string, v cty.Value) string {
 	var items []string

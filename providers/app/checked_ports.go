@@ -2,23 +2,24 @@ package app
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // ReadsHost and ReadsPort match the use of the variables with the address of a task.
 var (
-	ReadsHost = regexp.MustCompile(`\$(HOST\b|\{HOST\b)`)
-	ReadsPort = regexp.MustCompile(`\$\{?PORT`)
+	ReadsHost = lazy.Compile(`\$(HOST\b|\{HOST\b)`)
+	ReadsPort = lazy.Compile(`\$\{?PORT`)
 )
 
 var (
 	// portOfCommand matches a variable with a port, or a number that is a word or follows a host.
-	portOfCommand = regexp.MustCompile(`\$\{?(PORT\w*)|(?:[\s:=/]|-p)["']?(\d{2,5})\b`)
+	portOfCommand = lazy.Compile(`\$\{?(PORT\w*)|(?:[\s:=/]|-p)["']?(\d{2,5})\b`)
 	// urlWithoutPort matches the scheme of a URL that has HOST and no port.
-	urlWithoutPort = regexp.MustCompile(`\b(https?)://"?\$\{?HOST\b\}?"?(?:[/\s]|$)`)
+	urlWithoutPort = lazy.Compile(`\b(https?)://"?\$\{?HOST\b\}?"?(?:[/\s]|$)`)
 )
 
 // PortsAtHost returns the port that each command of a line asks $HOST for, 0 if that is unknown. ports are the task's.

@@ -2,18 +2,18 @@ package app
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // Term is a row of a platform's vocabulary: the attribute of the blocks app and job behind a field of its deltas.
 type Term struct {
 	// Field matches the whole field. Attribute may refer to its groups, as in regexp.Regexp.Expand.
-	Field     *regexp.Regexp
+	Field     *lazy.Regexp
 	Attribute string
 	// Unit writes a value as the block does; may be nil.
 	Unit func(value string) string
@@ -28,7 +28,7 @@ const Generated = ""
 
 // Means returns a Term.
 func Means(field, attribute string, unit func(string) string) Term {
-	return Term{Field: regexp.MustCompile("^(?:" + field + ")$"), Attribute: attribute, Unit: unit}
+	return Term{Field: lazy.Compile("^(?:" + field + ")$"), Attribute: attribute, Unit: unit}
 }
 
 // With returns the term with a Switch.
@@ -60,9 +60,9 @@ func CommandLine(shell ...string) func(string) string {
 
 var (
 	// routeRule matches the label with the addresses of a route.
-	routeRule = regexp.MustCompile(`^labels\.traefik\..*\.rule$`)
+	routeRule = lazy.Compile(`^labels\.traefik\..*\.rule$`)
 	// plainRule captures the host and the path in such a label, if it has only one of each.
-	plainRule = regexp.MustCompile("^Host\\(`([^`]+)`\\)(?: && PathPrefix\\(`/([^`]*)`\\))?$")
+	plainRule = lazy.Compile("^Host\\(`([^`]+)`\\)(?: && PathPrefix\\(`/([^`]*)`\\))?$")
 )
 
 // address writes a rule as proxies name its route.

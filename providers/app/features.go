@@ -3,10 +3,10 @@ package app
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/placement"
 )
@@ -227,11 +227,11 @@ const (
 
 // Mention is a name that doesn't move. It is found in text, so it is never more than a warning.
 type Mention struct {
-	Pattern *regexp.Regexp
+	Pattern *lazy.Regexp
 	// Field matches the names of settings that count with any value. May be nil.
-	Field *regexp.Regexp
+	Field *lazy.Regexp
 	// Except rules out matches of Pattern. May be nil.
-	Except *regexp.Regexp
+	Except *lazy.Regexp
 	Equal
 	// Keys returns those of the settings with the feature Address that a match may mean. May be nil.
 	Keys func(match []string) []string
@@ -271,7 +271,7 @@ func (d *description) addGiven(has bool, f Feature, name string, at diag.Range, 
 	}
 }
 
-var dockerPath = regexp.MustCompile(`^(/var)?/run/docker\.sock$|^/var/lib/docker(/containers)?/?$`)
+var dockerPath = lazy.Compile(`^(/var)?/run/docker\.sock$|^/var/lib/docker(/containers)?/?$`)
 
 // addDocker describes a volume that needs Docker on the host. It is a guess, because any node may have Docker too.
 func (d *description) addDocker(inside, host string, at diag.Range) {

@@ -4,18 +4,18 @@ import (
 	"cmp"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // This file finds addresses on which a task can't listen, or can't be reached.
 
 var (
-	shellPort = regexp.MustCompile(`\$([{(]?)(HOST|` + portName + `)\b`)
+	shellPort = lazy.Compile(`\$([{(]?)(HOST|` + portName + `)\b`)
 	shells    = []string{"sh", "ash", "bash", "dash", "zsh", "su"}
 )
 
@@ -59,7 +59,7 @@ func (l *listening) checkLoopback() {
 			return m.listens && l.valueOf(m) == t.number
 		})
 		local := len(uses) > 0 && !slices.ContainsFunc(uses, func(m mention) bool { return !m.loopback })
-		if local || loopbackSetting().MatchString(l.text) {
+		if local || loopbackSetting.MatchString(l.text) {
 			l.ds = append(l.ds, diag.Warnf(t.at, "Task listens only on loopback",
 				"The task of %s listens on localhost, where no request from outside reaches it. Make it listen "+
 					"on 0.0.0.0.", l.block)...)
@@ -78,7 +78,7 @@ func (f *fitting) hostIsImplied() bool {
 // checkHost looks for a task that would listen on the address of its host, which its own network lacks.
 func (l *listening) checkHost() {
 	own := cmp.Or(l.image.Env["HOST"], l.image.Defaults["HOST"])
-	listens := own == "0.0.0.0" || own == "::" || hostSetting().MatchString(l.text)
+	listens := own == "0.0.0.0" || own == "::" || hostSetting.MatchString(l.text)
 	if listens && l.hostIsImplied() && l.targets[0].fixed {
 		l.ds = append(l.ds, diag.Warnf(l.Env.Place(l.Image.At), "HOST isn't the container's address",
 			"The platform sets HOST to the task's host. If the task of %s listens on HOST, it fails to start. Set "+

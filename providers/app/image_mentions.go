@@ -2,9 +2,9 @@ package app
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
-	"sync"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // This file finds ports in commands, variables and settings files.
@@ -43,29 +43,24 @@ var addressSetting = `(?m)` + anyOf(` --host(?:name)?`, ` --ip`, ` --addr\w*`, `
 var clientSetting = anyOf(`advertis`, `announce`, `public`, `external`, `upstream`, `backend`, `remote`, `target`,
 	`\bdb[._-]`)
 
-// pattern compiles at the first use, because most commands compare no image.
-func pattern(text string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
-}
-
 var (
-	mentioned = pattern(anyOf(
+	mentioned = lazy.Compile(anyOf(
 		`\$[{(]?(`+portName+`)\b(?:(?::?[-=]|:)(\d+)\})?`,                                  // ${PORT:-80}
 		`(?:env\.|[(\[]["'])(`+portName+`)\b["'\])]*(?: *(?:\|\||\?\?|,|or) *["']?(\d+))?`, // env.PORT || 80
 		`\b(\d{2,5})\b`))
 	// assigned matches a command line that gives such a variable a number.
-	assigned = pattern(`(?:^|[\s;])(` + portName + `)=["']?(\d+)\b`)
+	assigned = lazy.Compile(`(?:^|[\s;])(` + portName + `)=["']?(\d+)\b`)
 
 	// These match the end of the text before a mention.
-	hostBefore      = pattern(`(?:\w+://)?(\[::1?\]|[\w.${}()*+@-]*):$`)
-	listeningBefore = pattern(`(?i)(?:^|[^\w.-])` + portSetting + `[\s=:("']*$|--hosts?[ =]` + loopback + `:$`)
-	remoteBefore    = pattern(`(?i)` + clientSetting + `[\w.-]*[\s=:"']*$`)
-	loopbackBefore  = pattern(loopback + `:$`)
+	hostBefore      = lazy.Compile(`(?:\w+://)?(\[::1?\]|[\w.${}()*+@-]*):$`)
+	listeningBefore = lazy.Compile(`(?i)(?:^|[^\w.-])` + portSetting + `[\s=:("']*$|--hosts?[ =]` + loopback + `:$`)
+	remoteBefore    = lazy.Compile(`(?i)` + clientSetting + `[\w.-]*[\s=:"']*$`)
+	loopbackBefore  = lazy.Compile(loopback + `:$`)
 
-	loopbackSetting = pattern(addressSetting + loopback + `(?: -?::1)?["']?(?: *;? *$| +[^\d\s:*])`)
-	hostSetting     = pattern(addressSetting + `\$\{?HOST\b`)
-	variableUse     = pattern(`\$(\w+)|\$\{(\w+)(?::?[-=]([^}\n]*))?\}`)
-	everyAddress    = pattern(`^(?:0\.0\.0\.0|\[::\]|[*+0]|)$`)
+	loopbackSetting = lazy.Compile(addressSetting + loopback + `(?: -?::1)?["']?(?: *;? *$| +[^\d\s:*])`)
+	hostSetting     = lazy.Compile(addressSetting + `\$\{?HOST\b`)
+	variableUse     = lazy.Compile(`\$(\w+)|\$\{(\w+)(?::?[-=]([^}\n]*))?\}`)
+	everyAddress    = lazy.Compile(`^(?:0\.0\.0\.0|\[::\]|[*+0]|)$`)
 )
 
 // wordsBefore is the number of bytes before a mention that can say what it is for.
@@ -73,7 +68,7 @@ const wordsBefore = 80
 
 // mentionsIn leaves out the ports of other servers, and those that a server only tells its clients.
 func mentionsIn(text string) (found []mention) {
-	for _, at := range mentioned().FindAllStringSubmatchIndex(text, -1) {
+	for _, at := range mentioned.FindAllStringSubmatchIndex(text, -1) {
 		group := func(n int) string { return text[max(at[2*n], 0):max(at[2*n+1], 0)] }
 		before := text[max(at[0]-wordsBefore, 0):at[0]]
 		before = before[strings.LastIndexByte(before, '\n')+1:]
@@ -84,7 +79,7 @@ func mentionsIn(text string) (found []mention) {
 		}
 		var remote bool
 		m.listens, remote = purposeAfter(before)
-		m.loopback = loopbackBefore().MatchString(before)
+		m.loopback = loopbackBefore.MatchString(before)
 		if !remote {
 			found = append(found, m)
 		}
@@ -94,16 +89,16 @@ func mentionsIn(text string) (found []mention) {
 
 // purposeAfter tells from the text before a port whether a server listens there, or whether it is that of a client.
 func purposeAfter(text string) (listens, remote bool) {
-	if remoteBefore().MatchString(text) {
+	if remoteBefore.MatchString(text) {
 		return false, true
 	}
-	if listeningBefore().MatchString(text) {
+	if listeningBefore.MatchString(text) {
 		return true, false
 	}
-	host := hostBefore().FindStringSubmatch(text)
+	host := hostBefore.FindStringSubmatch(text)
 	if host == nil || strings.HasSuffix(text, `":`) && !strings.HasSuffix(text, `(":`) { // the end of a key in JSON
 		return false, false
 	}
-	listens = everyAddress().MatchString(host[1]) || listeningBefore().MatchString(strings.TrimSuffix(text, host[0]))
+	listens = everyAddress.MatchString(host[1]) || listeningBefore.MatchString(strings.TrimSuffix(text, host[0]))
 	return listens, !listens
 }

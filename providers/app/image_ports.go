@@ -3,12 +3,12 @@ package app
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -34,7 +34,7 @@ type listening struct {
 }
 
 // platformPort matches the variables in which platforms pass ports.
-var platformPort = regexp.MustCompile(`^(PORT|ENDPOINT_|EP_)`)
+var platformPort = lazy.Compile(`^(PORT|ENDPOINT_|EP_)`)
 
 // ports warns of a port of the container on which the task won't listen. rendered says that the templates count.
 func (f *fitting) ports(blocks []Port, rendered bool) {
@@ -100,7 +100,7 @@ func (l *listening) read(rendered bool) {
 	}
 	maps.Copy(l.env, l.image.Env)
 	maps.Copy(l.env, l.start.Env)
-	for _, assignment := range assigned().FindAllStringSubmatch(command, -1) {
+	for _, assignment := range assigned.FindAllStringSubmatch(command, -1) {
 		l.env[assignment[1]] = assignment[2]
 	}
 	used := l.expand(strings.Join(texts, "\n"))
@@ -123,8 +123,8 @@ func (l *listening) read(rendered bool) {
 // expand sets the text, with the values of all variables but the platform's. It returns the variables that it used.
 func (l *listening) expand(text string) map[string]bool {
 	used := map[string]bool{}
-	l.text = variableUse().ReplaceAllStringFunc(text, func(use string) string {
-		parts := variableUse().FindStringSubmatch(use)
+	l.text = variableUse.ReplaceAllStringFunc(text, func(use string) string {
+		parts := variableUse.FindStringSubmatch(use)
 		name, fallback := parts[1]+parts[2], parts[3]
 		if platformPort.MatchString(name) || name == "HOST" && l.hostIsImplied() {
 			return use

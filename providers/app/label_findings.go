@@ -3,16 +3,16 @@ package app
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // onlyAddress matches the labels that only say where a port is served.
-var onlyAddress = regexp.MustCompile(`^HAPROXY_(\d+_)?(GROUP|ENABLED|VHOST|PATH|PORT|MODE)$|` +
+var onlyAddress = lazy.Compile(`^HAPROXY_(\d+_)?(GROUP|ENABLED|VHOST|PATH|PORT|MODE)$|` +
 	`^traefik\.(enable|portIndex|.*\.rule)$`)
 
 var declareProxy = Advise("Declare a proxy block that follows both platforms, and has the groups of the routes.")

@@ -1,12 +1,12 @@
 package app
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
@@ -134,7 +134,7 @@ func (s *Spec) Unexported(port string) string {
 }
 
 // addressLabel matches the labels that only say where a port is served.
-var addressLabel = regexp.MustCompile(`^HAPROXY_(\d+_)?(GROUP|ENABLED|VHOST|PATH|PORT|MODE)$|^traefik\.`)
+var addressLabel = lazy.Compile(`^HAPROXY_(\d+_)?(GROUP|ENABLED|VHOST|PATH|PORT|MODE)$|^traefik\.`)
 
 // WarnOfLabels names the labels of a port that have no effect on a server that knows only host and path.
 func (s *Spec) WarnOfLabels(port, server string) diag.List {

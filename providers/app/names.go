@@ -3,7 +3,6 @@ package app
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
@@ -156,7 +156,7 @@ type Listing struct {
 }
 
 // oldName matches a whole host name, and the port after it.
-var oldName = regexp.MustCompile(`([\w-]+(?:\.[\w-]+)+)\.?(?::(\d{1,5})\b)?`)
+var oldName = lazy.Compile(`([\w-]+(?:\.[\w-]+)+)\.?(?::(\d{1,5})\b)?`)
 
 // Lookup is an address of the directory in a text.
 type Lookup struct {
@@ -323,7 +323,7 @@ func (d *Declaration) brokenNames(moved map[plan.Addr]bool) []Finding {
 }
 
 // hostLabel matches the labels that give a route its host names, for marathon-lb and Traefik.
-var hostLabel = regexp.MustCompile(`(^|\.)labels\.(HAPROXY_\d+_VHOST|traefik\..*\.rule)$`)
+var hostLabel = lazy.Compile(`(^|\.)labels\.(HAPROXY_\d+_VHOST|traefik\..*\.rule)$`)
 
 // Finding says what a move does to the use of the address in a text.
 func (l Lookup) Finding(t Text) Setting {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -55,8 +55,8 @@ func TextsOf(b providers.Body, prefix string, without []string) (out []Text) {
 }
 
 var (
-	hostVariable = regexp.MustCompile(`^((?:.+\.)?env\.\w+_)(?i:HOST|HOSTNAME|ADDR|ADDRESS|SERVER)$`)
-	hostAndPort  = regexp.MustCompile(`^[\w.-]+:\d{1,5}$`)
+	hostVariable = lazy.Compile(`^((?:.+\.)?env\.\w+_)(?i:HOST|HOSTNAME|ADDR|ADDRESS|SERVER)$`)
+	hostAndPort  = lazy.Compile(`^[\w.-]+:\d{1,5}$`)
 )
 
 // WithPorts adds the port in a variable such as DB_PORT to the host in DB_HOST.
@@ -161,7 +161,7 @@ func (m Mention) Matches(text string) [][]string {
 func PortKey(port any) string { return fmt.Sprint("port ", port) }
 
 // AddressInText matches a host, and the port after it.
-var AddressInText = regexp.MustCompile(`([\w.-]*[\w}])(?::(\d{1,5})\b)?`)
+var AddressInText = lazy.Compile(`([\w.-]*[\w}])(?::(\d{1,5})\b)?`)
 
 // HasAddress reports whether a text has a host and a port that meet a condition. A missing port is 0.
 func (t Text) HasAddress(is func(host string, port int) bool) bool {

@@ -2,10 +2,11 @@ package app
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Sandbox is the working directory that Mesos gives a task in a Docker container.
@@ -25,7 +26,7 @@ type TaskFacts struct {
 	Ports []int
 }
 
-var notInName = regexp.MustCompile(`[^A-Z0-9_]`)
+var notInName = lazy.Compile(`[^A-Z0-9_]`)
 
 // DescribesItself reports whether a variable is one of those that tell a task about its own app.
 func DescribesItself(variable string) bool { return strings.HasPrefix(variable, "MARATHON_APP_") }

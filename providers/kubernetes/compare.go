@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -237,9 +237,9 @@ const mostFields = 4
 
 var (
 	// essential are the fields that a plan shows of a large new object.
-	essential = regexp.MustCompile(`\.(image|privileged|hostNetwork|hostPath\.path|host|requests\.storage)$|` +
+	essential = lazy.Compile(`\.(image|privileged|hostNetwork|hostPath\.path|host|requests\.storage)$|` +
 		`^spec\.(replicas|type|schedule|externalIPs|scope)$|^(roleRef|subjects\[.*\])\.name$`)
-	inSchema = regexp.MustCompile(`^spec\.versions\[[^\]]*\]\.schema`)
+	inSchema = lazy.Compile(`^spec\.versions\[[^\]]*\]\.schema`)
 )
 
 // summarised replaces the many fields of a new object or of a schema by their number.

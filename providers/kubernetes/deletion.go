@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
@@ -191,7 +191,7 @@ var contentsAreUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss
 
 // storesNothing matches the kinds of the APIs for metrics, which compute their answers. Their servers are pods, and
 // often down.
-var storesNothing = regexp.MustCompile(`^((custom|external)\.)?metrics\.k8s\.io/`)
+var storesNothing = lazy.Compile(`^((custom|external)\.)?metrics\.k8s\.io/`)
 
 // unknown stands for the objects that couldn't be listed. A login for one namespace can't list all kinds, so of the
 // dependents only claims count.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -63,7 +64,7 @@ func (s forward) section() string {
 
 // split returns the section that the Corefile has, and the rest.
 func (s forward) split(corefile string) (section, rest string) {
-	own := regexp.MustCompile(`(?m)^[^\n{}#]*` + regexp.QuoteMeta(s.mark()) + `:53\s*\{([^{}]|\{[^{}]*\})*\}\n?`)
+	own := lazy.Compile(`(?m)^[^\n{}#]*` + regexp.QuoteMeta(s.mark()) + `:53\s*\{([^{}]|\{[^{}]*\})*\}\n?`)
 	return strings.Join(own.FindAllString(corefile, -1), ""), own.ReplaceAllString(corefile, "")
 }
 
@@ -76,7 +77,7 @@ func (s forward) obstacle(rest string) string {
 		if rest == "" {
 			return "The cluster has no Corefile in the ConfigMap coredns of kube-system." + remedy
 		}
-		served := regexp.MustCompile(`(?mi)^([^#{\n]*[ \t,/])?` + regexp.QuoteMeta(zone) + `\.?(:53)?([ \t,][^{\n]*)?\{`)
+		served := lazy.Compile(`(?mi)^([^#{\n]*[ \t,/])?` + regexp.QuoteMeta(zone) + `\.?(:53)?([ \t,][^{\n]*)?\{`)
 		if served.MatchString(rest) {
 			return fmt.Sprintf("The Corefile already has a block for %s, and CoreDNS doesn't start with two. "+
 				"Remove it.%s", zone, remedy)

@@ -11,12 +11,12 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"strings"
 	"sync"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm"
 	"github.com/clusterform/clusterform/steps"
@@ -90,8 +90,8 @@ type Cluster struct {
 
 var (
 	// DNSLabel matches the names of namespaces, containers and ports.
-	DNSLabel   = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
-	labelValue = regexp.MustCompile(`^[a-zA-Z0-9]([\w.-]{0,61}[a-zA-Z0-9])?$`)
+	DNSLabel   = lazy.Compile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+	labelValue = lazy.Compile(`^[a-zA-Z0-9]([\w.-]{0,61}[a-zA-Z0-9])?$`)
 )
 
 // Nodes returns those that the block installs.

@@ -9,7 +9,6 @@ import (
 	"io"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -104,8 +104,8 @@ func (c *Cluster) objects(in *providers.Instance, b *manifestBlock, objects []ku
 }
 
 var (
-	apiVersion = regexp.MustCompile(`^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[a-z0-9]+$`)
-	objectName = regexp.MustCompile(`^[^/%.\s][^/%\s]*$`)
+	apiVersion = lazy.Compile(`^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[a-z0-9]+$`)
+	objectName = lazy.Compile(`^[^/%.\s][^/%\s]*$`)
 )
 
 // parse reads the objects of a manifest with the parser of kubectl. Its errors don't quote a sensitive text.

@@ -3,11 +3,11 @@ package kubernetes
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -25,24 +25,24 @@ const (
 var (
 	// restricting matches the annotations for logins, networks, client certificates, HTTPS, and the snippets,
 	// middlewares and plugins that may do any of that.
-	restricting = regexp.MustCompile(`/(auth-(type|url|tls-secret)|(ip_)?(white|allow|deny|black)-?list.*|` +
+	restricting = lazy.Compile(`/(auth-(type|url|tls-secret)|(ip_)?(white|allow|deny|black)-?list.*|` +
 		`inbound-cidrs|.*ssl-redirect|.*-snippet|router\.middlewares|plugins)$`)
 	// allowList and denyList match those whose values are networks, separated by commas.
-	allowList = regexp.MustCompile(`/((ip_)?(white|allow)-?list.*|inbound-cidrs)$`)
-	denyList  = regexp.MustCompile(`/(deny|black)-?list.*$`)
+	allowList = lazy.Compile(`/((ip_)?(white|allow)-?list.*|inbound-cidrs)$`)
+	denyList  = lazy.Compile(`/(deny|black)-?list.*$`)
 	// placing matches those that choose the network or the firewall of a load balancer, so that any other value may
 	// admit more clients. Sources: the pages of AWS, Azure, Google Cloud, Oracle, OpenStack and MetalLB on Services.
-	placing = regexp.MustCompile(`(?i)/.*(internal|private|scheme|security-groups|address-pool|subnets?|acl-|` +
+	placing = lazy.Compile(`(?i)/.*(internal|private|scheme|security-groups|address-pool|subnets?|acl-|` +
 		`firewall|allowed-|deny-all|disable-public)`)
 	// privateValue and publicValue match values that say where a load balancer is, whatever their annotation is.
-	privateValue = regexp.MustCompile(`(?i)\b(internal|private|intranet)\b`)
-	publicValue  = regexp.MustCompile(`(?i)^(|false|external|public|internet(-facing)?)$`)
+	privateValue = lazy.Compile(`(?i)\b(internal|private|intranet)\b`)
+	publicValue  = lazy.Compile(`(?i)^(|false|external|public|internet(-facing)?)$`)
 	// switchValue matches values that turn a feature on or off.
-	switchValue = regexp.MustCompile(`(?i)^(true|false|on|off|yes|no)$`)
+	switchValue = lazy.Compile(`(?i)^(true|false|on|off|yes|no)$`)
 	// certificate matches those with which a load balancer ends TLS.
-	certificate = regexp.MustCompile(`/.*(ssl-cert|certificate-id|tls-secret)`)
+	certificate = lazy.Compile(`/.*(ssl-cert|certificate-id|tls-secret)`)
 	// harmless matches the records of tools, and the settings for timeouts, buffers, balancing and checks.
-	harmless = regexp.MustCompile(`^(clusterform[./]|(kubectl\.kubernetes\.io|meta\.helm\.sh|cert-manager\.io|` +
+	harmless = lazy.Compile(`^(clusterform[./]|(kubectl\.kubernetes\.io|meta\.helm\.sh|cert-manager\.io|` +
 		`external-dns\.alpha\.kubernetes\.io|argocd\.argoproj\.io|prometheus\.io)/)|` +
 		`(^|/)(description|.*timeout.*|proxy-(body-size|buffer.*|next-upstream.*)|affinity.*|session-cookie-.*|` +
 		`load-balance|upstream-hash-by|healthcheck-.*)$`)

@@ -3,11 +3,11 @@ package kubernetes
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -121,13 +121,13 @@ func valuesOf(o kube.Object) map[string]string {
 }
 
 // records matches the fields in which controllers and tools note what they did.
-var records = regexp.MustCompile(`^metadata\.(finalizers|ownerReferences)|^spec\.replicas$|` +
+var records = lazy.Compile(`^metadata\.(finalizers|ownerReferences)|^spec\.replicas$|` +
 	`metadata\.annotations\.(clusterform\.|(kubectl|deployment|pv|volume|volume\.beta|endpoints)\.kubernetes\.io/|` +
 	`kubernetes\.io/change-cause|ingress\.kubernetes\.io/(backends|.*forwarding-rule|.*target-proxy|url-map)|` +
 	`field\.cattle\.io/publicEndpoints|cloud\.google\.com/neg-status|metallb\..*/ip-allocated-from-pool)`)
 
 // confinements matches the fields of pods and namespaces that limit what a program can reach.
-var confinements = regexp.MustCompile(`securityContext|automountServiceAccountToken|pod-security\.kubernetes\.io/`)
+var confinements = lazy.Compile(`securityContext|automountServiceAccountToken|pod-security\.kubernetes\.io/`)
 
 var (
 	successorLacksField = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,

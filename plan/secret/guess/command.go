@@ -2,23 +2,24 @@ package guess
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 var (
 	// assignment matches a word that sets an option, a property of Java or an environment variable.
-	assignment = regexp.MustCompile(`^(-|\w+=\S+$)`)
+	assignment = lazy.Compile(`^(-|\w+=\S+$)`)
 	// switches have the name of a secret, but take no value.
-	switches = regexp.MustCompile(`^--?(ask|no|skip|with|without|enable|disable|generate)-|-stdin$`)
+	switches = lazy.Compile(`^--?(ask|no|skip|with|without|enable|disable|generate)-|-stdin$`)
 	// header captures the value of an HTTP header, which may be the value of an option.
-	header = regexp.MustCompile(`(?i)^(?:[\w-]+=)?(?:[\w-]*authorization|[\w-]*api-?key|` +
+	header = lazy.Compile(`(?i)^(?:[\w-]+=)?(?:[\w-]*authorization|[\w-]*api-?key|` +
 		`(?:x-[\w-]*|private-)token): *(?:(?:basic|bearer|token) +)?(.*)`)
 )
 
 // A client takes a password in an option whose name doesn't say so.
-type client struct{ programs, option *regexp.Regexp }
+type client struct{ programs, option *lazy.Regexp }
 
 // clients follows the programs' manuals. docs/operate/secrets.md lists them.
 var clients = []client{
@@ -29,7 +30,7 @@ var clients = []client{
 	{exactly(`sqlcmd`), exactly(`-P`)},
 }
 
-func exactly(pattern string) *regexp.Regexp { return regexp.MustCompile("^(" + pattern + ")$") }
+func exactly(pattern string) *lazy.Regexp { return lazy.Compile("^(" + pattern + ")$") }
 
 // A Command finds secrets among the words of a command line, which it reads in their order. The zero Command is ready.
 type Command struct {

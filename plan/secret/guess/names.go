@@ -1,10 +1,11 @@
 package guess
 
 import (
-	"regexp"
 	"strings"
 	"sync"
 	"unicode"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // The rows match names in lower case, with an underscore between their words: DB-Password and dbPassword are both
@@ -46,12 +47,12 @@ var loginLabel = anyOf(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
 
 // namePattern remembers its answers, because these patterns are slow and all hosts have the same few names.
 type namePattern struct {
-	rows    *regexp.Regexp
+	rows    *lazy.Regexp
 	answers sync.Map
 }
 
 func anyOf(rows ...string) *namePattern {
-	return &namePattern{rows: regexp.MustCompile(strings.Join(rows, "|"))}
+	return &namePattern{rows: lazy.Compile(strings.Join(rows, "|"))}
 }
 
 func (p *namePattern) MatchString(name string) bool {

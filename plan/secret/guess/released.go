@@ -1,8 +1,9 @@
 package guess
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Released versions of clusterform let their guess decide the modes of some files, and the names of some effects.
@@ -10,13 +11,13 @@ import (
 // change, and nothing new may use them.
 var (
 	releasedName = anyOf(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$|erlang_cookie`)
-	releasedText = regexp.MustCompile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|` +
+	releasedText = lazy.Compile(`(?i)(passw|secret|token|credential|"auth")[a-z_.-]*"?\s*[:=]|` +
 		`(^|,)(pass=|user(name)?=[^,]*%)|://[^/@\s]*:[^/@\s]+@`)
-	releasedNoSecret = regexp.MustCompile(
+	releasedNoSecret = lazy.Compile(
 		`^((file://|/)\S*|true|false|[0-9]{1,4}(ms|secs|mins|hrs|days|weeks|[KMGT]?B)?|)$`)
 	releasedLabel = anyOf(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
 		`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)|com\.df\.users\b|caddy(_\d+)?\.\S*basic_?auth`)
-	releasedHash       = regexp.MustCompile(`(\$(1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,}`)
+	releasedHash       = lazy.Compile(`(\$(1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,}`)
 	releasedDaemonName = anyOf(`(?i)superDigest|pass(phrase)?$|pwd$|key$`)
 )
 

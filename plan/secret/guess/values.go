@@ -2,12 +2,13 @@ package guess
 
 import (
 	"bytes"
-	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // noSecret matches the values that aren't secret, whatever their name is.
-var noSecret = regexp.MustCompile(`^(` + strings.Join([]string{
+var noSecret = lazy.Compile(`^(` + strings.Join([]string{
 	``,
 	`(file://|\.{0,2}/|~/)\S*`,
 	`(?i:true|false|yes|no|on|off|none|null|required|optional)`,
@@ -24,49 +25,49 @@ type form struct {
 	// marker is in every match. Most texts lack it, which saves the search.
 	marker string
 	// pattern captures the secret.
-	pattern *regexp.Regexp
+	pattern *lazy.Regexp
 }
 
 var (
 	// passwordHash matches the formats of crypt(3) and htpasswd that have a prefix.
-	passwordHash = regexp.MustCompile(`((?:\$(?:1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,})`)
+	passwordHash = lazy.Compile(`((?:\$(?:1|2[abxy]|5|6|y|apr1)\$|\{S?SHA\})[./+\w=$]{20,})`)
 	// privateKey is the start of a key in PEM (RFC 7468), also inside a string of JSON or YAML.
-	privateKey = regexp.MustCompile(
+	privateKey = lazy.Compile(
 		`(-----BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----)(?:\s|\\[rn])+(?:[A-Za-z0-9+/]{40}|Proc-Type)`)
 )
 
 var forms = []form{
 	// A URL with a password (RFC 3986, 3.2.1). Its user may be a mail address.
-	{"@", regexp.MustCompile(`://[^/\s]*:([^/@\s]+)@`)},
+	{"@", lazy.Compile(`://[^/\s]*:([^/@\s]+)@`)},
 	// The same with an unescaped slash in the password. Unlike a port, it has a letter before the slash.
-	{"@", regexp.MustCompile(`://[^/:\s\[]*:(\d*[a-zA-Z+][^@\s]*)@`)},
+	{"@", lazy.Compile(`://[^/:\s\[]*:(\d*[a-zA-Z+][^@\s]*)@`)},
 	// A URL with a token as its user.
-	{"@", regexp.MustCompile(`https?://([\w-]{20,})@`)},
+	{"@", lazy.Compile(`https?://([\w-]{20,})@`)},
 	// The signed URLs of S3, Google Cloud Storage, CloudFront and Azure.
-	{"?", regexp.MustCompile(`(?i)[?&](?:x-amz-|x-goog-)?sig(?:nature)?=([^&\s]+)`)},
+	{"?", lazy.Compile(`(?i)[?&](?:x-amz-|x-goog-)?sig(?:nature)?=([^&\s]+)`)},
 	// The webhooks of Slack, Discord and Microsoft Teams, and the bots of Telegram.
-	{"hook", regexp.MustCompile(`(?:hooks\.slack\.com/\w+|/api/webhooks/\d+|webhook\.office\.com/\w+)/([\w@/-]{8,})`)},
-	{"/bot", regexp.MustCompile(`api\.telegram\.org/bot(\d+:[\w-]+)`)},
+	{"hook", lazy.Compile(`(?:hooks\.slack\.com/\w+|/api/webhooks/\d+|webhook\.office\.com/\w+)/([\w@/-]{8,})`)},
+	{"/bot", lazy.Compile(`api\.telegram\.org/bot(\d+:[\w-]+)`)},
 
 	// Go's MySQL driver, with and without a protocol.
-	{"@", regexp.MustCompile(`:(\S+)@(?:tcp[46]?|unix)\(`)},
-	{"@", regexp.MustCompile(`:(\S*[^\s:/])@[(/]`)},
+	{"@", lazy.Compile(`:(\S+)@(?:tcp[46]?|unix)\(`)},
+	{"@", lazy.Compile(`:(\S*[^\s:/])@[(/]`)},
 	// Oracle's JDBC drivers.
-	{"jdbc:oracle:", regexp.MustCompile(`jdbc:oracle:\w+:[^/@\s]+/([^@\s]+)@`)},
+	{"jdbc:oracle:", lazy.Compile(`jdbc:oracle:\w+:[^/@\s]+/([^@\s]+)@`)},
 	// mount.cifs(8).
-	{"%", regexp.MustCompile(`(?:^|,)user(?:name)?=[^,%\s]*%([^,\s]+)`)},
+	{"%", lazy.Compile(`(?:^|,)user(?:name)?=[^,%\s]*%([^,\s]+)`)},
 	// Docker's config.json.
-	{`"auth"`, regexp.MustCompile(`"auth"\s*:\s*"([\w+/=]{8,})"`)},
+	{`"auth"`, lazy.Compile(`"auth"\s*:\s*"([\w+/=]{8,})"`)},
 	// The settings of Redis.
-	{"requirepass", regexp.MustCompile(`(?m)^\s*requirepass +(\S+)`)},
-	{"auth", regexp.MustCompile(`(?m)^\s*(?:masterauth|sentinel auth-pass \S+) +(\S+)`)},
+	{"requirepass", lazy.Compile(`(?m)^\s*requirepass +(\S+)`)},
+	{"auth", lazy.Compile(`(?m)^\s*(?:masterauth|sentinel auth-pass \S+) +(\S+)`)},
 
 	// The tokens of GitHub, Stripe, GitLab and Slack, by their prefixes.
-	{"_", regexp.MustCompile(`\b((?:gh[pousr]|github_pat|[sr]k_live)_\w{20,})`)},
-	{"glpat-", regexp.MustCompile(`\b(glpat-[\w-]{20,})`)},
-	{"xox", regexp.MustCompile(`\b(xox[abp]-[\w-]{20,})`)},
+	{"_", lazy.Compile(`\b((?:gh[pousr]|github_pat|[sr]k_live)_\w{20,})`)},
+	{"glpat-", lazy.Compile(`\b(glpat-[\w-]{20,})`)},
+	{"xox", lazy.Compile(`\b(xox[abp]-[\w-]{20,})`)},
 	// A signed JSON Web Token (RFC 7519).
-	{".eyJ", regexp.MustCompile(`\beyJ[\w-]+\.eyJ[\w-]+\.([\w-]+)`)},
+	{".eyJ", lazy.Compile(`\beyJ[\w-]+\.eyJ[\w-]+\.([\w-]+)`)},
 	{"$", passwordHash},
 	{"SHA}", passwordHash},
 	{"PRIVATE KEY", privateKey},
@@ -104,11 +105,11 @@ func (f form) find(text string) (found []string) {
 var (
 	// assignedName matches a name with its separator: in a settings file, JSON, YAML, a header of HTTP, the query
 	// of a URL or a connection string. A bare colon may precede a port or a tag, so it counts only after "password".
-	assignedName = regexp.MustCompile(`([\w.-]+)(?:\\?["']?[ \t]*=|\\?["'][ \t]*:|:[ \t])|(?i:(password):)\b`)
+	assignedName = lazy.Compile(`([\w.-]+)(?:\\?["']?[ \t]*=|\\?["'][ \t]*:|:[ \t])|(?i:(password):)\b`)
 	// assignedValue captures the value after it.
-	assignedValue = regexp.MustCompile(`^[ \t]*\\?["']?(?i:(?:basic|bearer|token) +)?([^\s"'\\,;&}]*)`)
+	assignedValue = lazy.Compile(`^[ \t]*\\?["']?(?i:(?:basic|bearer|token) +)?([^\s"'\\,;&}]*)`)
 	// computed matches a variable, an object, a block of YAML, a comparison, or a call in some programming language.
-	computed = regexp.MustCompile("^([$`{\\[|>=]|[\\w.]*[(\\[])")
+	computed = lazy.Compile("^([$`{\\[|>=]|[\\w.]*[(\\[])")
 )
 
 // assigned returns the values that a text assigns to the names of secrets.

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/graph"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -32,7 +32,7 @@ type Call struct {
 }
 
 // ofRoutes finds the host names of routes, which outlive a move.
-var ofRoutes = app.Mention{Pattern: regexp.MustCompile(`[\w-]+(\.[\w-]+)+`),
+var ofRoutes = app.Mention{Pattern: lazy.Compile(`[\w-]+(\.[\w-]+)+`),
 	Keys: func(match []string) []string { return []string{"host " + strings.ToLower(match[0])} }}
 
 // party is an app or a job of a report.
@@ -171,7 +171,7 @@ func (p party) answersTo(m app.Mention, t app.Text, answers map[string][]answer)
 	return out
 }
 
-var statedPort = regexp.MustCompile(`:\d+$`)
+var statedPort = lazy.Compile(`:\d+$`)
 
 // fits reports whether a caller may mean this address. If both state a port, that decides.
 func (a answer) fits(called string) bool {

@@ -1,19 +1,19 @@
 package definition
 
 import (
-	"regexp"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
 // ofAgent matches the use of a variable that tasks only get from Mesos. Sources: slave/slave.cpp, docker/docker.cpp,
 // launcher/default_executor.cpp and the isolator network/cni of Mesos.
-var ofAgent = regexp.MustCompile(`\$\{?(LIBPROCESS_IP|` +
+var ofAgent = lazy.Compile(`\$\{?(LIBPROCESS_IP|` +
 	`MESOS_(?:CONTAINER_(?:IP|NAME)|DIRECTORY|AGENT_ENDPOINT|(?:SLAVE|FRAMEWORK|EXECUTOR)_ID))\b`)
 
 // dcosPrograms is where DC/OS installs itself on each agent, with its own Python and Java.
-var dcosPrograms = regexp.MustCompile("/opt/mesosphere/")
+var dcosPrograms = lazy.Compile("/opt/mesosphere/")
 
 // agent names the variables and programs of the agent that a task is seen to use.
 func (d *Describer) agent(r Runtime) {
@@ -28,7 +28,7 @@ func (d *Describer) agent(r Runtime) {
 		name := m[1]
 		if _, set := known[name]; !set && !strings.Contains(texts, name+"=") {
 			known[name] = ""
-			d.Suspect(d.FieldWith(regexp.MustCompile(name)), "It uses "+name+", which only Mesos sets.",
+			d.Suspect(d.FieldWith(lazy.Compile(name)), "It uses "+name+", which only Mesos sets.",
 				app.Advise("Set %s in env, or in the command.", name))
 		}
 	}

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -99,7 +99,7 @@ func (d *Describer) Texts() string {
 }
 
 // FieldWith returns the path of the variable that a pattern matches, unless it matches the command too.
-func (d *Describer) FieldWith(pattern *regexp.Regexp) string {
+func (d *Describer) FieldWith(pattern *lazy.Regexp) string {
 	env := d.Strings("env")
 	name, found := providers.First(slices.Sorted(maps.Keys(env)), func(name string) bool {
 		return pattern.MatchString(env[name])
@@ -275,7 +275,7 @@ var operators = map[string][2]app.Feature{
 	"GROUP_BY": {app.Spread, app.SpreadHosts},
 }
 
-var plainName = regexp.MustCompile(`^[\w.-]+$`)
+var plainName = lazy.Compile(`^[\w.-]+$`)
 
 // Constraint adds a condition on agents.
 func (d *Describer) Constraint(path, field, operator, operand string) {

@@ -4,27 +4,28 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // mistakes are the usual reasons why a file isn't JSON, by the text at the error.
 var mistakes = []struct {
-	at     *regexp.Regexp
+	at     *lazy.Regexp
 	remedy string
 }{
-	{regexp.MustCompile(`^(//|/\*|#)`), "JSON has no comments. Remove them"},
-	{regexp.MustCompile(`^(\{|[%$<])`), "If the file is a template, fill it in with templatefile"},
-	{regexp.MustCompile(`^['“”‘’]`), "JSON needs straight double quotes"},
-	{regexp.MustCompile(`^[\]}]`), "Check for a missing value, or a comma after the last item"},
-	{regexp.MustCompile(`^\x{a0}`), "This is a non-breaking space. Replace it with a plain one"},
-	{regexp.MustCompile(`^"`), "Check for a missing comma or colon"},
-	{regexp.MustCompile(`^[\r\n\t]`), `Write line breaks and tabs in strings as \n and \t`},
+	{lazy.Compile(`^(//|/\*|#)`), "JSON has no comments. Remove them"},
+	{lazy.Compile(`^(\{|[%$<])`), "If the file is a template, fill it in with templatefile"},
+	{lazy.Compile(`^['“”‘’]`), "JSON needs straight double quotes"},
+	{lazy.Compile(`^[\]}]`), "Check for a missing value, or a comma after the last item"},
+	{lazy.Compile(`^\x{a0}`), "This is a non-breaking space. Replace it with a plain one"},
+	{lazy.Compile(`^"`), "Check for a missing comma or colon"},
+	{lazy.Compile(`^[\r\n\t]`), `Write line breaks and tabs in strings as \n and \t`},
 }
 
 var (
-	yamlStart = regexp.MustCompile(`(?m)\A(\s*#.*\n)*\s*(---|(- )?\w+:(\s|$))`)
-	fileName  = regexp.MustCompile(`^\S+\.json$`)
+	yamlStart = lazy.Compile(`(?m)\A(\s*#.*\n)*\s*(---|(- )?\w+:(\s|$))`)
+	fileName  = lazy.Compile(`^\S+\.json$`)
 )
 
 // Parse reads the text of the attribute json. Its error completes a sentence that starts with "json".

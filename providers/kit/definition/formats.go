@@ -1,9 +1,10 @@
 package definition
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // format is a kind of string that a table of fields names in angle brackets.
@@ -30,7 +31,7 @@ var formats = map[string]format{
 
 // matching accepts strings that aren't empty, match as a whole and have at most this length, 0 for any.
 func matching(pattern string, longest int) func(string) bool {
-	re := regexp.MustCompile(`^(?:` + pattern + `)$`)
+	re := lazy.Compile(`^(?:` + pattern + `)$`)
 	return func(s string) bool {
 		return s != "" && re.MatchString(s) && (longest == 0 || len([]rune(s)) <= longest)
 	}
@@ -38,10 +39,10 @@ func matching(pattern string, longest int) func(string) bool {
 
 var (
 	// uriParts splits a URI into scheme, authority, path, query and fragment (RFC 3986, appendix B).
-	uriParts  = regexp.MustCompile(`^(?:([^:/?#]*):)?(//[^/?#]*)?([^?#]*)(\?[^#]*)?(#.*)?$`)
-	uriScheme = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*$`)
-	uriEscape = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
-	uriIPv6   = regexp.MustCompile(`^//([^@\[\]]*@)?\[[0-9A-Fa-f:.]+\](:\d*)?$`)
+	uriParts  = lazy.Compile(`^(?:([^:/?#]*):)?(//[^/?#]*)?([^?#]*)(\?[^#]*)?(#.*)?$`)
+	uriScheme = lazy.Compile(`^[A-Za-z][A-Za-z0-9+.-]*$`)
+	uriEscape = lazy.Compile(`%[0-9A-Fa-f]{2}`)
+	uriIPv6   = lazy.Compile(`^//([^@\[\]]*@)?\[[0-9A-Fa-f:.]+\](:\d*)?$`)
 )
 
 // javaURI reports whether java.net.URI parses a string. It is stricter than net/url.

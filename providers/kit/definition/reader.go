@@ -3,13 +3,13 @@ package definition
 import (
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -111,7 +111,7 @@ func unfilled(o JSON) {
 	}
 }
 
-var notInLabel = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
+var notInLabel = lazy.Compile(`[^A-Za-z0-9_-]+`)
 
 // LabelFor is the label of the block for an object with this name, as short as it is unique.
 func LabelFor(kind, name string, taken map[string]bool) string {

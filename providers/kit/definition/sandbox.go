@@ -3,10 +3,10 @@ package definition
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
@@ -22,10 +22,10 @@ const (
 )
 
 // login matches the usual names of fetched files that leave .docker/config.json or .dockercfg in the sandbox.
-var login = regexp.MustCompile(`(?i)^\.dockercfg$|` +
+var login = lazy.Compile(`(?i)^\.dockercfg$|` +
 	`(^|[._-])docker([._-]?(cfg|config|auth|login|cred\w*|hub|registry))*\.(tar|tgz|tar\.gz|zip)$`)
 
-var notInSecret = regexp.MustCompile(`[^a-z0-9]+`)
+var notInSecret = lazy.Compile(`[^a-z0-9]+`)
 
 // Sandbox describes the list of files at a path, which must have its defaults, the working directory, and what the
 // task uses of its agent. It must come before Task.
@@ -81,10 +81,10 @@ func (d *Describer) startsOwnProgram() bool {
 }
 
 // Loopback matches the names of the own host.
-var Loopback = regexp.MustCompile(`\b(localhost|127\.0\.0\.1)\b`)
+var Loopback = lazy.Compile(`\b(localhost|127\.0\.0\.1)\b`)
 
 // ofScheduler matches the variables that only runs on Mesos get.
-var ofScheduler = regexp.MustCompile(
+var ofScheduler = lazy.Compile(
 	`\$\{?(HOST|MESOS_TASK_ID|mesos_task_id|MARATHON_\w+|METRONOME_\w+|CHRONOS_JOB_RUN_\w+)\b`)
 
 // JobEnvironment describes what a run finds around it: its variables, and the network of its host if it is onHost. It

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
@@ -232,10 +232,10 @@ func (w workload) completed(main object, instances int) object {
 }
 
 var (
-	inPod      = regexp.MustCompile(`^spec\.(jobTemplate\.spec\.)?(template\.(spec\.)?)?`)
-	inVariable = regexp.MustCompile(`\benv\[([^\]]*)\](\.value$|\.valueFrom\.secretKeyRef\..*)?`)
+	inPod      = lazy.Compile(`^spec\.(jobTemplate\.spec\.)?(template\.(spec\.)?)?`)
+	inVariable = lazy.Compile(`\benv\[([^\]]*)\](\.value$|\.valueFrom\.secretKeyRef\..*)?`)
 	// essential are the fields that the plan shows of a new workload.
-	essential = regexp.MustCompile(`^(containers\[[^\]]*\]\.)?(image$|command|args|env\.|resources|ports.*Port)|` +
+	essential = lazy.Compile(`^(containers\[[^\]]*\]\.)?(image$|command|args|env\.|resources|ports.*Port)|` +
 		`^(schedule|timeZone|suspend)$`)
 )
 

@@ -3,11 +3,11 @@ package workloads
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -21,7 +21,7 @@ import (
 
 var _ app.Composite = workload{}
 
-var digits = regexp.MustCompile(`^\d+$`)
+var digits = lazy.Compile(`^\d+$`)
 
 // isPart also checks the name, because a copy that somebody has made of an object has the same marks.
 func (w workload) isPart(o object) bool {

@@ -7,13 +7,13 @@ import (
 	"math"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
@@ -108,8 +108,8 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 }
 
 var (
-	portName     = regexp.MustCompile(`^[a-z](-?[a-z0-9])*$`)
-	variableName = regexp.MustCompile(`^[-._a-zA-Z][-._a-zA-Z0-9]*$`)
+	portName     = lazy.Compile(`^[a-z](-?[a-z0-9])*$`)
+	variableName = lazy.Compile(`^[-._a-zA-Z][-._a-zA-Z0-9]*$`)
 )
 
 // implicit returns the variables that the container would get on Marathon, by name.
@@ -272,7 +272,7 @@ func (w *writer) target(p port) string {
 	return p.inPod
 }
 
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+var notInName = lazy.Compile(`[^a-z0-9]+`)
 
 // mount mounts a volume in all containers, and returns its name.
 func (w *writer) mount(v app.Volume) string {
@@ -300,7 +300,7 @@ func (w *writer) mount(v app.Volume) string {
 	return name
 }
 
-var constraint = regexp.MustCompile(`^\s*([\w./-]+)\s*(!=|==?)\s*([\w.-]*)\s*$`)
+var constraint = lazy.Compile(`^\s*([\w./-]+)\s*(!=|==?)\s*([\w.-]*)\s*$`)
 
 // place writes where pods may run. Like Marathon's constraints, the rules ignore pods of other versions; otherwise
 // an update would need a spare node.
@@ -333,7 +333,7 @@ func (w *writer) place(unique, spread []string) {
 	}
 }
 
-var user = regexp.MustCompile(`^(\d{1,9})(?::(\d{1,9}))?$`)
+var user = lazy.Compile(`^(\d{1,9})(?::(\d{1,9}))?$`)
 
 var schemes = []string{"http", "https", "ftp"}
 

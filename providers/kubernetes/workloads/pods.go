@@ -8,13 +8,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kubernetes"
 	"github.com/clusterform/clusterform/steps"
@@ -179,7 +179,7 @@ func (w workload) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error)
 	return out, err
 }
 
-var stamped = regexp.MustCompile(`^\d{4}-`)
+var stamped = lazy.Compile(`^\d{4}-`)
 
 // Logs implements app.Workload. Kubernetes doesn't separate the two streams, so each has both.
 func (w workload) Logs(ask app.Ask, tasks []app.Instance, _ string, last int) (func() ([]app.LogChunk, error), error) {

@@ -1,16 +1,16 @@
 package workloads
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
 // serviceLinks match the variables that the kubelet sets for the Services of a namespace. Source:
 // pkg/kubelet/envvars/envvars.go.
-var serviceLinks = regexp.MustCompile(`^KUBERNETES_|_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)`)
+var serviceLinks = lazy.Compile(`^KUBERNETES_|_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)`)
 
 // Starts implements app.Starter.
 func (w workload) Starts(container string) app.Start {
@@ -48,7 +48,7 @@ func (w workload) Starts(container string) app.Start {
 	return s
 }
 
-var kubeletReference = regexp.MustCompile(`\$\$|\$\(\w+\)`)
+var kubeletReference = lazy.Compile(`\$\$|\$\(\w+\)`)
 
 // expanded replaces $(NAME) and $$ as the kubelet does.
 func expanded(text string, env map[string]string) string {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -87,9 +87,9 @@ func (w *writer) add(kind kube.Kind, notes map[string]string, spec object) objec
 }
 
 var (
-	annotationKey = regexp.MustCompile(`(?i)^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*/)?` +
+	annotationKey = lazy.Compile(`(?i)^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*/)?` +
 		`[a-z0-9]([\w.-]{0,61}[a-z0-9])?$`)
-	notInKey = regexp.MustCompile(`[^a-zA-Z0-9]+`)
+	notInKey = lazy.Compile(`[^a-zA-Z0-9]+`)
 )
 
 // annotationOf returns a key that the server accepts for the name of a label.
@@ -196,7 +196,7 @@ func writeApp(in *providers.Instance, s *app.Spec, cluster *kubernetes.Cluster) 
 
 const recreate = "Recreate"
 
-var amount = regexp.MustCompile(`^\d{1,6}%?$`)
+var amount = lazy.Compile(`^\d{1,6}%?$`)
 
 func (w *writer) strategy(spec object, b *Block, overlap bool) {
 	if !overlap && !b.MaxSurge.Set && !b.MaxUnavailable.Set {
@@ -350,10 +350,10 @@ func writeJob(in *providers.Instance, s *app.JobSpec, cluster *kubernetes.Cluste
 	return w
 }
 
-var cronField = regexp.MustCompile(`^([\d*?,/-]|[a-zA-Z]{3})+$`)
+var cronField = lazy.Compile(`^([\d*?,/-]|[a-zA-Z]{3})+$`)
 
 var (
-	weekdayRange   = regexp.MustCompile(`^([0-7])(?:-([0-7])(?:/([1-7]))?)?$`)
+	weekdayRange   = lazy.Compile(`^([0-7])(?:-([0-7])(?:/([1-7]))?)?$`)
 	weekdayNumbers = strings.NewReplacer("SUN", "0", "MON", "1", "TUE", "2", "WED", "3", "THU", "4", "FRI", "5",
 		"SAT", "6")
 )

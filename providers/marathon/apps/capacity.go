@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos"
@@ -66,7 +67,7 @@ func inRanges(port int, ranges string) bool {
 	return false
 }
 
-var portRange = regexp.MustCompile(`(\d+)-(\d+)`)
+var portRange = lazy.Compile(`(\d+)-(\d+)`)
 
 // fieldOf is what a constraint looks at; ok is false where the agent doesn't have it.
 func fieldOf(g agent, name string) (value string, ok bool) {

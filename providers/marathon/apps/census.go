@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
@@ -161,7 +161,7 @@ func accessByTraefik(all map[string]string) census.Port {
 func fingerprint(value string) string { return plan.Hash([]byte(value))[:16] }
 
 // taskIDParts has the groups: instance, app, and the container and incarnation of a pod (Task.Id in Task.scala).
-var taskIDParts = regexp.MustCompile(
+var taskIDParts = lazy.Compile(
 	`^((.+)[._](?:instance-|marathon-)?[0-9a-f-]{36})(?:\.\d+|\._app(?:\.\d+)?|\.([^.]+)(?:\.(\d+))?)?$`)
 
 func ownerOfTask(id string) census.Workload {

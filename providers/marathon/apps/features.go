@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 
 	version "github.com/hashicorp/go-version"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
@@ -147,10 +147,10 @@ func (d *describer) image() string {
 // databaseImage matches images that have a server which stores data as a word of their name. databaseClient matches
 // the tools for such servers among them.
 var (
-	databaseImage = regexp.MustCompile(`(^|[/_-])(mysql|mariadb|percona|postgres|postgresql|postgis|mongo|mongodb|` +
+	databaseImage = lazy.Compile(`(^|[/_-])(mysql|mariadb|percona|postgres|postgresql|postgis|mongo|mongodb|` +
 		`cassandra|couchdb|couchbase|elasticsearch|influxdb|neo4j|rabbitmq|redis|etcd|zookeeper|database)` +
 		`\d*([:@_-][^/]*)?$`)
-	databaseClient = regexp.MustCompile(`[_-](exporter|express|client|cli|proxy|backup|admin|ui)([:@][^/]*)?$`)
+	databaseClient = lazy.Compile(`[_-](exporter|express|client|cli|proxy|backup|admin|ui)([:@][^/]*)?$`)
 )
 
 // dataInContainer names a database without any volume. A restart on Marathon also empties it, so it is no obstacle.
@@ -167,7 +167,7 @@ func (d *describer) dataInContainer() {
 	}
 }
 
-var execsProgram = regexp.MustCompile(`(^|[\s;&|(])exec\s`)
+var execsProgram = lazy.Compile(`(^|[\s;&|(])exec\s`)
 
 // signals names a command that loses its SIGTERM. The command executor of Mesos signals the whole tree of processes
 // (launcher/executor.cpp), and Debian's sh stays the first process even for a single command.

@@ -6,13 +6,13 @@ import (
 	"maps"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
@@ -41,78 +41,78 @@ var (
 	setDomain = app.Advise("To keep the names of another domain, set domain in the dns block of a proxy.")
 )
 
-var usualDomain = regexp.MustCompile(`\.(mesos|thisdcos\.directory|consul)$`)
+var usualDomain = lazy.Compile(`\.(mesos|thisdcos\.directory|consul)$`)
 
 // mentions are the names that only Mesos and Marathon provide.
 var mentions = []app.Mention{
-	{Pattern: regexp.MustCompile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?::\d+|$|[^\w.-]|\.(?:$|\W))`),
+	{Pattern: lazy.Compile(`([\w.-]*\w)\.(mesos|thisdcos\.directory)(?::\d+|$|[^\w.-]|\.(?:$|\W))`),
 		Keys: nameKeys, Equal: app.Work("It has a name of Mesos-DNS or DC/OS, which only finds tasks on Mesos. A "+
 			"proxy keeps only the names of declared apps, and those of its record blocks.",
 			app.Advise("Let a proxy with a dns block keep each name: declare the app behind it, "+
 				"or add a record block."))},
-	{Pattern: regexp.MustCompile(`^marathon\.l4lb\.thisdcos\.directory\.?$`),
+	{Pattern: lazy.Compile(`^marathon\.l4lb\.thisdcos\.directory\.?$`),
 		Equal: app.Work("It searches for short names of VIPs. A VIP on the proxy's port for HTTP answers only to its "+
 			"whole name.", app.Advise("Write the whole names of VIPs in the caller, and remove the search domain."))},
 	// After a single slash, it is the name of a file.
-	{Pattern: regexp.MustCompile(`(?:^|//|[^\w./-])([\w.-]*\w\.marathon)(?::\d+|$|[^\w.=-])`), Keys: nameKeys,
+	{Pattern: lazy.Compile(`(?:^|//|[^\w./-])([\w.-]*\w\.marathon)(?::\d+|$|[^\w.=-])`), Keys: nameKeys,
 		Keep: completeName, Equal: app.Work("It has a name without its domain, which tasks may not search on the "+
 			"new platform.", completeName)},
 	// The first of these two rows finds the callee. The second stays a finding even if a proxy keeps its usual name.
-	{Pattern: regexp.MustCompile(`([\w.-]*\w\.marathon)\.[\w.-]*\w`), Except: usualDomain, Keys: nameKeys,
+	{Pattern: lazy.Compile(`([\w.-]*\w\.marathon)\.[\w.-]*\w`), Except: usualDomain, Keys: nameKeys,
 		Keep: setDomain},
-	{Pattern: regexp.MustCompile(`[\w.-]*\w\.marathon\.[\w.-]*\w`), Except: usualDomain, Equal: app.Equal{
+	{Pattern: lazy.Compile(`[\w.-]*\w\.marathon\.[\w.-]*\w`), Except: usualDomain, Equal: app.Equal{
 		Fit: app.Differs, Says: "It has a name that may come from a Mesos-DNS with its own domain.", Advice: setDomain}},
-	{Pattern: regexp.MustCompile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
+	{Pattern: lazy.Compile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Work("It has a name of Consul, which works only if the new platform resolves that zone.",
 			app.Advise("Replace the name of Consul by the host name of a route."))},
-	{Pattern: regexp.MustCompile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b|\b(?:leader|master)\.mesos:5050\b`),
-		Field: regexp.MustCompile(`(?:^|\.)env\.(?:\w+_)?(?:FRAMEWORK_(?:NAME|PRINCIPAL|ROLE)|` +
+	{Pattern: lazy.Compile(`\bmesos://|\bzk://\S+/mesos\b|/etc/mesos/zk\b|\b(?:leader|master)\.mesos:5050\b`),
+		Field: lazy.Compile(`(?:^|\.)env\.(?:\w+_)?(?:FRAMEWORK_(?:NAME|PRINCIPAL|ROLE)|` +
 			`MESOS_(?:MASTERS?|ZK|ROLE|PRINCIPAL|NATIVE_(?:JAVA_)?LIBRARY))$`),
 		Equal: isFramework},
-	{Pattern: regexp.MustCompile(`\bmesos(?:phere)?/(?:[\w-]+-scheduler|storm|spark|chronos)(?::|$)|` +
+	{Pattern: lazy.Compile(`\bmesos(?:phere)?/(?:[\w-]+-scheduler|storm|spark|chronos)(?::|$)|` +
 		`\b(?:storm|kafka|cassandra|hdfs|arangodb)-mesos\b|\bmesos-(?:framework|scheduler)\b`),
 		Equal: isFramework},
 	// Other directories below that of an agent's work may hold the app's own data.
-	{Pattern: regexp.MustCompile(`^/(?:etc|opt|(?:var/)?run|var/log)/(?:mesos(?:phere|-\w+)?|dcos)(?:/\S*)?$|` +
+	{Pattern: lazy.Compile(`^/(?:etc|opt|(?:var/)?run|var/log)/(?:mesos(?:phere|-\w+)?|dcos)(?:/\S*)?$|` +
 		`^/(?:var/lib|tmp)/(?:mesos|dcos)/?$|^/\S*/mesos/(?:slaves?|agent|meta)(?:/\S*)?$|^/\S*/libmesos\S*\.so$`),
 		Equal: app.Work("It uses files of Mesos or DC/OS, which the new nodes lack.",
 			app.Advise("Replace what it needs from the files of Mesos, and remove the path."))},
-	{Pattern: regexp.MustCompile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
+	{Pattern: lazy.Compile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
 		Says:   "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos.",
 		Advice: app.Remind("Give Spark another master than Mesos.")}},
-	{Pattern: regexp.MustCompile(`(?://[^/\s]*|/marathon)/v2/artifacts/`),
+	{Pattern: lazy.Compile(`(?://[^/\s]*|/marathon)/v2/artifacts/`),
 		Equal: app.Work("It uses Marathon's artifact store, which ends with Marathon.",
 			app.Advise("Serve the artifact from another server, and change its URL."))},
 	// Other programs have these paths too, so the address needs Marathon's name or default port.
-	{Pattern: regexp.MustCompile(`(?i)(?::8080|marathon[^/\s]*)/v2/(?:apps|groups|pods|tasks|events|deployments)\b|` +
+	{Pattern: lazy.Compile(`(?i)(?::8080|marathon[^/\s]*)/v2/(?:apps|groups|pods|tasks|events|deployments)\b|` +
 		`(?:^|[^\w.-])(?:leader|master|marathon)\.mesos:(?:8080|8443)\b|` +
 		`(?:^|\s)--?marathon(?:[._-]?(?:ur[il]|endpoint|api))?[= ]["']?https?://`),
-		Field: regexp.MustCompile(`(?i)(?:^|\.)env\.(?:\w+_)?MARATHON_(?:UR[IL]S?|ENDPOINT|API)$`),
+		Field: lazy.Compile(`(?i)(?:^|\.)env\.(?:\w+_)?MARATHON_(?:UR[IL]S?|ENDPOINT|API)$`),
 		Equal: app.Work("It calls Marathon's API, which doesn't know the apps that have moved, and ends with Marathon.",
 			app.Advise("Replace the calls to Marathon by names in DNS or the API of the new platform."))},
-	{Pattern: regexp.MustCompile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`),
+	{Pattern: lazy.Compile(`\bzk-[1-5]\.zk(?:$|[^\w.-])`),
 		Equal: app.Work("It uses the ZooKeeper of DC/OS, whose names only DC/OS resolves.",
 			app.Advise("Name the hosts of a ZooKeeper ensemble that stays."))},
-	{Pattern: regexp.MustCompile(`\b\d+(?:\.\d+){3}:\d+\b`),
+	{Pattern: lazy.Compile(`\b\d+(?:\.\d+){3}:\d+\b`),
 		Keys: func(m []string) []string { return []string{vipKey(m[0])} }},
-	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
+	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
 	// Marathon assigns service ports from 10000 upwards (--local_port_min).
-	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Equal: app.Equal{Fit: app.Differs,
+	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Equal: app.Equal{Fit: app.Differs,
 		Says:   "It has a port that may be a service port of Marathon, which ends when the app behind it moves.",
 		Advice: app.Advise("Give the app behind the service port a route with listen.")}},
 	// Agents offer the ports from 31000 to 32000 by default.
-	{Pattern: regexp.MustCompile(`([\w.-]*[\w}]):(31\d\d\d|32000)\b`), Keys: portKeys,
-		Except: regexp.MustCompile(`^0\.0\.0\.0:|\.(marathon|mesos|thisdcos\.directory|consul):`),
+	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(31\d\d\d|32000)\b`), Keys: portKeys,
+		Except: lazy.Compile(`^0\.0\.0\.0:|\.(marathon|mesos|thisdcos\.directory|consul):`),
 		Equal: app.Equal{Fit: app.Differs, Says: "It has an address that may be that of a task on an agent, which " +
 			"ends when that task's app moves.",
 			Advice: app.Advise("Give the app of that task a route with listen, and use the route instead.")}},
 	// Early versions of Docker used 172.17.42.1.
-	{Pattern: regexp.MustCompile(`\b172\.17\.(?:0|42)\.1\b`), Equal: app.Equal{Fit: app.Differs,
+	{Pattern: lazy.Compile(`\b172\.17\.(?:0|42)\.1\b`), Equal: app.Equal{Fit: app.Differs,
 		Says: "It has the default address of Docker's bridge, which leads to the task's own agent. The new nodes may " +
 			"lack that address, or the program behind it.",
 		Advice: app.Advise("Replace the address of the bridge by a name that the new nodes can reach.")}},
-	{Pattern: regexp.MustCompile(`\bMARATHON_APP_VERSION\b`),
+	{Pattern: lazy.Compile(`\bMARATHON_APP_VERSION\b`),
 		Equal: app.Work("It uses MARATHON_APP_VERSION, which other platforms don't set.",
 			app.Advise("Replace MARATHON_APP_VERSION by a variable of your own in env."))},
 }
@@ -144,7 +144,7 @@ func nameKeys(match []string) []string {
 }
 
 // ownPorts are the hosts whose ports are those of tasks, not of a proxy.
-var ownPorts = regexp.MustCompile(`^0\.0\.0\.0$|\.(mesos|thisdcos\.directory|consul)$`)
+var ownPorts = lazy.Compile(`^0\.0\.0\.0$|\.(mesos|thisdcos\.directory|consul)$`)
 
 func portKeys(match []string) []string {
 	if ownPorts.MatchString(match[1]) && !strings.HasPrefix(match[1], "marathon-lb") {
@@ -172,11 +172,11 @@ func (d *describer) id() []string {
 }
 
 // mesosTool matches the image or the file of a well-known program that reads the tasks of Mesos or Marathon.
-var mesosTool = regexp.MustCompile(`(^|/)(marathon[_-]?(lb|consul|exporter|autoscaler?|acme)|` +
+var mesosTool = lazy.Compile(`(^|/)(marathon[_-]?(lb|consul|exporter|autoscaler?|acme)|` +
 	`mesos[_-]?(dns|consul|exporter|ui))(-v?\d[^/]*|[:@][^/]*)?$`)
 
 // launchers matches the words of a command line before its program.
-var launchers = regexp.MustCompile(`^\s*((sudo|exec|env|nohup|\w+=\S*)\s+)*`)
+var launchers = lazy.Compile(`^\s*((sudo|exec|env|nohup|\w+=\S*)\s+)*`)
 
 // toolOfMesos names a mesosTool, whose address of Mesos is often a default or in a file.
 func (d *describer) toolOfMesos() {
@@ -193,7 +193,7 @@ func (d *describer) toolOfMesos() {
 }
 
 // registrator matches its variables. A fork for Marathon takes the index of a port, as in SERVICE_PORT0_NAME.
-var registrator = regexp.MustCompile(`^SERVICE_((PORT)?\d+_)?(NAME|TAGS|CHECK_\w+)$`)
+var registrator = lazy.Compile(`^SERVICE_((PORT)?\d+_)?(NAME|TAGS|CHECK_\w+)$`)
 
 // names describes the names that others give the app.
 func (d *describer) names() {
@@ -253,7 +253,7 @@ func (d *describer) registrations(verdict app.Equal) {
 }
 
 // earlyVIP matches the labels of an app that declared VIPs before ports had labels.
-var earlyVIP = regexp.MustCompile(`^vip_PORT\d+$`)
+var earlyVIP = lazy.Compile(`^vip_PORT\d+$`)
 
 // dcosLabels describes the addresses that DC/OS serves for labels of the app.
 func (d *describer) dcosLabels(labels map[string]string) {

@@ -3,11 +3,11 @@ package apps
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -105,7 +105,7 @@ func (d *describer) ownHealth() (h app.Health) {
 }
 
 // escapedForMesos matches a command with \" or \$ before any quotation begins.
-var escapedForMesos = regexp.MustCompile(`^[^"'\\]*\\["$]`)
+var escapedForMesos = lazy.Compile(`^[^"'\\]*\\["$]`)
 
 // escapedCommand names a check that was written for an old Mesos, which put those of Docker's containers into double
 // quotes for a second shell (MESOS-4812).

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
@@ -110,7 +110,7 @@ func (w *writer) podHealth(container string, c app.Container) {
 	w.Set(container+".healthCheck", h.Range, one)
 }
 
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+var notInName = lazy.Compile(`[^a-z0-9]+`)
 
 // podVolume adds a volume, and mounts it in all containers. Its name is made from its path.
 func (w *writer) podVolume(v app.Volume) {

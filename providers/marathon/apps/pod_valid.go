@@ -2,13 +2,13 @@ package apps
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
-var podName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var podName = lazy.Compile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 const nameRule = "Use up to 63 lower case letters and digits, with dashes between them"
 

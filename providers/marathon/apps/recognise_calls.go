@@ -2,10 +2,10 @@ package apps
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 )
@@ -15,13 +15,13 @@ import (
 
 var (
 	// portInText matches the numbers in the strings of JSON that may be ports: "lb:6379", "-p 6379" or "6379".
-	portInText = regexp.MustCompile(`(?:[\w}]:|[" =])(\d{2,5})\b`)
+	portInText = lazy.Compile(`(?:[\w}]:|[" =])(\d{2,5})\b`)
 	// portVariable matches the variable that has the host port for a service port.
-	portVariable = regexp.MustCompile(`\bPORT_(\d+)\b`)
+	portVariable = lazy.Compile(`\bPORT_(\d+)\b`)
 )
 
 // numbersIn returns what a pattern finds in the fields from which tasks get their settings.
-func numbersIn(pattern *regexp.Regexp, defs ...object) []int {
+func numbersIn(pattern *lazy.Regexp, defs ...object) []int {
 	found := map[int]bool{}
 	for _, def := range defs {
 		for _, field := range []string{"cmd", "args", "env", "fetch", "healthChecks", "container", "containers"} {

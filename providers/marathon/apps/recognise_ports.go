@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
@@ -89,7 +89,7 @@ func readPorts(r *definition.Reader, have object) []object {
 	return ports
 }
 
-var routeLabel = regexp.MustCompile(`^(HAPROXY_(GROUP|0_GROUP|0_VHOST)|traefik\..*\.rule)$`)
+var routeLabel = lazy.Compile(`^(HAPROXY_(GROUP|0_GROUP|0_VHOST)|traefik\..*\.rule)$`)
 
 func readLabels(a feed.App, index int) table.Labels { return readLabelsBy(table.Settings{}, a, index) }
 

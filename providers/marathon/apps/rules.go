@@ -3,10 +3,10 @@ package apps
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
@@ -247,9 +247,9 @@ const (
 )
 
 var (
-	executor = regexp.MustCompile(`^(//cmd|/?[^/]+(/[^/]+)*|)$`)
-	variable = regexp.MustCompile(`^[a-zA-Z_]\w{0,253}$`)
-	option   = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?/[A-Za-z0-9]([-A-Za-z0-9._:]*[A-Za-z0-9])?$`)
+	executor = lazy.Compile(`^(//cmd|/?[^/]+(/[^/]+)*|)$`)
+	variable = lazy.Compile(`^[a-zA-Z_]\w{0,253}$`)
+	option   = lazy.Compile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?/[A-Za-z0-9]([-A-Za-z0-9._:]*[A-Za-z0-9])?$`)
 )
 
 func text(v any) string {
@@ -292,13 +292,13 @@ func lacksCommand(exec, _ object) bool {
 
 func oddVariable(env, _ object) bool { return !allKeys(env, variable) }
 
-func allKeys(o object, form *regexp.Regexp) bool {
+func allKeys(o object, form *lazy.Regexp) bool {
 	return !slices.ContainsFunc(slices.Collect(maps.Keys(o)), func(k string) bool { return !form.MatchString(k) })
 }
 
 // rexrayOptions has the forms of the options that Marathon checks for that driver.
-var rexrayOptions = map[string]*regexp.Regexp{"dvdi/volumetype": podName, "dvdi/newfstype": podName,
-	"dvdi/iops": regexp.MustCompile(`^0*[1-9]\d*$`), "dvdi/overwritefs": regexp.MustCompile(`^(?i)true$`)}
+var rexrayOptions = map[string]*lazy.Regexp{"dvdi/volumetype": podName, "dvdi/newfstype": podName,
+	"dvdi/iops": lazy.Compile(`^0*[1-9]\d*$`), "dvdi/overwritefs": lazy.Compile(`^(?i)true$`)}
 
 func oddRexray(options, _ object) bool {
 	for name, form := range rexrayOptions {

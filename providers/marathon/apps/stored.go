@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps/backupfile/census"
 	"github.com/clusterform/clusterform/steps/backupfile/inspect"
 )
@@ -20,8 +20,8 @@ import (
 // From 1.4, Marathon has each app in state/apps/BUCKET/ID, and empties that node when the app is removed. The versions
 // are below it. Earlier releases have state/app:ID. Source: ZkId in ZkPersistenceStore.scala.
 var (
-	appNode     = regexp.MustCompile(`^/state/app(:.*|s/[^/]+(/[^/]+)?)$`)
-	currentNode = regexp.MustCompile(`/state/apps/[0-9a-f]/[^/]+$`)
+	appNode     = lazy.Compile(`^/state/app(:.*|s/[^/]+(/[^/]+)?)$`)
+	currentNode = lazy.Compile(`/state/apps/[0-9a-f]/[^/]+$`)
 )
 
 // storedCensus returns the names and routes of the apps of the Marathon with a path in ZooKeeper.

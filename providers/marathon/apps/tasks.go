@@ -3,12 +3,12 @@ package apps
 import (
 	"errors"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos/sandbox"
@@ -58,7 +58,7 @@ func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 
 // taskID matches what follows the name of an app in the ids of its tasks. The group is the name of
 // a pod's container (Task.scala).
-var taskID = regexp.MustCompile(`^(?:instance-|marathon-)?[0-9a-f-]{36}(?:\._app|\.([\d-]*[a-z][^.]*))?(?:\.\d+)?$`)
+var taskID = lazy.Compile(`^(?:instance-|marathon-)?[0-9a-f-]{36}(?:\._app|\.([\d-]*[a-z][^.]*))?(?:\.\d+)?$`)
 
 // taskPrefix begins the Mesos id of each task of an app.
 func taskPrefix(id string) string {

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 var (
-	idPart      = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
-	networkName = regexp.MustCompile(`^[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$`)
-	mesosText   = regexp.MustCompile(`^[a-zA-Z0-9_/.-]*$`)
+	idPart      = lazy.Compile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
+	networkName = lazy.Compile(`^[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$`)
+	mesosText   = lazy.Compile(`^[a-zA-Z0-9_/.-]*$`)
 )
 
 // topGroup returns the name of the top group that an app is in, "" for none.

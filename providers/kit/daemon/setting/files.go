@@ -3,13 +3,14 @@ package setting
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/google/shlex"
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Assigned returns the settings in a variable: its options for Java, or else the variable itself.
@@ -36,8 +37,8 @@ func opaque(kind Kind, raw, shown string) Setting {
 }
 
 var (
-	harmlessLine = regexp.MustCompile(`^(ulimit|umask|cd|\.|source|modprobe|mkdir) [\w ./-]*$`)
-	firstWord    = regexp.MustCompile(`^(export )?[\w./\[-]+[ =]`)
+	harmlessLine = lazy.Compile(`^(ulimit|umask|cd|\.|source|modprobe|mkdir) [\w ./-]*$`)
+	firstWord    = lazy.Compile(`^(export )?[\w./\[-]+[ =]`)
 )
 
 // line returns a line that isn't understood.
@@ -129,7 +130,7 @@ func evaluate(a *syntax.Assign, values map[string]string) (value string, known, 
 var (
 	// environmentLine matches an assignment with its value in double quotes, in single quotes or bare, or
 	// else any line that isn't a comment.
-	environmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:(?:export +)?([A-Za-z_]\w*)[ \t]*=[ \t]*` +
+	environmentLine = lazy.Compile(`(?m)^[ \t]*(?:(?:export +)?([A-Za-z_]\w*)[ \t]*=[ \t]*` +
 		`(?:"((?:[^"\\]|\\(?s:.))*)"|'([^']*)'|((?:\\\n|.)*?))|[^#;\s].*?)[ \t\r]*$`)
 	unescaped = strings.NewReplacer("\\\n", "", `\\`, `\`, `\"`, `"`, `\$`, `$`, "\\`", "`")
 )
@@ -154,7 +155,7 @@ var (
 	supervision = strings.Fields(`Description Documentation Type PIDFile RemainAfterExit ExecStop ExecReload KillMode
 		Restart RestartSec SuccessExitStatus WantedBy`)
 	dependencies = []string{"After", "Before", "Wants", "Requires"}
-	usualTarget  = regexp.MustCompile(`^(network|network-online|syslog|local-fs)\.target$`)
+	usualTarget  = lazy.Compile(`^(network|network-online|syslog|local-fs)\.target$`)
 )
 
 // Unit reads a unit or a drop-in of systemd.

@@ -2,17 +2,18 @@ package setting
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Heap is the name of the option for the largest heap. Its value is in megabytes.
 const Heap = "-Xmx"
 
 var (
-	sizeOption = regexp.MustCompile(`^(-Xm[xsn]|-Xss|-XX:MaxHeapSize=)(\d+)([kKmMgGtT]?)$`)
+	sizeOption = lazy.Compile(`^(-Xm[xsn]|-Xss|-XX:MaxHeapSize=)(\d+)([kKmMgGtT]?)$`)
 	shifts     = map[string]int{"k": 10, "m": 20, "g": 30, "t": 40}
 	// javaVariables hold options that start scripts pass to Java (ZooKeeper's bin/zkServer.sh, sbt-native-packager).
 	javaVariables = []string{"JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"}

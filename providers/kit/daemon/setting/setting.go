@@ -6,10 +6,10 @@
 package setting
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -110,7 +110,7 @@ func Variable(name, value string) Setting {
 }
 
 // plainValue matches values that can be shown. Structured or long ones may hide a secret.
-var plainValue = regexp.MustCompile(`^([\w.,:+*-]{1,19}|/[\w./-]*)$`)
+var plainValue = lazy.Compile(`^([\w.,:+*-]{1,19}|/[\w./-]*)$`)
 
 func pair(kind Kind, name, value string) Setting {
 	s := Setting{Kind: kind, Name: name, Value: value, Text: name, Raw: name + "=" + value}
@@ -127,7 +127,7 @@ func (s Setting) LikelySecret() bool { return guess.Setting(s.Name, s.Value) }
 func (s Setting) SecretAsReleased() bool { return guess.ReleasedForDaemons(s.Name, s.Value) }
 
 // inherited matches the variables that service managers, shells and start wrappers set by themselves.
-var inherited = regexp.MustCompile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|` +
+var inherited = lazy.Compile(`^(_|f|file|PATH|LANG|LANGUAGE|LC_\w+|HOME|LOGNAME|USER|SHELL|SHLVL|PWD|OLDPWD|` +
 	`TERM|MAIL|LD_LIBRARY_PATH|INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|PIDFILE|JOB|INSTANCE|RESULT|` +
 	`(SYSTEMD|MEMORY_PRESSURE|UPSTART|SUDO|SSH|XDG)_\w+|(RUNTIME|STATE|CACHE|LOGS|CONFIGURATION)_DIRECTORY|` +
 	`(RUN|PREV)LEVEL)$`)
