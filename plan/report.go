@@ -43,7 +43,7 @@ type Symptom int
 const (
 	// Fault stops the run if it lasts.
 	Fault Symptom = iota
-	// Unreachable is a Fault that costs requests, so the run waits less long for its end.
+	// Unreachable is a Fault that keeps requests or tasks from a host, so the run waits less long for its end.
 	Unreachable
 	// TasksMissing is a Fault, unless the run itself ends tasks. The steps that do so judge the apps.
 	TasksMissing

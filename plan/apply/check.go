@@ -107,15 +107,20 @@ func (w *walker) check(ctx context.Context, hosts []string, work func(plan.Reade
 
 // compare runs a comparison beside the walker, and tells what it waits for.
 func (w *walker) compare(ctx context.Context, c comparison, read plan.Reader) []harm {
-	e := plan.Event{Type: plan.Waiting, Lane: c.hosts[len(c.hosts)-1], Addr: "check"}
+	lane, waited := c.hosts[len(c.hosts)-1], false
 	harms := c.lasting(ctx, read, func(h harm) {
-		e.Op, e.Line = "everything to work as before", h.text
-		w.results <- batchResult{event: new(e)}
+		waited = true
+		w.tellWait(lane, "everything to work as before", h.text)
 	})
-	if e.Op != "" {
-		w.results <- batchResult{event: &plan.Event{Type: plan.Waiting, Lane: e.Lane}}
+	if waited {
+		w.tellWait(lane, "", "")
 	}
 	return harms
+}
+
+// tellWait tells from beside the walker what a check waits for, and what it saw last. "" ends the wait.
+func (w *walker) tellWait(lane, what, last string) {
+	w.results <- batchResult{event: &plan.Event{Type: plan.Waiting, Lane: lane, Addr: "check", Op: what, Line: last}}
 }
 
 // checkStages begins the check at which a stage waits, if there is one.

@@ -96,6 +96,7 @@ func (c comparison) patience(s plan.Symptom) time.Duration {
 
 // worse returns the subjects that have more findings than before. Texts can't tell: they have numbers and times.
 func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
+	told := map[string]bool{}
 	for _, r := range c.examine(read, c.hosts) {
 		was, known := c.before[subjectOf(r)]
 		old, now := c.faults(was), c.faults(r)
@@ -109,6 +110,10 @@ func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
 		}
 		isNew := func(f plan.Finding) bool { return !slices.Contains(old, f) }
 		f := now[max(0, slices.IndexFunc(now, isNew))]
+		if f.Symptom == plan.Unreachable && told[r.Host+f.Problem] {
+			continue // one address has several names
+		}
+		told[r.Host+f.Problem] = true
 		subjects, harms = append(subjects, subjectOf(r)), append(harms, harm{hosts, describe(r, f), f.Symptom})
 	}
 	return subjects, harms

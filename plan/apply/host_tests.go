@@ -20,7 +20,7 @@ func (w *walker) newTests(ctx context.Context, hosts []string, ops map[string][]
 	tests := hostTests{}
 	for i, host := range hosts {
 		for _, op := range ops[host] {
-			tests[host] = append(tests[host], func() error { return runTest(ctx, w.lanes[host], op) })
+			tests[host] = append(tests[host], func() error { return w.runTest(ctx, host, op) })
 		}
 		if l, can := w.lanes[host].(plan.LoginTester); can && i == 0 {
 			tests[host] = append(tests[host], func() error {
@@ -34,10 +34,12 @@ func (w *walker) newTests(ctx context.Context, hosts []string, ops map[string][]
 	return tests
 }
 
-func runTest(ctx context.Context, l plan.Lane, op plan.Operation) error {
+func (w *walker) runTest(ctx context.Context, host string, op plan.Operation) error {
 	what := op.Describe()
 	b := plan.Batch{Steps: []plan.Step{{Key: what, Ops: []plan.Operation{op}}}}
-	outcomes, err := l.Run(ctx, b, func(plan.Progress) {})
+	w.tellWait(host, what, "")
+	defer w.tellWait(host, "", "")
+	outcomes, err := w.lanes[host].Run(ctx, b, func(plan.Progress) {})
 	if err == nil {
 		err = outcomes[0].Err
 	}

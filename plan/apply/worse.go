@@ -87,19 +87,22 @@ func (w *walker) tellUnrestored(r *restore) {
 // tellHostsThatStay adds to the last failure of a stage which other hosts keep their changes.
 func (w *walker) tellHostsThatStay() {
 	last := -1
-	var changed []string
+	var hosts, blocks []string
 	for _, lane := range slices.Sorted(maps.Keys(w.checks.changed)) {
-		outsideGroups := func(it *planner.Item) bool { return it.Gated && it.Group == "" }
-		switch at, failed := w.failures[member{hostPart, lane}]; {
-		case !slices.ContainsFunc(w.checks.changed[lane], outsideGroups):
-		case failed:
-			last = max(last, at)
-		default:
-			changed = append(changed, lane)
+		at, failed := w.failures[member{hostPart, lane}]
+		for _, it := range w.checks.changed[lane] {
+			switch {
+			case !it.Gated || it.Group != "":
+			case failed:
+				last = max(last, at)
+			default:
+				hosts, blocks = append(hosts, lane), append(blocks, it.Addr.Block())
+			}
 		}
 	}
-	if last >= 0 && len(changed) > 0 && !w.p.Options.Rollback {
-		w.account(last, "The change stays on "+diag.Listed(changed, 10)+
-			". To undo it, run clusterform apply -rollback.")
+	if last >= 0 && len(hosts) > 0 && !w.p.Options.Rollback {
+		slices.Sort(blocks)
+		w.account(last, fmt.Sprintf("The change of %s stays on %s. To undo it, run clusterform apply -rollback.",
+			diag.Listed(slices.Compact(blocks), 5), diag.Listed(slices.Compact(hosts), 10)))
 	}
 }

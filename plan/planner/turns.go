@@ -266,6 +266,12 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 	if role == leaves {
 		say("remove")
 	}
+	if slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.Gated }) {
+		if list == nil {
+			say("change")
+		}
+		say("check")
+	}
 	return list, tasks
 }
 

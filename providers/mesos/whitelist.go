@@ -46,7 +46,7 @@ func (w whitelist) findings(in plan.Input) (out []plan.Finding) {
 	names := strings.Split(string(file.Content), "\n")
 	for _, a := range w.view.All(in.Lanes) {
 		if host, declared := w.view.Agents[a.Address]; declared && !slices.Contains(names, a.Machine.Hostname) {
-			out = append(out, plan.Finding{
+			out = append(out, plan.Finding{Symptom: plan.Unreachable,
 				Problem: fmt.Sprintf("its whitelist lacks %q, so the agent on %s gets no tasks", a.Machine.Hostname, host),
 				Remedy:  "Add that name to " + w.file.Path + ". To take the agent out of service: clusterform drain " + host})
 		}
