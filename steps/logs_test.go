@@ -24,6 +24,8 @@ func TestLogsTellTheReason(t *testing.T) {
 		{"an end after others", "E1120 19:45:57.093212 15595 slave.cpp:8366] EXIT with status 1: long ago\n" + many(60, "resources {") + "Started Mesos Agent.\nFailed to load unknown flag 'x'\n", "unknown flag 'x'", "long ago"},
 		{"a daemon that runs", "E1120 19:45:57.093212 15595 slave.cpp:8366] long ago\nStarted Mesos Agent.\n" +
 			many(30, info) + "last\n", info + "\nlast", "long ago"},
+		{"glog can't write its file", "COULD NOT CREATE A LOGGINGFILE 20270103-040445.7!" + exit +
+			many(30, info) + ended, "Read-only file system", "docker rmi"},
 		{"other threads log on", exit + advice + many(9, info) + ended, "Read-only file system", "docker rmi"},
 		{"it was started again", exit + advice + ended + again + many(30, info), "Read-only file system", "docker rmi"},
 		{"a warning of several lines", "W0103 03:00:00.1 7 openssl.cpp:300] Error with certificate at depth: 0\n" +

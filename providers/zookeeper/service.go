@@ -130,8 +130,12 @@ func (e *ensemble) spare(s member) steps.WaitFor {
 // servers that begin it start together.
 func (e *ensemble) canSpare(s member, f plan.Facts) (bool, string) {
 	own, others, running, led := Mode(""), 0, 0, false
+	cause := ""
 	for _, m := range e.servers {
 		a, _ := srvr(m.client).In(f)
+		if turnsAway(a) {
+			cause = "; " + m.host + " " + turnedAway
+		}
 		mode := ParseMode(a.Answer)
 		led = led || mode == Leader || mode == Silent
 		switch {
@@ -152,7 +156,8 @@ func (e *ensemble) canSpare(s member, f plan.Facts) (bool, string) {
 	case own == "", others+1 < quorum:
 		return true, ""
 	case others < quorum:
-		return false, fmt.Sprintf("%d of the %d others serve, but the quorum is %d", others, len(e.servers)-1, quorum)
+		return false, fmt.Sprintf("%d of the %d others serve, but the quorum is %d%s",
+			others, len(e.servers)-1, quorum, cause)
 	case !led:
 		// It would start with a list that the leader is not in, and could
 		// not follow it.

@@ -222,6 +222,8 @@ func (e *ensemble) rejoined(s member) func(lanes map[string]plan.Facts) []plan.O
 
 func lastSeen(a steps.TCPFact) string {
 	switch {
+	case turnsAway(a):
+		return "the server " + turnedAway
 	case a.Error != "":
 		return a.Error
 	case !a.Open:
@@ -231,3 +233,7 @@ func lastSeen(a steps.TCPFact) string {
 	}
 	return "the server doesn't report its state"
 }
+
+const turnedAway = "closes the connection without an answer, as it does beyond max_client_connections"
+
+func turnsAway(a steps.TCPFact) bool { return a.Open && a.Error == "" && len(a.Answer) == 0 }

@@ -93,7 +93,7 @@ cf_said() {
   /^[ \t]*$|@ +(0x[0-9a-f]+|\(nil\)) |^[ \t]*at [^ ]+\(.*\)/ { next }
   / - Processing [a-z][a-z][a-z][a-z] command from |\] HTTP (GET|POST) for |\] Processing call GET_/ { next }
   {
-    glog = /(^|: )[IWEF][0-9][0-9][0-9][0-9]+ [0-9][0-9]:/
+    glog = /(^|: |!)[IWEF][0-9][0-9][0-9][0-9]+ [0-9][0-9]:/
     own = glog || /^(Start|Stopp)(ed|ing) |\.service:? |(^|[^A-Za-z])(INFO|WARN|ERROR|FATAL)[^A-Za-z]|level=/
     if (own && !/(^|: )  /) skip = 0
   }
