@@ -92,7 +92,8 @@ func TestTemplatesOfRegistry(t *testing.T) {
 	pushed := solve(t, base, amd64).image.Config
 	child := &Recipe{Addr: "image.child", Stages: []*Stage{{From: registry("base:1")}}, Templates: []Template{template("b", "/run/own"), template("c", "/run/c")}}
 	image := func(config []byte) (*Image, error) {
-		return NewGraph(amd64, func(string, ocispecs.Platform) (Base, error) { return Base{Config: config}, nil }, nameOnly).Image(child, amd64)
+		return NewGraph(amd64, func(string, ocispecs.Platform) (Base, error) { return Base{Config: config}, nil },
+			nameOnly).Image(child, amd64)
 	}
 	got, err := image(pushed)
 	if err != nil {

@@ -47,6 +47,8 @@ const (
 	Unreachable
 	// TasksMissing is a Fault, unless the run itself ends tasks. The steps that do so judge the apps.
 	TasksMissing
+	// RouteDown is Unreachable, with the exception of TasksMissing.
+	RouteDown
 	// Advisory stops no run: everything still works, or the run isn't the cause.
 	Advisory
 )

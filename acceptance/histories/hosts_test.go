@@ -14,6 +14,8 @@ const (
 	brokenCurl = "/usr/local/bin/curl"
 	// firewall lists the ports on which a host in memory drops the connections of other hosts.
 	firewall = "/etc/dropped-ports"
+	// With this file, a host in memory has none of the programs of the apps.
+	missingPrograms = "/etc/missing-programs"
 )
 
 // withFile returns an apply that also has a file on all agents. more are further lines of its block.
@@ -114,11 +116,21 @@ func TestWhitelistThatLacksAnAgent(t *testing.T) {
 		for exit, names := range [][]string{{at["a1"], at["a2"], at["a3"]}, {at["a1"], at["a2"], "a3"}} {
 			c := x.withFile("/etc/whitelist", strings.Join(names, "\n"), "")
 			c.hcl = strings.NewReplacer(" on = local.agents", " on = host.m1",
-				"{ max_completed_frameworks", `{ whitelist = "file:///etc/whitelist", max_completed_frameworks`).Replace(c.hcl)
+				"{ max_completed", `{ whitelist = "file:///etc/whitelist", max_completed`).Replace(c.hcl)
 			o := x.run(c, cut{})
 			if o.exit != exit || strings.Contains(o.said.String(), "the agent on a3 gets no tasks") != (exit == 1) {
 				t.Fatalf("%v: exit code %d\n%s", names, o.exit, o.said)
 			}
+		}
+	})
+}
+
+func TestProgramOfAnAppGoes(t *testing.T) {
+	onCluster(t, func(t *testing.T, x *trial) {
+		o := x.run(x.withFile(missingPrograms, "perl", ""), cut{})
+		if o.exit != 1 || len(o.started("extra")) != 1 ||
+			!strings.Contains(o.said.String(), "program perl: it is missing") {
+			t.Errorf("exit code %d\n%s", o.exit, o.said)
 		}
 	})
 }

@@ -381,6 +381,10 @@ func (m *machine) forward(site string) steps.HTTPFact {
 // prepare brings up to date what a query is about to read.
 func (m *machine) prepare(q plan.Query) {
 	switch output, _ := q.(steps.Output); {
+	case strings.HasPrefix(output.Script, "for word in ") && strings.Contains(output.Script, " perl "):
+		m.Outputs[output.Script] = func(*conformance.Host) steps.OutputFact {
+			return steps.OutputFact{Stdout: []byte(when(m.Files[missingPrograms].Content == "", "perl\n"))}
+		}
 	case strings.Contains(output.Script, "/volumes/roles/*/*#"):
 		m.Outputs[output.Script] = m.listVolumes
 	case strings.Contains(output.Script, "\nshow args "):

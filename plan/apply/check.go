@@ -123,11 +123,12 @@ func (w *walker) tellWait(lane, what, last string) {
 	w.results <- batchResult{event: &plan.Event{Type: plan.Waiting, Lane: lane, Addr: "check", Op: what, Line: last}}
 }
 
-// checkStages begins the check at which a stage waits, if there is one.
+// checkStages begins the check at which a stage waits, if there is one. After a stop, it still judges the hosts that
+// have changed.
 func (w *walker) checkStages(ctx context.Context) {
 	for _, s := range w.p.Stages {
 		for done, barrier := range s.Checks {
-			if w.s.Paused(barrier) && !w.looking[barrier] {
+			if w.s.Paused(barrier) && !w.looking[barrier] && ctx.Err() == nil && (done > 0 || !w.stopping()) {
 				w.looking[barrier] = true
 				w.checkStage(ctx, s, done)
 			}
@@ -148,7 +149,7 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 	}
 	c.hosts = s.Hosts(done)
 	var next []string
-	if done < len(s.Batches) {
+	if done < len(s.Batches) && !w.stopping() {
 		next = s.Tested[done]
 	}
 	nextTests := w.p.Tests(next)
@@ -184,19 +185,25 @@ func (w *walker) checkMembers(ctx context.Context, c *rollout.State, then func()
 			unfinished[it.Lane] = true
 		}
 	}
+	goesOn := slices.ContainsFunc(c.Barriers(), w.s.Paused)
 	w.checkHosts(ctx, func(lane string) bool {
 		m := member{c.Name, lane}
-		return w.mustServe(m) && !w.passed[m].Gated && !unfinished[lane]
+		return goesOn && w.mustServe(m) && !w.passed[m].Gated && !unfinished[lane]
 	}, then)
 }
 
-// checkLast judges all changed hosts before the run ends.
+// checkLast judges all changed hosts before the run ends. After a failure, that would find its consequences, so only
+// the rollouts that went on are judged.
 func (w *walker) checkLast(ctx context.Context) {
-	w.checkHosts(ctx, func(string) bool { return true }, func() {})
+	failed := w.ds.HasErrors()
+	w.checkHosts(ctx, func(lane string) bool {
+		return !failed || slices.ContainsFunc(w.s.Groups, func(c *rollout.State) bool {
+			return c.ToleratesFailures() && w.mustServe(member{c.Name, lane})
+		})
+	}, func() {})
 }
 
-// checkHosts compares some of the changed hosts with the start of the run. After a failure, that would only find its
-// consequences.
+// checkHosts compares some of the changed hosts with the start of the run.
 func (w *walker) checkHosts(ctx context.Context, concerns func(lane string) bool, then func()) {
 	k := w.checks
 	c := comparison{examine: k.examine, before: k.before, restarts: k.restarts, endsTasks: k.endsTasks, undone: k.undone}
@@ -205,7 +212,7 @@ func (w *walker) checkHosts(ctx context.Context, concerns func(lane string) bool
 			c.hosts = append(c.hosts, lane)
 		}
 	}
-	if len(c.hosts) == 0 || w.ds.HasErrors() {
+	if len(c.hosts) == 0 {
 		then()
 		return
 	}

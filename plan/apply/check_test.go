@@ -96,9 +96,13 @@ func TestBatchesOfHosts(t *testing.T) {
 		edit    func(*Desired)
 		sizes   []int
 	}{
-		"doubling":  {1000, 999, func(*Desired) {}, []int{1, 2, 4, 8, 16, 32, 64, 128, 256, 489}},
-		"a quorum":  {3, 2, func(d *Desired) { d.Groups[0].Together = true }, []int{1, 1, 1}},
-		"restarts":  {7, 5, restarts, []int{1, 2, 2, 2}},
+		"doubling": {1000, 999, func(*Desired) {}, []int{1, 2, 4, 8, 16, 32, 64, 128, 256, 489}},
+		"a quorum": {3, 2, func(d *Desired) { d.Groups[0].Together = true }, []int{1, 1, 1}},
+		"restarts": {7, 5, restarts, []int{1, 2, 2, 2}},
+		"a new service with a rollout": {3, 2, func(d *Desired) {
+			eachKernel(func(r *Resource) { r.Group = "service" })(d)
+			d.Groups = append(d.Groups, &Group{Name: "service", Size: 3, Decide: FixedRule(2, OneByOne)})
+		}, []int{1, 1, 1}},
 		"opted out": {3, 2, eachKernel(func(r *Resource) { r.Ungated = true }), []int{3}},
 	} {
 		w := newExamined(t, c.n)
@@ -123,13 +127,15 @@ func TestOnlyNewAndLastingFindingsStopARun(t *testing.T) {
 		"everywhere": {func(_ string, f Facts) bool { return changed(f) }, "1111", "m1 was restored"},
 		"last host":  {func(l string, f Facts) bool { return l == "m4" && changed(f) }, "2221", "stays on m1, m2, m3"},
 		"ill before": {func(l string, _ Facts) bool { return l == "m1" }, "2222", ""},
-		"passing":    {func(_ string, f Facts) bool { return changed(f) && time.Since(began) < 5*time.Second }, "2222", ""},
+		"passing": {func(_ string, f Facts) bool { return changed(f) && time.Since(began) < 5*time.Second },
+			"2222", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newExamined(t, 4)
 			w.ill, began = c.ill, time.Now()
 			ds := w.apply(t)
-			if w.values("kernel") != c.kernels || ds.HasErrors() != (c.says != "") || !strings.Contains(ds.Error(), c.says) {
+			if w.values("kernel") != c.kernels || ds.HasErrors() != (c.says != "") ||
+				!strings.Contains(ds.Error(), c.says) {
 				t.Errorf("%s: the hosts have %s: %v", name, w.values("kernel"), ds)
 			}
 		})
@@ -188,7 +194,8 @@ func TestMembersOfAQuorumGoBackInTurn(t *testing.T) {
 		d := w.declared()
 		d.Groups[0].Together = true
 		var events []EventType
-		apply.Walk(t.Context(), MustMake(t, d, w.FakeWorld, Options{}), w.FakeWorld, apply.Options{Events: func(e Event) {
+		p := MustMake(t, d, w.FakeWorld, Options{})
+		apply.Walk(t.Context(), p, w.FakeWorld, apply.Options{Events: func(e Event) {
 			if e.Type == PuttingBack || e.Type == PutBack {
 				events = append(events, e.Type)
 			}
@@ -227,6 +234,33 @@ func TestRestoreKeepsTheQuorum(t *testing.T) {
 		}
 		if ds := w.apply(t); w.values("fileHOST") != "211" || !strings.Contains(ds.Error(), "would cost the quorum") {
 			t.Errorf("the files are %s: %v", w.values("fileHOST"), ds)
+		}
+	})
+}
+
+func TestChecksGoOnAfterAToleratedFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newExamined(t, 4)
+		w.kernel, w.value, w.need, w.budget = "1", "2", 0, ptr(1)
+		w.ill = func(lane string, f Facts) bool { return f["file"+lane] == "2" }
+		if ds := w.apply(t); w.values("fileHOST") != "1111" {
+			t.Errorf("the files are %s: %v", w.values("fileHOST"), ds)
+		}
+	})
+}
+
+func TestStoppedRunStillChecksTheChangedHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, stop := newExamined(t, 3), make(chan struct{})
+		w.ill = func(_ string, f Facts) bool { return f["kernel"] == "2" }
+		w.Then = func(_ *FakeLane, done Set) {
+			if done.Value == "2" {
+				close(stop)
+			}
+		}
+		_, ds := apply.Walk(t.Context(), w.plan(t), w.FakeWorld, apply.Options{Stop: stop})
+		if w.values("kernel") != "111" {
+			t.Errorf("the hosts have %s: %v", w.values("kernel"), ds)
 		}
 	})
 }

@@ -86,7 +86,7 @@ func (c comparison) lasting(ctx context.Context, read plan.Reader, waiting func(
 
 func (c comparison) patience(s plan.Symptom) time.Duration {
 	switch {
-	case s == plan.Unreachable:
+	case s == plan.Unreachable, s == plan.RouteDown:
 		return unreachableLasts
 	case c.restarts:
 		return restartLasts
@@ -122,7 +122,8 @@ func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
 // faults returns the findings of a report that can stop this run.
 func (c comparison) faults(r plan.Report) []plan.Finding {
 	return slices.DeleteFunc(slices.Clone(r.Findings), func(f plan.Finding) bool {
-		return f.OutOfService || f.Symptom == plan.Advisory || f.Symptom == plan.TasksMissing && c.endsTasks
+		ofTasks := f.Symptom == plan.TasksMissing || f.Symptom == plan.RouteDown
+		return f.OutOfService || f.Symptom == plan.Advisory || ofTasks && c.endsTasks
 	})
 }
 

@@ -79,7 +79,8 @@ func (w *walker) readAll(ctx context.Context, reads map[string][]plan.Query, del
 }
 
 // readLanes reads lanes at the same time.
-func (w *walker) readLanes(ctx context.Context, reads map[string][]plan.Query) (map[string]plan.Facts, map[string]error) {
+func (w *walker) readLanes(ctx context.Context,
+	reads map[string][]plan.Query) (map[string]plan.Facts, map[string]error) {
 	var mu sync.Mutex
 	facts, errs := map[string]plan.Facts{}, map[string]error{}
 	failed := fleet.Each(reads, func(lane string, qs []plan.Query) error {

@@ -236,6 +236,8 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 		}
 	}
 	if err != nil && result.err == nil && !r.host && w.books[lane].begun[hostPart] {
+		w.account(r.diag, fmt.Sprintf("Restoring only the member on %s wasn't enough (%s).", lane,
+			strings.TrimSuffix(err.Error(), ".")))
 		r.host = true // the cause may be another block
 		w.readWayBack(ctx, r)
 		return

@@ -50,16 +50,17 @@ func (w *walker) nextRestores(ctx context.Context) {
 	}
 }
 
-// hasTurn reports whether the groups on its host can spare another member.
+// hasTurn reports whether the groups on its host can spare another member, beside those that are ahead of it.
 func (w *walker) hasTurn(r *restore) bool {
 	restarts := func(it *planner.Item) bool { return it.Change.Risk.Level >= plan.Restart }
 	if !slices.ContainsFunc(w.checks.changed[r.failed.Lane], restarts) {
 		return true
 	}
+	place := slices.Index(w.restores, r)
 	for _, c := range w.s.Groups {
 		down := 0
-		for _, x := range w.restores {
-			if x.begun && c.Member(x.failed.Lane) != nil {
+		for i, x := range w.restores {
+			if (x.begun || i < place) && c.Member(x.failed.Lane) != nil {
 				down++
 			}
 		}
@@ -93,7 +94,8 @@ func (w *walker) proveRestore(ctx context.Context, r *restore, c *rollout.State)
 				serving++
 			}
 		}
-		if lane := r.failed.Lane; !r.urgent && seen[member{c.Name, lane}].serves && serving == c.Need && c.Need < c.Size {
+		lane := r.failed.Lane
+		if !r.urgent && seen[member{c.Name, lane}].serves && serving == c.Need && c.Need < c.Size {
 			w.account(r.diag, fmt.Sprintf("%s wasn't restored: only %d of %d members serve, so its restart would cost "+
 				"the quorum. Repair the others, then run clusterform apply -rollback.", lane, serving, c.Size))
 			w.endRestore(r)

@@ -255,12 +255,12 @@ func (w *walker) stopping() bool {
 // dispatch hands every idle lane what it may do now.
 func (w *walker) dispatch(ctx context.Context) {
 	w.nextRestores(ctx)
+	w.checkStages(ctx)
 	if w.stopping() || ctx.Err() != nil {
 		w.startQueued()
 		return
 	}
 	w.between(ctx)
-	w.checkStages(ctx)
 	w.startQueued()
 	most := plan.Options{Parallelism: w.o.Parallelism}.Workers()
 	var old []*rollout.Batch

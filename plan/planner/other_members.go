@@ -185,6 +185,9 @@ func (p *Plan) allServe(group string) bool {
 // announce adds the effect to the change, unless that already takes the object over.
 func (d disturbance) announce() {
 	detail := "it belongs to a member of " + d.part.groupName() + ", whose rollout doesn't order this change"
+	if path := d.item.Path(); strings.HasPrefix(path, d.part.ID+"/") {
+		detail = path + " is in it, and " + detail
+	}
 	if d.down {
 		detail += ". It goes down even if other members are down, which can cost a quorum"
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan"
 )
 
 // Stage is a rollout of gated items: one host first, then growing batches. Its items depend on each other only within
@@ -202,6 +204,9 @@ func (p *Plan) stagedHost(lane string, nodes []int) stagedHost {
 	var kind []string
 	for _, n := range nodes {
 		kind = append(kind, p.item[n].Addr.Block())
+		if own := p.Rules(p.item[n].Group); own != nil { // its rules would start all new members at once
+			h.limits[own.Name] = p.spare(own)
+		}
 	}
 	restarts := slices.ContainsFunc(nodes, p.restarts)
 	for _, t := range p.tenants[lane] {
@@ -213,9 +218,11 @@ func (p *Plan) stagedHost(lane string, nodes []int) stagedHost {
 		case t.quorum, restarts && t.rules == nil:
 			h.limits[t.group] = 1
 		case restarts:
-			h.limits[t.group] = p.groups[slices.Index(p.Desired.Groups, t.rules)].Spare()
+			h.limits[t.group] = p.spare(t.rules)
 		}
 	}
 	h.kind = strings.Join(kind, "\x00")
 	return h
 }
+
+func (p *Plan) spare(g *plan.Group) int { return p.groups[slices.Index(p.Desired.Groups, g)].Spare() }

@@ -90,11 +90,13 @@ func (h Host) Status(in plan.Input) []plan.Report {
 		case f[0] == "disk":
 			r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf("%s is %d%% full: %d MB are left", f[3], used, left/1024),
 				Symptom: symptom,
-				Remedy:  "Free space there. To find large directories: sudo du -xhd2 " + shellescape.Quote(f[3]) + " | sort -h | tail"})
+				Remedy: "Free space there. To find large directories: sudo du -xhd2 " +
+					shellescape.Quote(f[3]) + " | sort -h | tail"})
 		default:
 			r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf("%s has %d free inodes left (%d%% used)", f[3], left, used),
 				Symptom: symptom,
-				Remedy:  "Remove small files there. To find them: sudo du -x --inodes -d2 " + shellescape.Quote(f[3]) + " | sort -n | tail"})
+				Remedy: "Remove small files there. To find them: sudo du -x --inodes -d2 " +
+					shellescape.Quote(f[3]) + " | sort -n | tail"})
 		}
 	}
 	if most >= 0 {

@@ -49,7 +49,8 @@ func joinMembers(rs []*plan.Resource, units map[object][]*plan.Resource) map[*pl
 }
 
 // startFiles returns them by the group of their service, and counts the services that read each.
-func startFiles(rs []*plan.Resource, units map[object][]*plan.Resource) (map[string][]startFile, map[*plan.Resource]int) {
+func startFiles(rs []*plan.Resource,
+	units map[object][]*plan.Resource) (map[string][]startFile, map[*plan.Resource]int) {
 	loose := map[object]*plan.Resource{}
 	for _, r := range rs {
 		if f, isFile := r.Spec.(File); isFile && r.Group == "" && !r.Ungated {

@@ -117,6 +117,23 @@ func Calls(lanes map[string]plan.Facts) map[string]map[string]string {
 	return calls
 }
 
+// TaskPorts returns the ports in the answer to Connections that Docker publishes, and those of tasks within the default
+// range of Mesos. Nobody may need the other ports of tasks and executors.
+func TaskPorts(f plan.Facts) (ports []uint16) {
+	answer, _ := Connections().In(f)
+	a := readActivity("", answer)
+	for pid, list := range a.listens {
+		isTask := slices.ContainsFunc(a.lineage(pid), func(id string) bool { return a.processes[id].task })
+		for _, port := range list {
+			if a.processes[pid].name == "docker-proxy" || isTask && port >= 31000 && port <= 32000 {
+				ports = append(ports, port)
+			}
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
 // callers are the host's processes with a connection to a server. clusterform's own requests
 // come from sshd.
 func (a *activity) callers(server netip.AddrPort) (out []plan.User) {

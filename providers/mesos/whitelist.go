@@ -25,7 +25,8 @@ func (c *deployment) whitelist() whitelist {
 	if !strings.HasPrefix(path, "/") || c.view == nil {
 		return whitelist{}
 	}
-	return whitelist{steps.File{Path: path, Content: 1 << 20}, process.Listener{Service: c.Masters.Service}.Process(), c.view}
+	master := process.Listener{Service: c.Masters.Service}
+	return whitelist{steps.File{Path: path, Content: 1 << 20}, master.Process(), c.view}
 }
 
 func (w whitelist) queries() []plan.Query {
@@ -47,8 +48,10 @@ func (w whitelist) findings(in plan.Input) (out []plan.Finding) {
 	for _, a := range w.view.All(in.Lanes) {
 		if host, declared := w.view.Agents[a.Address]; declared && !slices.Contains(names, a.Machine.Hostname) {
 			out = append(out, plan.Finding{Symptom: plan.Unreachable,
-				Problem: fmt.Sprintf("its whitelist lacks %q, so the agent on %s gets no tasks", a.Machine.Hostname, host),
-				Remedy:  "Add that name to " + w.file.Path + ". To take the agent out of service: clusterform drain " + host})
+				Problem: fmt.Sprintf("its whitelist lacks %q, so the agent on %s gets no tasks",
+					a.Machine.Hostname, host),
+				Remedy: "Add that name to " + w.file.Path +
+					". To take the agent out of service: clusterform drain " + host})
 		}
 	}
 	slices.SortFunc(out, func(a, b plan.Finding) int { return strings.Compare(a.Problem, b.Problem) })

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -297,6 +298,10 @@ func (s routes) Advertised(plan.Input) (servers []reach.Server) {
 	ports := []int{s.settings.Port, s.settings.HTTPSPort}
 	for _, r := range s.list {
 		ports = append(ports, r.Listen)
+		if len(r.Hosts) > 0 && !strings.Contains(r.Hosts[0], "*") {
+			site, address := r.Hosts[0]+cmp.Or(r.Paths...), fmt.Sprint(":", s.settings.Port)
+			servers = append(servers, reach.Server{Address: address, What: "the route " + site, Site: site})
+		}
 	}
 	for _, port := range slices.Compact(slices.Sorted(slices.Values(ports))) {
 		if port > 0 {

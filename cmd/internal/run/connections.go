@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +28,35 @@ type connection struct {
 	listens bool
 }
 
-func (c connection) query() steps.TCP { return steps.TCP{Address: c.Address, Timeout: 2 * time.Second} }
+const connectTimeout = 2 * time.Second
+
+func (c connection) query() plan.Query {
+	if c.Site == "" {
+		return steps.TCP{Address: c.Address, Timeout: connectTimeout}
+	}
+	host, path, _ := strings.Cut(c.Site, "/")
+	return steps.HTTP{Method: http.MethodHead, URL: "http://" + c.Address + "/" + path,
+		Headers: map[string]string{"Host": host}, Timeout: connectTimeout}
+}
+
+// findings judges the answer to its query. Of a route, only the errors of a gateway count: the app may be slow, or
+// ask for a login.
+func (c connection) findings(answer any) []plan.Finding {
+	switch a := answer.(type) {
+	case steps.HTTPFact:
+		if a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout {
+			return []plan.Finding{{Problem: fmt.Sprint("it answers with status ", a.Status), Symptom: plan.RouteDown}}
+		}
+	case steps.TCPFact:
+		if !strings.Contains(a.Error+c.What, c.Address) {
+			a.Error = c.Address + ": " + a.Error
+		}
+		if !a.Open && (c.listens || !a.Refused) {
+			return []plan.Finding{{Problem: a.Error, Symptom: plan.Unreachable}}
+		}
+	}
+	return nil
+}
 
 // clients are the connections of one examination.
 type clients struct {
@@ -37,10 +66,12 @@ type clients struct {
 	// hosts has the declared hosts by all their names, and taskHosts those with ready tasks by app.
 	hosts     map[string]string
 	taskHosts map[plan.Addr][]string
+	// agents are the hosts that a cluster offers for tasks.
+	agents map[string]bool
 }
 
 func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *clients {
-	c := &clients{hosts: map[string]string{}, taskHosts: map[plan.Addr][]string{}}
+	c := &clients{hosts: map[string]string{}, taskHosts: map[plan.Addr][]string{}, agents: map[string]bool{}}
 	var proxies, platforms []string
 	for _, r := range rs {
 		if _, routes := r.Spec.(app.Router); routes {
@@ -57,6 +88,10 @@ func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *cl
 		for _, name := range e.config.Hosts[host].Names() {
 			c.hosts[name] = host
 		}
+		for _, port := range e.foreign[host] {
+			address := net.JoinHostPort(e.config.Hosts[host].Address, fmt.Sprint(port))
+			c.add(connection{Server: reach.Server{Address: address, Host: host, What: "the task at " + address}})
+		}
 	}
 	for _, r := range rs { // apps come last, when the names of all agents are known
 		switch s := r.Spec.(type) {
@@ -64,7 +99,10 @@ func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *cl
 			for _, server := range s.Advertised(plan.Input{Facts: facts[r.Lane], Lanes: facts}) {
 				own := server.Host == ""
 				if own {
-					server.Host, server.Address = r.Lane, net.JoinHostPort(e.config.Hosts[r.Lane].Address, server.Address[1:])
+					server.Host = r.Lane
+					server.Address = net.JoinHostPort(e.config.Hosts[r.Lane].Address, server.Address[1:])
+				} else {
+					c.agents[server.Host] = true
 				}
 				c.hosts[hostPart(server.Address)] = server.Host
 				c.add(connection{Server: server, of: r.Addr, listens: own})
@@ -128,14 +166,12 @@ func (c *clients) try(read plan.Reader, hosts []string) (out []plan.Report) {
 	}
 	facts := read(asked)
 	for _, x := range list {
-		answer, known := x.query().In(facts[x.from])
-		r := plan.Report{Of: x.of, Kind: "connection", Name: fmt.Sprintf("to %s on %s", x.What, x.Host), Host: x.from,
-			Peers: []string{x.Host}, Unknown: !known}
-		if known && !answer.Open && (x.listens || !answer.Refused) {
-			problem := strings.TrimPrefix(x.Address+": ", x.What+": ") + answer.Error
-			r.Findings = []plan.Finding{{Problem: problem, Symptom: plan.Unreachable}}
+		answer := facts[x.from][x.query().Key()]
+		if a, isHTTP := answer.(steps.HTTPFact); isHTTP && a.Status == 0 {
+			continue // the port has a report of its own
 		}
-		out = append(out, r)
+		out = append(out, plan.Report{Of: x.of, Kind: "connection", Name: fmt.Sprintf("to %s on %s", x.What, x.Host),
+			Host: x.from, Peers: []string{x.Host}, Findings: x.findings(answer), Unknown: answer == nil})
 	}
 	return out
 }

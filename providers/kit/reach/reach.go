@@ -19,6 +19,8 @@ type Server struct {
 	Address string // host:port
 	Host    string // declared host that serves there, "" for one that isn't declared
 	What    string // "master"
+	// Site is the host name and the path that an advertised server answers HTTP requests for; "" for none.
+	Site string
 }
 
 // Advertiser is a plan.StatusReporter that tells clients where to connect. A server without a Host is on the

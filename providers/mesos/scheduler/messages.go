@@ -99,8 +99,14 @@ type (
 		Networks []message.Network `json:"network_infos,omitempty"`
 	}
 	DockerImage struct {
-		Image   string `json:"image"`
-		Network string `json:"network,omitempty"`
+		Image      string      `json:"image"`
+		Network    string      `json:"network,omitempty"`
+		Parameters []Parameter `json:"parameters,omitempty"`
+	}
+	// Parameter is an option of docker run.
+	Parameter struct {
+		Key   string `json:"key"`
+		Value string `json:"value"`
 	}
 	MesosImage struct {
 		Image Image `json:"image"`
