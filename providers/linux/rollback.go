@@ -339,6 +339,9 @@ func (s Service) past(t plan.ReplacedObject) Service {
 	if was.Running {
 		s.Running = On()
 	}
+	if left.Enabled == "masked" {
+		s.Masked = Off()
+	}
 	switch was.Enabled {
 	case "enabled", "generated":
 		s.Enabled = On()
