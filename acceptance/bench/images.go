@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/image"
 )
@@ -163,7 +164,7 @@ func (b imageBench) graph(ctx context.Context, dir string) ([]byte, string, erro
 			continue
 		}
 		platform := ocispecs.Platform{OS: "linux", Architecture: runtime.GOARCH}
-		img, err := images.NewGraph(platform, resolve).Image(s.Product.Recipe, platform)
+		img, err := images.NewGraph(platform, resolve, loader(ctx)).Image(s.Product.Recipe, platform)
 		if err != nil {
 			return nil, "", err
 		}
@@ -274,4 +275,10 @@ image "app" {
 	fmt.Println()
 	verdict("ten images / one", ratio(t[0], t[1]), 1.3, true)
 	return nil
+}
+
+func loader(ctx context.Context) images.Load {
+	return func(p *programs.Program) ([]byte, error) {
+		return p.Bytes(ctx, func(text string) { fmt.Println(text) })
+	}
 }

@@ -17,7 +17,7 @@ import (
 // tracing runs the same tests in the builder with and without the tracer.
 func (b imageBench) tracing(ctx context.Context) error {
 	platform := ocispecs.Platform{OS: "linux", Architecture: runtime.GOARCH}
-	graph := images.NewGraph(platform, resolve)
+	graph := images.NewGraph(platform, resolve, loader(ctx))
 	graph.NoCache = true
 	base := images.Origin{Kind: images.FromRegistry, Name: b.Bases() + "/python:3.11"}
 	img, err := graph.Image(&images.Recipe{Stages: []*images.Stage{{From: base}}}, platform)
