@@ -166,13 +166,27 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 		wg.Wait()
 		return harms
 	}, func(harms []harm) {
-		w.checks.stage, w.checks.tests = c, tests
 		if harms == nil {
+			w.checks.stage, w.checks.tests = c, tests
 			w.s.Resume(s.Checks[done])
 			return
 		}
 		cause := w.failHosts(harms)
 		w.skip(w.s.Abandon(s.Checks[done]), cause.Key())
+	})
+}
+
+// checkRestored names what is still worse on a host whose gated changes were undone. The way back can do harm too: the
+// stop of a firewall may flush the rules of Docker.
+func (w *walker) checkRestored(ctx context.Context, r *restore) {
+	c, tests := w.checks.stage, hostTests{r.Lane: w.checks.tests[r.Lane]}
+	c.hosts, c.restarts = []string{r.Lane}, false
+	w.check(ctx, c.hosts, func(read plan.Reader) []harm {
+		return append(w.compare(ctx, c, read), tests.failures()...)
+	}, func(harms []harm) {
+		for _, h := range harms[:min(len(harms), mostHarms)] {
+			w.account(r.diag, "After that, "+r.Lane+" is still worse than before: "+h.text+".")
+		}
 	})
 }
 

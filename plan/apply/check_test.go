@@ -264,3 +264,13 @@ func TestStoppedRunStillChecksTheChangedHost(t *testing.T) {
 		}
 	})
 }
+
+func TestHarmThatOutlastsTheRestoreIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newExamined(t, 3)
+		w.ill = func(lane string, _ Facts) bool { return w.Lanes[lane].Started["kernel"] > 1 }
+		if ds := w.apply(t); !strings.Contains(ds.Error(), "m1 is still worse than before: agent m1") {
+			t.Error(ds)
+		}
+	})
+}

@@ -248,6 +248,9 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 		return
 	}
 	w.res.PutBack = append(w.res.PutBack, lane)
+	if r.failed.Gated {
+		defer w.checkRestored(ctx, r)
+	}
 	m := member{group, lane}
 	if w.s.Group(group) == nil || r.failed.Gated && !r.failed.Served {
 		w.tellRestore(r, lane+" was restored to its state before this run.")
