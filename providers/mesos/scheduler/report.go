@@ -146,9 +146,9 @@ func (r *runner) read(ctx context.Context, j *job) {
 }
 
 // routine matches the lines of stderr that executors write in any case: those of their log, and traces of the stack.
-// Docker's client adds two more after its error.
+// Docker's client adds a few more after its error.
 var routine = regexp.MustCompile(`^([IW]\d{4,8} |WARNING: Logging before|\*\*\* |PC: |\s+@ |\s*$)|` +
-	`waiting for container: context canceled|'docker run --help'`)
+	`waiting for container: context canceled|'docker run --help'|^ \(exit status \d+\)`)
 
 // complaint returns the last line of a task's stderr that may say why it has failed.
 func complaint(stderr string) string {
