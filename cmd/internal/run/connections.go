@@ -39,14 +39,26 @@ func (c connection) query() plan.Query {
 		Headers: map[string]string{"Host": host}, Timeout: connectTimeout}
 }
 
-// findings judges the answer to its query. Of a route, only the errors of a gateway count: the app may be slow, or
-// ask for a login.
+// turnedAway are the statuses of a route that limits its clients on purpose.
+var turnedAway = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}
+
+// routeFindings has one finding for an error, and a second if no task answered. Many apps have no page for the request,
+// and their routes can still get worse.
+func routeFindings(status int) (out []plan.Finding) {
+	if status >= http.StatusBadRequest && !slices.Contains(turnedAway, status) {
+		out = append(out, plan.Finding{Problem: fmt.Sprint("it answers with status ", status), Symptom: plan.RouteDown})
+	}
+	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
+		out = append(out, plan.Finding{Problem: "no task answers", Symptom: plan.RouteDown})
+	}
+	return out
+}
+
+// findings judges the answer to its query.
 func (c connection) findings(answer any) []plan.Finding {
 	switch a := answer.(type) {
 	case steps.HTTPFact:
-		if a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout {
-			return []plan.Finding{{Problem: fmt.Sprint("it answers with status ", a.Status), Symptom: plan.RouteDown}}
-		}
+		return routeFindings(a.Status)
 	case steps.TCPFact:
 		if !strings.Contains(a.Error+c.What, c.Address) {
 			a.Error = c.Address + ": " + a.Error
