@@ -45,6 +45,7 @@ func (r *run) parts(ctx context.Context) error {
 			w, waits := op.(steps.WaitFor)
 			c, calls := op.(steps.Call)
 			t, tunnels := op.(steps.Tunnel)
+			tunnels = tunnels && r.h.machine == nil
 			boot, reboots := op.(steps.Reboot)
 			reboots = reboots && r.h.machine == nil
 			d, delegates := op.(steps.Delegate)
