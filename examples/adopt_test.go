@@ -308,6 +308,7 @@ func mesosHost() *conformance.Host {
 		return conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: text}
 	}
 	h := conformance.NewHost()
+	h.Now = time.Now() // the daemons check the dates of the examples' certificates
 	for name, v := range map[string]string{"zookeeper": "3.8.0-11", "mesos": "1.11.0-2.0.1", "marathon": "1.10.26-1.debian9", "docker.io": "20.10.24+dfsg1-1",
 		"curl": "7.88.1-10", "containernetworking-plugins": "1.1.1-1", "docker-registry": "2.8.2+ds1-1"} {
 		h.Offers[name] = []string{v}
