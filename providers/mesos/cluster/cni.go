@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
@@ -109,7 +110,6 @@ func (s *settling) cni(in *providers.Instance, a *agentsBlock, g *Group) {
 // noNetworks points both flags to an empty directory where the executor of Docker tasks reads them even if they aren't
 // set, and aborts.
 func (s *settling) noNetworks(a *agentsBlock, g *Group) {
-	const empty = "/etc/mesos/no-cni"
 	docker := slices.Contains(a.Containerizers.V, "docker") ||
 		strings.Contains(s.byHand["containerizers"].Value, "docker")
 	own := s.byHand.Has("network_cni_config_dir") || s.byHand.Has("network_cni_plugins_dir") ||
@@ -117,9 +117,9 @@ func (s *settling) noNetworks(a *agentsBlock, g *Group) {
 	if !docker || own || inImage(g.From) || !release.DockerCNI.In(g.Version) {
 		return
 	}
-	s.usual("network_cni_config_dir", empty)
-	s.usual("network_cni_plugins_dir", empty)
-	g.Networks = &Networks{Dir: empty}
+	s.usual("network_cni_config_dir", process.NoNetworks)
+	s.usual("network_cni_plugins_dir", process.NoNetworks)
+	g.Networks = &Networks{Dir: process.NoNetworks}
 }
 
 // network checks a network as the agent and its plugins do.

@@ -11,6 +11,7 @@ type NamedFile struct {
 const (
 	ZooKeeperPath = "/etc/mesos/zk"
 	DefaultsPath  = "/etc/default/mesos"
+	NoNetworks    = "/etc/mesos/no-cni" // an empty directory; see release.DockerCNI
 	MasterService = "mesos-master"
 	AgentService  = "mesos-slave" // in ledgers, whichever name the packages have for it
 	MadeHere      = "# Made by clusterform.\n"

@@ -42,6 +42,7 @@ func (c *running) groups(b *providers.Body) {
 		d.docker(&a)
 		d.registries(&a)
 		d.networks(&a)
+		c.noNetworks(d)
 		d.offer(&a)
 		c.credential(&a, g)
 		a.SetMap("attributes", d.attributes, d.at("attributes"))

@@ -15,6 +15,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -166,6 +168,17 @@ func (d *liveDaemon) registries(b *providers.Body) {
 			host = "docker.io"
 		}
 		b.Block("registry", r, host)
+	}
+}
+
+// noNetworks takes the flags that an agent gets by default. As flags in its block, they would name a directory that
+// nothing makes on a new host.
+func (c *running) noNetworks(d *liveDaemon) {
+	const config, plugins = "network_cni_config_dir", "network_cni_plugins_dir"
+	needed := release.DockerCNI.In(c.version) && slices.Contains(words(d.flags["containerizers"]), "docker")
+	if needed && d.flags[config] == process.NoNetworks && d.flags[plugins] == process.NoNetworks {
+		d.take(config)
+		d.take(plugins)
 	}
 }
 
