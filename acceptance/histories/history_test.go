@@ -244,6 +244,7 @@ func TestKnownHistories(t *testing.T) {
 			"stop 708, rollback 334, other 773, kill app 419",
 		"edit 703, apply broken-app 759, apply broken-agents 0",
 		"stop 450, apply broken-agents 0",
+		"interrupt banner 16, kill useless-agents 76, apply app 58, rollback 792",
 		"stop 639, stop 297, rollback 717, interrupt broken-agents 617",
 		"apply version 737, kill version 305, kill host 495, kill host 216",
 		"edit 465, apply timeout 331, rollback 73",

@@ -182,7 +182,9 @@ func (t *trial) restarts(o *outcome, daemon key) bool {
 	case "haproxy":
 		return false
 	}
-	return o.mayChange(ofMesos(daemon.of)) || isAgent(daemon.of) && t.declared.badFlag != ""
+	// A rollback restarts what the rollout restarted, also if a later run of that rollout took its flag back.
+	hadOtherFlags := len(o.undone.where(kind(flagOf)).where(ofMesos(daemon.of))) > 0
+	return hadOtherFlags || o.mayChange(ofMesos(daemon.of)) || isAgent(daemon.of) && t.declared.badFlag != ""
 }
 
 func daemonsStay(t *trial, o *outcome) string {

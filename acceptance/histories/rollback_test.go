@@ -96,7 +96,7 @@ func (t *trial) allowClosest(o *outcome) {
 		t.allowWay(o, way)
 		wrong := values(func(key) bool { return true })(t, o)
 		if best == nil || len(wrong) < fewest {
-			best, fewest = o.allowed, len(wrong)
+			best, fewest, o.undone = o.allowed, len(wrong), way
 		}
 	}
 	o.allowed = best

@@ -60,6 +60,8 @@ type outcome struct {
 	allowed map[key][]string // values, where they may differ from those before
 	// maintained are the hosts that the run may take down.
 	maintained []string
+	// undone is the way back that a rollback took.
+	undone snapshot
 	// restores says that the run may restart the daemons that have the data of a backup.
 	restores bool
 	// reverts are the names of the apps that differ from the backup.
