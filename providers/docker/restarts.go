@@ -39,20 +39,6 @@ func (e *Engine) isPackage(name string) bool {
 	return slices.Contains([]string{e.pkg, debianPackage, "docker", "docker-ce", "docker-engine", "moby-engine"}, name)
 }
 
-// serviceCommand matches a call of a service manager or an init script, and captures its arguments.
-var (
-	serviceCommand = regexp.MustCompile(
-		`(?m)(?:(?:^|[\s;&|(/])(?:systemctl|service|invoke-rc\.d) |/init\.d/)([^;&|)\n]*)`)
-	stopVerb = regexp.MustCompile(`\b(restart|stop)\b`)
-)
-
-func (e *Engine) stoppedBy(script string) bool {
-	return slices.ContainsFunc(serviceCommand.FindAllStringSubmatch(script, -1), func(call []string) bool {
-		words := strings.FieldsFunc(call[1], func(r rune) bool { return strings.ContainsRune(" \t\"'", r) })
-		return stopVerb.MatchString(call[1]) && slices.ContainsFunc(words, e.isUnit)
-	})
-}
-
 // MayStop reports whether any change of a spec can stop or restart the engine.
 func (e *Engine) MayStop(spec plan.Spec) bool {
 	switch s := spec.(type) {
@@ -63,7 +49,7 @@ func (e *Engine) MayStop(spec plan.Spec) bool {
 	case linux.Package:
 		return e.isPackage(s.Name)
 	case linux.Command:
-		return e.stoppedBy(s.Script)
+		return linux.ScriptStops(s.Script, e.service)
 	}
 	return false
 }
@@ -82,7 +68,7 @@ func (e *Engine) Stops(ops []plan.Operation, f plan.Facts) bool {
 		case steps.Uninstall:
 			return true
 		case steps.Command:
-			return e.stoppedBy(op.Script)
+			return linux.ScriptStops(op.Script, e.service)
 		}
 		return false
 	})

@@ -55,6 +55,13 @@ func stoppedByScript(script string) (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return !literalUnit.MatchString(name) })
 }
 
+// ScriptStops reports whether a script may stop or restart a service, also through its socket. It resolves no aliases.
+func ScriptStops(script, service string) bool {
+	return slices.ContainsFunc(stoppedByScript(script), func(name string) bool {
+		return name == service || name == service+".socket" || matchesUnit(name, service)
+	})
+}
+
 // valuesOf returns what a word with one variable stands for, by the loops and assignments of a script.
 func valuesOf(word, script string) (values []string) {
 	parts := withVariable.FindStringSubmatch(word)
