@@ -1,6 +1,9 @@
 package plan
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Options say which plan to make.
 type Options struct {
@@ -73,3 +76,6 @@ func (o Options) Workers() int {
 
 // Partial reports whether the plan is of a part of what is declared.
 func (o Options) Partial() bool { return len(o.Targets)+len(o.Limit) > 0 }
+
+// Excludes reports whether Limit excludes a lane by name. Such a host may hang, so nothing optional reads it.
+func (o Options) Excludes(lane string) bool { return slices.Contains(o.Limit, "!"+lane) }

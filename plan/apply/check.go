@@ -44,19 +44,13 @@ func (c *checks) note(it *planner.Item) {
 // beginChecks takes the baseline of the run.
 func (w *walker) beginChecks(ctx context.Context) {
 	c := &w.checks
-	c.changed, c.undone = map[string][]*planner.Item{}, map[string]bool{}
+	c.changed = map[string][]*planner.Item{}
 	if c.examine = w.p.Examiner(); c.examine == nil {
 		return
 	}
-	for _, it := range w.p.Items {
-		if w.p.Options.Rollback && it.Change.IsChange() {
-			c.undone[it.Addr.Block()] = true
-		}
-	}
+	c.undone = w.p.Undone()
 	answered := map[string]plan.Facts{}
-	read := w.reader(ctx, func(lane string) bool { // a host that is excluded by name may hang
-		return w.answers(lane) && !slices.Contains(w.p.Options.Limit, "!"+lane)
-	})
+	read := w.reader(ctx, func(lane string) bool { return w.answers(lane) && !w.p.Options.Excludes(lane) })
 	c.watched = w.p.Watched()
 	c.before = baselineOf(c.examine(func(asked map[string][]plan.Query) map[string]plan.Facts {
 		facts := read(asked)

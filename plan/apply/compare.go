@@ -55,7 +55,7 @@ type comparison struct {
 	hosts   []string
 	// restarts and endsTasks say what the run has done since the baseline.
 	restarts, endsTasks bool
-	// undone are the blocks that a rollback changes. Their reports expect what is declared.
+	// undone are blocks whose reports don't count; see planner.Plan.Undone.
 	undone map[string]bool
 }
 

@@ -393,12 +393,12 @@ func (r *State) Peek(ctx context.Context, queries map[string][]plan.Query) *Stat
 }
 
 // AllLedgers returns the plan's ledgers with those of the hosts that a partial plan hasn't read. The first call costs a
-// round trip on these hosts. It skips those that the user has excluded by name, because they may hang.
+// round trip on these hosts.
 func (r *State) AllLedgers(ctx context.Context) map[string]*ledger.Ledger {
 	if r.outside == nil {
 		unread := map[string][]plan.Query{}
 		for host := range r.desired.Members {
-			if r.Ledgers[host] == nil && r.Errs[host] == nil && !slices.Contains(r.options.Limit, "!"+host) {
+			if r.Ledgers[host] == nil && r.Errs[host] == nil && !r.options.Excludes(host) {
 				unread[host] = nil
 			}
 		}

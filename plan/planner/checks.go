@@ -18,6 +18,25 @@ func (p *Plan) Watched() []string {
 	})
 }
 
+// Undone returns the blocks that can't judge a rollback, because they expect what is declared now: those that it
+// changes, and those with nothing but gates, such as probes.
+func (p *Plan) Undone() map[string]bool {
+	if !p.Options.Rollback {
+		return nil
+	}
+	undone := map[string]bool{}
+	for _, r := range p.Desired.Resources {
+		onlyGates, seen := undone[r.Addr.Block()]
+		undone[r.Addr.Block()] = r.Gate && (onlyGates || !seen)
+	}
+	for _, it := range p.Items {
+		if it.Change.IsChange() {
+			undone[it.Addr.Block()] = true
+		}
+	}
+	return undone
+}
+
 // Examiner begins the checks of a run; nil if it changes no host of a serving member.
 func (p *Plan) Examiner() plan.Examiner {
 	if len(p.tenants) == 0 {
