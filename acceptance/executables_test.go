@@ -18,7 +18,7 @@ import (
 func TestGitHasNoExecutable(t *testing.T) {
 	names, err := exec.CommandContext(t.Context(), "git", "-C", "..", "ls-files", "-z").Output()
 	if err != nil {
-		t.Skipf("this is no checkout: %v", err)
+		t.Skipf("this isn't a Git checkout: %v", err)
 	}
 	for name := range strings.SplitSeq(string(names), "\x00") {
 		if content, _ := os.ReadFile("../" + name); mayHoldExecutable(content) {

@@ -253,7 +253,7 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 	}
 	m := member{group, lane}
 	if w.s.Group(group) == nil || r.failed.Gated && !r.failed.Served {
-		w.tellRestore(r, lane+" was restored to its state before this run.")
+		w.tellRestore(r, lane+" was restored, as far as this run's changes can be undone.")
 		return
 	}
 	l := &look{tries: map[member]int{}, then: func(seen map[member]verdict) {

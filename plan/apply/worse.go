@@ -102,7 +102,8 @@ func (w *walker) tellHostsThatStay() {
 	}
 	if last >= 0 && len(hosts) > 0 && !w.p.Options.Rollback {
 		slices.Sort(blocks)
-		w.account(last, fmt.Sprintf("The change of %s stays on %s. To undo it, run clusterform apply -rollback.",
+		w.account(last, fmt.Sprintf("The change of %s stays on %s. To undo it, run clusterform apply -rollback. "+
+			"That doesn't undo commands.",
 			diag.Listed(slices.Compact(blocks), 5), diag.Listed(slices.Compact(hosts), 10)))
 	}
 }

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -136,11 +135,11 @@ func (t tenant) outranks(service *plan.Group) bool {
 }
 
 func ungatedNote(it *Item) string {
-	const note = "gate = false: %sapply doesn't check whether the members' hosts are worse than before"
+	const unchecked = "apply doesn't check whether the members' hosts are worse than before"
 	if it.Group != "" {
-		return fmt.Sprintf(note, "")
+		return "gate = false: " + unchecked
 	}
-	return fmt.Sprintf(note, "all hosts change at once, and ")
+	return "gate = false: all hosts change at once, and " + unchecked
 }
 
 // harmAccepted reports whether the user has asked for a change although something works less well after it.

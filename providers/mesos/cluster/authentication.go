@@ -72,9 +72,6 @@ func (c *Cluster) Operator() (principal string, own secret.Text) {
 func newAccess(in *providers.Instance, b *Block, v *version.Version) (access, diag.List) {
 	w := access{credentials: b.Credentials, agentACLs: acl.ForAgents(b.ACLs, v)}
 	w.rules = acl.Rules{Blocks: b.ACLs, Permissive: b.Permissive, Version: v}
-	for _, c := range b.Credentials {
-		in.World.Secrets.Add(c.Secret.V)
-	}
 	var ds diag.List
 	w.acls, ds = acl.Render(b.ACLs, b.Permissive, v)
 	return w, append(append(ds, checkCredentials(b)...), w.authenticate(in, b)...)
@@ -142,7 +139,6 @@ func (w *access) authenticate(in *providers.Instance, b *Block) diag.List {
 	if a.HTTPExecutors.V && a.HTTPAuthenticators.V == "basic" {
 		ds = append(ds, diag.Errorf(a.HTTPAuthenticators.At, "Executor tokens are not accepted", "With http_authenticators = \"basic\", agents accept only passwords and would reject their executors, which use tokens (http_executors). Remove http_authenticators: agents then accept both.")...)
 	}
-	in.World.Secrets.Add(a.JWTKey.V)
 	return ds
 }
 

@@ -130,7 +130,6 @@ func (s *settling) registries(in *providers.Instance, a *agentsBlock) {
 			s.errorf(r.Username.At, "User with a colon", "The user must not contain a colon, because a colon separates it from the password.")
 		}
 		auth := basicText(r.Username.V, r.Password.V.Reveal())
-		in.World.Secrets.Add(r.Password.V)
 		in.World.Secrets.Add(auth)
 		auths[host] = map[string]string{"auth": auth.Reveal()}
 	}
