@@ -29,7 +29,7 @@ func TestFilesAreReadWithinLimits(t *testing.T) {
 		text, err := fs.ReadFile(tree, name)
 		for i, line := range strings.Split(string(text), "\n") {
 			if reads.MatchString(line) && !bounded.MatchString(line) {
-				t.Errorf("%s:%d reads without a limit: use ReadSmall, ReadLarge or ReadAll of hcl/limits", name, i+1)
+				t.Errorf("%s:%d reads without a limit: use ReadSmall, ReadLarge or ReadAll of plan/limits", name, i+1)
 			}
 		}
 		return err

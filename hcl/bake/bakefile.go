@@ -9,8 +9,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // bakeFile is a bake file with its overrides, parsed. The format is described in Docker's "Bake file reference".
@@ -71,9 +72,9 @@ func readBake(files []string) (*source, diag.List) {
 
 func parse(text []byte, file string) (hcl.Body, hcl.Diagnostics) {
 	if filepath.Ext(file) == ".json" {
-		return limits.JSON(text, file)
+		return guard.JSON(text, file)
 	}
-	return limits.Config(text, file)
+	return guard.Config(text, file)
 }
 
 // add adds the declarations of one file.

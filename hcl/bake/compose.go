@@ -13,8 +13,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 

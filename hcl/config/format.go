@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -16,7 +16,7 @@ func Format(src []byte, name string) ([]byte, diag.List) {
 	if _, ds := Text(src, name); ds.HasErrors() {
 		return src, ds
 	}
-	if _, ds := limits.Config(src, name); ds.HasErrors() {
+	if _, ds := guard.Config(src, name); ds.HasErrors() {
 		return src, Diags(ds)
 	}
 	out := hclwrite.Format(src)

@@ -7,8 +7,9 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Load reads the module at src. A Module is returned even with errors: broken
@@ -71,10 +72,10 @@ func Parse(src []byte, name string) *hcl.File {
 
 func parse(src []byte, name string) (hcl.Body, diag.List) {
 	if strings.HasSuffix(strings.ToLower(name), ".json") {
-		body, ds := limits.JSON(src, name)
+		body, ds := guard.JSON(src, name)
 		return body, Diags(ds)
 	}
-	body, ds := limits.Config(src, name)
+	body, ds := guard.Config(src, name)
 	return body, Diags(ds)
 }
 

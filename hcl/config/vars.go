@@ -10,8 +10,9 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Vars are the assignments of a variables file.
@@ -78,7 +79,7 @@ func (v *Vars) findEncrypted() {
 		return
 	}
 	for _, a := range v.Attrs {
-		limits.Bound(a.Expr)
+		guard.Bound(a.Expr)
 		value, _ := a.Expr.Value(nil) // the evaluation reports errors
 		for _, x := range cty.DeepValues(value) {
 			if x.Type() == cty.String && x.IsKnown() && !x.IsNull() && strings.HasPrefix(x.AsString(), sopsValue) {
@@ -92,6 +93,6 @@ func (v *Vars) findEncrypted() {
 // ParseExpression reads one expression, such as the value of -var. name stands
 // for its file in messages.
 func ParseExpression(src []byte, name string) (hcl.Expression, diag.List) {
-	e, ds := limits.Expression(src, name)
+	e, ds := guard.Expression(src, name)
 	return e, Diags(ds)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -134,9 +134,9 @@ func (f *yamlFile) errorf(n *yaml.Node, format string, args ...any) {
 }
 
 func (f *yamlFile) value(n *yaml.Node, depth int) cty.Value {
-	if f.items++; f.items > limits.MostItems || depth > limits.Deepest {
+	if f.items++; f.items > guard.MostItems || depth > guard.Deepest {
 		f.errorf(n, "With its aliases written out, the document has more than %d items or %d levels. Make it smaller.",
-			limits.MostItems, limits.Deepest)
+			guard.MostItems, guard.Deepest)
 	}
 	switch {
 	case f.ds != nil:

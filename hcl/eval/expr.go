@@ -11,7 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -68,14 +68,14 @@ func (e *expr) value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 func (e *expr) named(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	v, ds := e.value(ctx)
 	if e.plain() == "" && !ds.HasErrors() {
-		ds = append(ds, limits.Value(v, e.Range())...)
+		ds = append(ds, guard.Value(v, e.Range())...)
 	}
 	return v, ds
 }
 
 // constantOf evaluates an expression that has neither references nor functions.
 func constantOf(e hcl.Expression) (cty.Value, hcl.Diagnostics) {
-	limits.Bound(e)
+	guard.Bound(e)
 	return e.Value(nil)
 }
 
@@ -274,7 +274,7 @@ func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
 	}
 	rw := &rewriter{p: p, w: w, out: out, ok: true}
 	_ = hclsyntax.Walk(native, rw)
-	limits.Bound(native)
+	guard.Bound(native)
 	out.watcher.watchParts(native)
 	return out, rw.ok
 }

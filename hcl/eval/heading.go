@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -35,7 +35,7 @@ func (r *run) inner(outermost, at diag.Range) []string {
 		return nil
 	}
 	var out []string
-	body, _ := limits.Config(source[outermost.Start.Byte:outermost.End.Byte], at.File)
+	body, _ := guard.Config(source[outermost.Start.Byte:outermost.End.Byte], at.File)
 	place := at.Start.Byte - outermost.Start.Byte
 	for depth := 0; body != nil; depth++ {
 		var next *hclsyntax.Body

@@ -13,7 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/ctymarks"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -71,7 +71,7 @@ func (w watcher) watch(e hclsyntax.Expression) hclsyntax.Expression {
 	return &watched{parenthesized(e), w}
 }
 
-// watchParts changes an expression in place. Call it after limits.Bound, which looks at the types of the parts.
+// watchParts changes an expression in place. Call it after guard.Bound, which looks at the types of the parts.
 func (w watcher) watchParts(e hclsyntax.Expression) {
 	if called(e) == "nonsensitive" {
 		w.secrets = nil
@@ -106,7 +106,7 @@ func (w watcher) watchJSON(e hcl.Expression, ctx *hcl.EvalContext) {
 	written, _ := e.Value(nil) // the first evaluation has reported all errors
 	for _, v := range cty.DeepValues(written) {
 		if text := stringIn(v); strings.Contains(text, "{") {
-			if template, ds := limits.Template([]byte(text), ""); !ds.HasErrors() {
+			if template, ds := guard.Template([]byte(text), ""); !ds.HasErrors() {
 				_, _ = w.watch(template).Value(ctx)
 			}
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
@@ -352,7 +352,7 @@ func (s *scope) variable(n *node) bool {
 			s.run.addSecrets(v)
 		}
 		if s == s.run.root {
-			if err := limits.Numbers(v); err != nil {
+			if err := guard.Numbers(v); err != nil {
 				s.unsuitable(it, at, from, err.Error())
 				return false
 			}

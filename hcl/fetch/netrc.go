@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // netrc returns the login that the user keeps for a host in ~/.netrc, or in the file

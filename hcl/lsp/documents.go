@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // document is a file that is open in the editor.

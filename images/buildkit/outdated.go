@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/moby/buildkit/identity"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
 	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/outdated"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Outdated compares the packages of an image with their archives. The image is named as for Bill; a block

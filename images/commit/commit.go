@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Commit is the last one that touched a directory.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/containerd/continuity"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // stamp tells whether a file is as it was when it was last read. A change of

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Variables that give identity tokens.

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // ErrToolchain says that Go is installed, but may not use the locked toolchain.

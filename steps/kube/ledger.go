@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
 )

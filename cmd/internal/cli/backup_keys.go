@@ -8,8 +8,8 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/pflag"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 const passphraseVariable = "CLUSTERFORM_BACKUP_PASSPHRASE"

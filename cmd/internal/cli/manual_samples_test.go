@@ -17,7 +17,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/all"
@@ -170,7 +170,7 @@ func language() (config.Kinds, []home) {
 func (h home) problems(kinds config.Kinds, sample string) diag.List {
 	files := fstest.MapFS{"main.cf.hcl": {Data: fmt.Appendf(nil, h.around, sample)}}
 	_, ds := config.Load(config.Source{FS: files}, kinds)
-	body, _ := limits.Config([]byte(sample+"\n"), "sample")
+	body, _ := guard.Config([]byte(sample+"\n"), "sample")
 	ds = slices.DeleteFunc(ds, func(d diag.Diagnostic) bool { return d.Summary == providers.MissingArgument })
 	return append(ds, formerNames(body, h.schema)...)
 }
@@ -206,7 +206,7 @@ func TestBlocksOfManual(t *testing.T) {
 	}
 	for page, text := range pages(t) {
 		for _, m := range hclSample.FindAllStringSubmatch(text, -1) {
-			body, _ := limits.Config([]byte(m[1]), page) // TestSamplesOfManual reports its errors
+			body, _ := guard.Config([]byte(m[1]), page) // TestSamplesOfManual reports its errors
 			var items []hclsyntax.Node
 			for _, a := range body.Attributes {
 				items = append(items, a)

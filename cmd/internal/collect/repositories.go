@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/bundle"

@@ -18,7 +18,7 @@ import (
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -179,7 +179,7 @@ func (s source) runJSON(ctx context.Context, line ...string) (cty.Value, diag.Li
 
 // parseJSON returns a value, or else where the text is invalid. The parser's own messages quote the text.
 func parseJSON(text []byte) (v cty.Value, where string) {
-	if err := limits.ShallowJSON(string(text)); err != nil {
+	if err := guard.ShallowJSON(string(text)); err != nil {
 		return cty.NilVal, " (" + err.Error() + ")"
 	}
 	var simple ctyjson.SimpleJSONValue

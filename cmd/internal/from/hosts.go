@@ -13,8 +13,8 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/inventory"
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers"
 )
 

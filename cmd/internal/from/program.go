@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // output is the result of a program.

@@ -27,8 +27,9 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/gocty"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/images/commit"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Files remembers the files that functions read: each is read once, so that a
@@ -97,7 +98,7 @@ func (e Env) expand(p string) (string, error) {
 	return filepath.Join(e.Home, p[1:]), nil
 }
 
-// largestFile is above limits.MostText, because an argument may take the content of a file as it is.
+// largestFile is above guard.MostText, because an argument may take the content of a file as it is.
 const largestFile = 256 << 20
 
 // location is a file that a function names.
@@ -155,7 +156,7 @@ func (e Env) digest(p, algorithm string, h hash.Hash) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(l.path); l.fsys != nil || err != nil || info.Size() <= limits.MostText {
+	if info, err := os.Stat(l.path); l.fsys != nil || err != nil || info.Size() <= guard.MostText {
 		b, err := e.read(p)
 		h.Write(b)
 		return h.Sum(nil), err
@@ -367,7 +368,7 @@ func (e Env) template(p string) (hcl.Expression, error) {
 }
 
 func (e Env) parseTemplate(text, name string) (hcl.Expression, hcl.Diagnostics) {
-	x, ds := limits.Template([]byte(text), name)
+	x, ds := guard.Template([]byte(text), name)
 	if !ds.HasErrors() && e.Watch != nil {
 		x = e.Watch(x)
 	}

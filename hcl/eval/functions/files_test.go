@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 )
 
 // TestGitCommit reads what labels of images are made of, and never the token of a remote.
@@ -51,7 +51,7 @@ func TestGitCommit(t *testing.T) {
 
 func TestLargeFiles(t *testing.T) {
 	dir := t.TempDir()
-	for name, size := range map[string]int64{"large": limits.MostText + 1, "huge": 3 << 30} {
+	for name, size := range map[string]int64{"large": guard.MostText + 1, "huge": 3 << 30} {
 		path := filepath.Join(dir, name)
 		if err := errors.Join(os.WriteFile(path, nil, 0o644), os.Truncate(path, size)); err != nil {
 			t.Fatal(err)
@@ -61,7 +61,7 @@ func TestLargeFiles(t *testing.T) {
 	if _, err := e.read("huge"); err == nil || !strings.Contains(err.Error(), "limit of 256 MB") {
 		t.Errorf("read: got %v", err)
 	}
-	zeros := make([]byte, limits.MostText+1)
+	zeros := make([]byte, guard.MostText+1)
 	want := md5.Sum(zeros)
 	for range 2 {
 		if got, err := e.digest("large", "md5", md5.New()); err != nil || !bytes.Equal(got, want[:]) {

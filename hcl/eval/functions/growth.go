@@ -11,7 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/hcl/guard"
 )
 
 // growth has the functions whose result can be far larger than their arguments. Each row refuses
@@ -29,16 +29,16 @@ var growth = map[string]func(a []cty.Value) error{
 	"join": func(a []cty.Value) error { return textOf(float64(len(a[0].AsString()) * lengths(a[1:], 0))) },
 	"replace": func(a []cty.Value) error {
 		text, search, with := a[0].AsString(), a[1].AsString(), a[2].AsString()
-		if float64(len(text)+1)*float64(len(with)) <= limits.MostText {
+		if float64(len(text)+1)*float64(len(with)) <= guard.MostText {
 			return nil
 		}
-		return textOf(float64(len(with)) * float64(matches(text, search, limits.MostText/len(with)+1)))
+		return textOf(float64(len(with)) * float64(matches(text, search, guard.MostText/len(with)+1)))
 	},
 	"regexall": func(a []cty.Value) error {
-		if len(a[1].AsString()) < limits.MostItems {
+		if len(a[1].AsString()) < guard.MostItems {
 			return nil
 		}
-		return items(matches(a[1].AsString(), "/"+a[0].AsString()+"/", limits.MostItems+1), "matches")
+		return items(matches(a[1].AsString(), "/"+a[0].AsString()+"/", guard.MostItems+1), "matches")
 	},
 	"split": func(a []cty.Value) error {
 		return items(strings.Count(a[1].AsString(), a[0].AsString()), "items")
@@ -69,15 +69,15 @@ func bounded(f function.Function, check func([]cty.Value) error) function.Functi
 }
 
 func textOf(bytes float64) error {
-	if bytes > limits.MostText {
-		return limits.ErrTooMuchText
+	if bytes > guard.MostText {
+		return guard.ErrTooMuchText
 	}
 	return nil
 }
 
 func items(n int, what string) error {
-	if n > limits.MostItems {
-		return fmt.Errorf("the result would have more than %d %s, which is the limit", limits.MostItems, what)
+	if n > guard.MostItems {
+		return fmt.Errorf("the result would have more than %d %s, which is the limit", guard.MostItems, what)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func lengths(args []cty.Value, start int) int {
 		case start == 0:
 			n += arg.LengthInt()
 		default:
-			n = min(n*arg.LengthInt(), limits.MostItems+1)
+			n = min(n*arg.LengthInt(), guard.MostItems+1)
 		}
 	}
 	return n
@@ -127,21 +127,21 @@ func padding(a []cty.Value) error {
 	return textOf(bytes + float64(longest*strings.Count(a[0].AsString(), "]")))
 }
 
-func shallow(a []cty.Value) error { return limits.ShallowJSON(a[0].AsString()) }
+func shallow(a []cty.Value) error { return guard.ShallowJSON(a[0].AsString()) }
 
 // aliases refuses YAML that is nested too deeply, or whose aliases make too many items.
 func aliases(a []cty.Value) error {
 	var root yaml.Node
 	if err := yaml.Unmarshal([]byte(a[0].AsString()), &root); err != nil {
 		if strings.Contains(err.Error(), "exceeded max depth") { // the library has no type for this error
-			return limits.ErrTooDeep
+			return guard.ErrTooDeep
 		}
 		return nil // the function reports it
 	}
 	n, deepest := 0, 0
 	var count func(node *yaml.Node, depth int)
 	count = func(node *yaml.Node, depth int) {
-		if n, deepest = n+1, max(deepest, depth); n > limits.MostItems || deepest > limits.Deepest {
+		if n, deepest = n+1, max(deepest, depth); n > guard.MostItems || deepest > guard.Deepest {
 			return
 		}
 		if node.Alias != nil {
@@ -151,8 +151,8 @@ func aliases(a []cty.Value) error {
 			count(inner, depth+1)
 		}
 	}
-	if count(&root, 0); deepest > limits.Deepest {
-		return limits.ErrTooDeep
+	if count(&root, 0); deepest > guard.Deepest {
+		return guard.ErrTooDeep
 	}
 	return items(n, "items")
 }

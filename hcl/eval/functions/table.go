@@ -4,7 +4,7 @@
 //
 // All of them are pure: the same arguments and files give the same value, so
 // there is no timestamp, uuid or bcrypt. It imports go-cty, the contract of the
-// providers (for the sensitive mark), hcl/limits and images/commit, and nothing else of the project. Start
+// providers (for the sensitive mark), plan/limits and images/commit, and nothing else of the project. Start
 // reading at Table; the documentation is in docs.go.
 package functions
 

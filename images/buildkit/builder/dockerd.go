@@ -21,8 +21,8 @@ import (
 	"github.com/docker/cli/cli/connhelper"
 	"github.com/moby/buildkit/client"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images/buildkit/docker"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // dockerd reaches the BuildKit in a Docker daemon: its API hands the connection

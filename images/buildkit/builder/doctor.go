@@ -11,7 +11,7 @@ import (
 	"github.com/containerd/platforms"
 	"golang.org/x/sys/unix"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Finding is one thing that was looked at on this machine.

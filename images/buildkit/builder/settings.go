@@ -18,8 +18,8 @@ import (
 	"github.com/docker/cli/cli/connhelper/commandconn"
 	"github.com/moby/buildkit/client"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 

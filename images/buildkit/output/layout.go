@@ -20,9 +20,9 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // layoutHeader is the file that says that a directory is an OCI layout.

@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/signature"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // beside returns the signatures (.sig) or attestations (.att) of an image: they are under a tag made of

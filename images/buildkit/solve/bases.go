@@ -19,8 +19,8 @@ import (
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // bases resolves the base images of a session, each only once.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/moby/buildkit/session/sshforward/sshprovider"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Blobs are everything that a kept image is made of, the image itself last: what

@@ -28,8 +28,8 @@ import (
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
-	"github.com/clusterform/clusterform/hcl/limits"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Store is the directory of kept images. Several runs may use it at a time.

@@ -15,7 +15,7 @@ import (
 	"github.com/syndtr/goleveldb/leveldb/storage"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // registry loads the LevelDB of a Mesos master in memory. The key 0 has the state of the replica, and each other key

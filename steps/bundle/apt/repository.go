@@ -26,7 +26,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
 

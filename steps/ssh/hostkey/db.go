@@ -19,7 +19,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clusterform/clusterform/hcl/limits"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/steps/ssh/pattern"
 	"golang.org/x/crypto/ssh"
 )

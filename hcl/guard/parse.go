@@ -1,14 +1,9 @@
-// Package limits reads and parses HCL within limits. HCL's parser and evaluator recurse without
-// one, and a stack overflow can't be turned into an error; values.go bounds what expressions compute.
-// whole.go reads all other files. It imports nothing of the project.
-package limits
+// Package guard parses and evaluates HCL within limits. HCL's parser and evaluator recurse without one, and a stack
+// overflow can't be turned into an error; values.go bounds what expressions compute. It imports nothing of the project.
+package guard
 
 import (
-	"bytes"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -16,70 +11,11 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-const (
-	// MostBytes is the size of the largest file of HCL.
-	MostBytes = 16 << 20
-	// Deepest is how far text may be nested. An operator nests its operands, so it counts too.
-	Deepest = 1000
-)
-
-// ErrTooLarge says that a file has more than MostBytes.
-var ErrTooLarge = fmt.Errorf("it is larger than the limit of %d MB; split it into several files", MostBytes>>20)
+// Deepest is how far text may be nested. An operator nests its operands, so it counts too.
+const Deepest = 1000
 
 // ErrTooDeep says that data has more levels than Deepest.
 var ErrTooDeep = fmt.Errorf("it is nested more than %d levels deep, which is the limit", Deepest)
-
-// Read reads at most MostBytes.
-func Read(r io.Reader) ([]byte, error) { return readUpTo(r, 0, MostBytes, ErrTooLarge) }
-
-// ReadFile reads a file of at most MostBytes.
-func ReadFile(fsys fs.FS, name string) ([]byte, error) {
-	info, err := fs.Stat(fsys, name)
-	if err == nil && info.Size() > MostBytes {
-		return nil, ErrTooLarge
-	}
-	if err != nil || info.Mode().IsRegular() {
-		return fs.ReadFile(fsys, name) // an editor may have a text for it
-	}
-	f, err := fsys.Open(name) // a device or a pipe has no size
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return Read(f)
-}
-
-// ReadOpen reads a file, a device or a pipe of at most so many bytes.
-func ReadOpen(f fs.File, most int64) ([]byte, error) {
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	return readUpTo(f, info.Size(), most, fmt.Errorf("it is larger than the limit of %d MB", most>>20))
-}
-
-// ReadPath is ReadOpen for a path of this machine.
-func ReadPath(path string, most int64) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return ReadOpen(f, most)
-}
-
-// readUpTo reads nothing if the expected size is too large already.
-func readUpTo(r io.Reader, expected, most int64, tooLarge error) ([]byte, error) {
-	if expected > most {
-		return nil, tooLarge
-	}
-	text := bytes.NewBuffer(make([]byte, 0, expected+bytes.MinRead))
-	n, err := text.ReadFrom(io.LimitReader(r, most+1))
-	if n > most {
-		return nil, tooLarge
-	}
-	return text.Bytes(), err
-}
 
 // ShallowJSON refuses JSON that is nested too deeply for cty's decoder, which recurses without a limit.
 func ShallowJSON(text string) error {

@@ -6,7 +6,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
+
+func TestSize(t *testing.T) {
+	for _, size := range []int{MostBytes, MostBytes + 1} {
+		_, file := ReadFile(fstest.MapFS{"a": {Data: make([]byte, size)}}, "a")
+		_, stream := Read(strings.NewReader(strings.Repeat(" ", size)))
+		if large := size > MostBytes; (file == ErrTooLarge) != large || (stream == ErrTooLarge) != large {
+			t.Errorf("%d bytes: %v, %v", size, file, stream)
+		}
+	}
+}
 
 func TestWholeFiles(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "key")

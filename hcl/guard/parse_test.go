@@ -1,9 +1,8 @@
-package limits
+package guard
 
 import (
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -58,15 +57,5 @@ func TestNestingAtTheEndOfALargeFile(t *testing.T) {
 	})
 	if len(ds) != 1 || ds[0].Subject.Start.Line != 3*blocks+1 || most > len(text)/2 {
 		t.Errorf("after a piece of %d bytes: %v", most, ds)
-	}
-}
-
-func TestSize(t *testing.T) {
-	for _, size := range []int{MostBytes, MostBytes + 1} {
-		_, file := ReadFile(fstest.MapFS{"a": {Data: make([]byte, size)}}, "a")
-		_, stream := Read(strings.NewReader(strings.Repeat(" ", size)))
-		if large := size > MostBytes; (file == ErrTooLarge) != large || (stream == ErrTooLarge) != large {
-			t.Errorf("%d bytes: %v, %v", size, file, stream)
-		}
 	}
 }
