@@ -23,6 +23,7 @@ import (
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -45,17 +46,17 @@ var notAdopted = map[string]string{
 // TestAdopt applies each example to hosts in memory, forgets that clusterform did it, and
 // adopts the hosts: the new configuration must ask for nothing that isn't there.
 func TestAdopt(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	var clusters []string
 	for _, name := range examples.Names() {
 		text, err := fs.ReadFile(examples.FS, name+"/main.cf.hcl")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.Contains(string(text), "\nmesos \"") || notAdopted[name] != "" {
-			continue
+		if strings.Contains(string(text), "\nmesos \"") && notAdopted[name] == "" {
+			clusters = append(clusters, name)
 		}
+	}
+	for _, name := range sample.Of(clusters, 1) {
 		t.Run(name, func(t *testing.T) {
 			res := load(t, name)
 			hosts := applied(t, res)

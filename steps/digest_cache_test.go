@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // seenHost is a directory with files whose digests an apply has noted.
@@ -100,9 +101,7 @@ func (h *seenHost) plan(t *testing.T, sh []string) string {
 }
 
 func TestUnchangedFilesAreNotReadAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	sample.Omit(t)
 	replace := func(t *testing.T, path, content string) {
 		t.Helper()
 		was, err := os.Stat(path)

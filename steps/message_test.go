@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 func items(scripts ...string) Message {
@@ -96,9 +98,6 @@ func TestItems(t *testing.T) {
 
 // A message that arrives in part must not be executed in part, wherever it ends.
 func TestPartialMessageNeverRuns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		var m Message
@@ -107,9 +106,9 @@ func TestPartialMessageNeverRuns(t *testing.T) {
 		}
 		text := m.Encode(testNonce)
 		end := len(text) - len("\n")
-		step := 1
+		step := sample.Size(31, 1)
 		if sh[0] == "bash" {
-			step = 7
+			step *= 7
 		}
 		for n := 0; n < end; n += step {
 			cmd := exec.Command(sh[0], sh[1:]...)

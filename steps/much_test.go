@@ -14,9 +14,6 @@ import (
 // TestMuchOutput: a command may print any amount. It goes on, the end of its output is
 // reported, and neither side keeps more than that.
 func TestMuchOutput(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		said := filepath.Join(dir, "state", "c", "said")

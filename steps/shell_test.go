@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 const testNonce = "00112233445566778899aabbccddeeff"
@@ -20,7 +21,7 @@ var shells = [][]string{{"dash"}, {"bash", "--posix"}, {"busybox", "sh"}}
 // eachShell runs a test once per shell.
 func eachShell(t *testing.T, f func(t *testing.T, shell []string)) {
 	t.Helper()
-	for _, sh := range shells {
+	for _, sh := range sample.Of(shells, 1) {
 		t.Run(sh[0], func(t *testing.T) {
 			if _, err := exec.LookPath(sh[0]); err != nil {
 				t.Skipf("%s is not installed", sh[0])

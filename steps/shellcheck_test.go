@@ -40,9 +40,6 @@ func shellcheck(t *testing.T, scripts map[string]string, options ...string) {
 }
 
 func TestShellcheckLibrary(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	t.Parallel()
 	files, err := filepath.Glob("lib/*.sh")
 	if err != nil || len(files) == 0 {

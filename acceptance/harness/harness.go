@@ -78,9 +78,6 @@ func KeepGoCaches() error {
 	return err
 }
 
-// Long reports whether suites try all their cases, however long that takes, or only a sample.
-func Long() bool { return os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" }
-
 // Build builds the clusterform binary into dir and returns its path; env is added to the
 // environment of the build. By default it uses the settings of go test and go vet, so that a
 // build after these only has to link.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"testing/synctest"
 
 	"pgregory.net/rapid"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 var (
@@ -210,6 +213,7 @@ func runHistories(t *testing.T, of amount, play player) {
 
 // inMemory returns a player whose worlds are in memory.
 func inMemory(t *testing.T) player {
+	debug.SetGCPercent(400) // a history runs the whole program hundreds of times, and keeps little
 	archives := writeArchives(t)
 	return func(t *testing.T, h history, log func(string, ...any)) (v *violation, done history) {
 		synctest.Test(t, func(t *testing.T) { v, done = play(newMemory(t, hosts, archives), h, log) })
@@ -218,25 +222,19 @@ func inMemory(t *testing.T) player {
 }
 
 func TestHistories(t *testing.T) {
-	usual := amount{histories: 16, steps: 30, attempts: 100, first: halfAdopted,
+	usual := amount{histories: sample.Size(2, 16), steps: sample.Size(4, 30), attempts: 100, first: halfAdopted,
 		begin: (*testing.T).Parallel, quiet: true}
-	if testing.Short() {
-		usual.histories = 2
-	}
 	runHistories(t, usual, inMemory(t))
 }
 
 // TestKnownHistories replays short histories that have shown faults. Seeds give other histories
 // whenever a table changes.
 func TestKnownHistories(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	if *replay != "" || *howMany > 0 {
 		t.Skip("the flags select other histories")
 	}
 	play := inMemory(t)
-	for _, text := range []string{
+	for _, text := range sample.Of([]string{
 		"apply route 0, rollback 0, apply app 1, rollback 0",
 		"apply proxy 0, apply names 0, rollback 0, apply names 0, apply platform 0, rollback 0, apply proxy 0",
 		"apply proxy 257, kill proxy 58, rollback 334",
@@ -266,7 +264,7 @@ func TestKnownHistories(t *testing.T) {
 		"harden 0, harden 5, harden 3, harden 6",
 		"adopt 0, harden 4, harden 1, kill rack 50, apply banner 0",
 		"namesake 0, namesake 0, volume 0, apply host 0, volume 3",
-	} {
+	}, 1) {
 		t.Run(text, func(t *testing.T) {
 			t.Parallel()
 			play.again(t, text)

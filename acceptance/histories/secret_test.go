@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 const (
@@ -89,9 +91,7 @@ func secretsStayHidden(t *trial, o *outcome) string {
 }
 
 func TestHistoriesOfSecrets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	sample.Omit(t)
 	if *replay != "" || *howMany > 0 {
 		t.Skip("the flags select other histories")
 	}

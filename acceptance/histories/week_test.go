@@ -20,6 +20,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
@@ -214,9 +215,6 @@ func TestOrdinaryChanges(t *testing.T) {
 
 // TestUnusualPlans has what the ordinary changes lack: downtime, drift, rollbacks and removals.
 func TestUnusualPlans(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var plans txtar.Archive
@@ -278,9 +276,7 @@ var authentication = both(in(`agents "default"`, "\n", "\n credential = \"agent\
 
 // TestUnusualSettings has the settings that reach hosts as secrets, as JSON, or through another block.
 func TestUnusualSettings(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	sample.Omit(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var plans txtar.Archive
@@ -332,9 +328,6 @@ func TestUnusualSettings(t *testing.T) {
 
 // TestUnusualFirstChange adopts agents that have their flags in variables, as roles of Ansible write them.
 func TestUnusualFirstChange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const shared, own = "/etc/default/mesos", "/etc/default/mesos-slave"
@@ -364,12 +357,10 @@ func TestUnusualFirstChange(t *testing.T) {
 }
 
 func TestPlanOfManyAgentsIsShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	sample.Omit(t)
 	t.Parallel()
 	many := 40
-	if os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" {
+	if sample.Long() {
 		many = 1000
 	}
 	lines := map[int]int{}

@@ -60,28 +60,30 @@ func (r release) sources(t *testing.T) string {
 		t.Fatal(err)
 	}
 	onUbuntu := slices.Contains(strings.Fields(string(system)), "ID=ubuntu")
-	variable, components := "CLUSTERFORM_ACCEPTANCE_DEBIAN", "main"
+	if r.ubuntu == onUbuntu {
+		return ""
+	}
+	const variable = "CLUSTERFORM_ACCEPTANCE_ARCHIVE"
+	components := "main"
 	if r.ubuntu {
-		variable, components = "CLUSTERFORM_ACCEPTANCE_UBUNTU", "main universe"
+		components = "main universe"
 	}
 	archive, keyring, given := strings.Cut(os.Getenv(variable), " ")
-	switch {
-	case given:
-		return fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s %[2]s-updates\nComponents: %s\nSigned-By: %s\n",
-			archive, r.suite, components, keyring)
-	case archive != "":
-		t.Fatalf("%s needs the URL of an archive, a space, and the path of its keyring", variable)
-	case r.ubuntu != onUbuntu:
+	if archive == "" {
 		t.Skipf("this machine's sources are for another distribution: set %s to \"ARCHIVE KEYRING\"", variable)
+	} else if !given {
+		t.Fatalf("%s needs the URL of an archive, a space, and the path of its keyring", variable)
 	}
-	return ""
+	return fmt.Sprintf("Types: deb\nURIs: %s\nSuites: %s %[2]s-updates\nComponents: %s\nSigned-By: %s\n",
+		archive, r.suite, components, keyring)
 }
 
 // loginTraces are what Ubuntu writes when somebody logs in for the first time.
 var loginTraces = regexp.MustCompile(`(?m)^. /home/ops/\.cache(/motd\.legal-displayed)? .*$`)
 
 // TestAcceptanceDistributions applies, changes and destroys a configuration on hosts with other
-// distributions than this machine's, with their ZooKeeper, systemd and apt.
+// distributions than this machine's, with their ZooKeeper, systemd and apt. On Debian, Ubuntu's releases need
+// CLUSTERFORM_ACCEPTANCE_ARCHIVE: the URL of an archive, a space, and the path of its keyring. So do Debian's on Ubuntu.
 func TestAcceptanceDistributions(t *testing.T) {
 	t.Parallel() // otherwise, no other suite could begin before this one ends
 	for _, c := range releases {

@@ -160,7 +160,7 @@ app "greedy" {
 `
 
 // TestAcceptanceIsolation runs what the stand-ins can't: an image in both containerizers, a CNI network, limits that
-// kill, and the modules for oversubscription. Then it adopts the cluster.
+// kill, and the modules for oversubscription. Then it adopts the cluster. It needs both real packages.
 func TestAcceptanceIsolation(t *testing.T) {
 	mesos, marathon := mesostest.RealPackages(t)
 	if mesos.File == "" || !lab.HasCgroup1() {

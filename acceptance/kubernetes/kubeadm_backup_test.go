@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -69,7 +69,7 @@ func TestAcceptanceKubernetesBackup(t *testing.T) {
 	l.Apply("-forget=k1")
 	restored("before")
 
-	if harness.Long() {
+	if sample.Long() {
 		t.Log("the running cluster goes back")
 		l.Kubectl("n1", `patch configmap theirs -p '{"data":{"made":"after"}}'`)
 		suite.Want(t, l.Run(0, "backup", "-out=second.backup"), `kubernetes\.main +from n\d`)

@@ -19,6 +19,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/fixture"
 	"github.com/clusterform/clusterform/acceptance/harness/kubetest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -136,7 +137,7 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	suite.Want(t, l.Kubectl("k1", `exec deployment/api -- perl -MIO::Socket::INET -e `+
 		`'$s = IO::Socket::INET->new("www:10000") or die $@; print $s "GET /\n\n"; print <$s>'`), `/www 1`)
 
-	if harness.Long() {
+	if sample.Long() {
 		t.Log("pods use volumes, downloads and the API")
 		runPods(l)
 	}
@@ -172,7 +173,7 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	suite.On(t, l.S, "w1", "! pgrep -x kubelet && ! pgrep -x perl && ! test -e /usr/local/bin/kubeadm")
 	l.Client.Stop()
 
-	if harness.Long() {
+	if sample.Long() {
 		t.Run("contract", func(t *testing.T) {
 			kubernetesContract(t, kubeconfig, "kubernetes-admin@kubernetes", l.Registry+"/library/shell:1", false)
 		})
@@ -267,7 +268,7 @@ func TestAcceptanceControlPlanes(t *testing.T) {
 	l.WantNodes(kubetest.Older, "k1", "k2", "k3", "w1")
 	wantMembers("k1", "k2", "k3")
 
-	if !harness.Long() {
+	if !sample.Long() {
 		l.Client.Stop()
 		return
 	}

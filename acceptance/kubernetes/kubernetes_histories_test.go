@@ -49,7 +49,8 @@ func generateKubernetesHistory(seed uint64) (steps []string) {
 }
 
 // TestAcceptanceKubernetesHistories changes a configuration among other people's objects, on a real control plane.
-// After each run, its plan must have named every difference that kubectl sees.
+// After each run, its plan must have named every difference that kubectl sees. The flags -kubernetes-seed and
+// -kubernetes-histories choose the histories.
 func TestAcceptanceKubernetesHistories(t *testing.T) {
 	suite.InTurn(t)
 	c := newControlPlane(t)

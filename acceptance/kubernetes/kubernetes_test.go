@@ -20,7 +20,11 @@ import (
 	"github.com/clusterform/clusterform/steps/kube"
 )
 
-// TestAcceptanceKubernetes applies manifests, apps and jobs to a real control plane without nodes.
+// TestAcceptanceKubernetes applies manifests, apps and jobs to a real control plane without nodes. It needs etcd,
+// kubectl and the servers of Kubernetes in one directory of PATH, or micromamba to install them.
+//
+// With CLUSTERFORM_ACCEPTANCE_KUBERNETES="KUBECONFIG CONTEXT IMAGE", it runs all cases of apptest on that cluster
+// instead. The image needs sh.
 func TestAcceptanceKubernetes(t *testing.T) {
 	suite.InTurn(t)
 	if cluster := os.Getenv("CLUSTERFORM_ACCEPTANCE_KUBERNETES"); cluster != "" {

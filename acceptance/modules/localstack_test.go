@@ -60,7 +60,8 @@ queue = sqs.create_queue(QueueName="orders")["QueueUrl"]
 sqs.send_message(QueueUrl=queue, MessageBody="one")
 print(queue, sqs.receive_message(QueueUrl=queue)["Messages"][0]["Body"])`
 
-// TestAcceptanceLocalStack builds the real LocalStack from PyPI, and uses it through its route.
+// TestAcceptanceLocalStack builds the real LocalStack from PyPI, and uses it through its route. It needs
+// micromamba, for Python.
 func TestAcceptanceLocalStack(t *testing.T) {
 	suite.InTurn(t)
 	python := fixture.FromConda(t, "python=3.13")

@@ -140,7 +140,8 @@ func pluginNeeding(t *testing.T, dependencies string) []byte {
 }
 
 // TestAcceptanceJenkins runs the module jenkins on a host and on a swarm, against a double. With
-// CLUSTERFORM_ACCEPTANCE_JENKINS, it runs a real war on the host instead.
+// CLUSTERFORM_ACCEPTANCE_JENKINS, it runs a real war on the host instead. That directory has jenkins.war and
+// plugins/*.hpi: configuration-as-code, mesos, and all that they depend on.
 func TestAcceptanceJenkins(t *testing.T) {
 	suite.InTurn(t)
 	s := dockerLab(t, "accjenkins", "ci")

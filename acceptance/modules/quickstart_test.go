@@ -20,6 +20,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/traffic"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -109,7 +110,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 func breakHello(t *testing.T, d harness.Dir, url string) {
 	type broken struct{ old, new, said string }
 	cases := []broken{{"cpus      = 0.1", "command   = \"exit 3\"\n  cpus      = 0.1", "exited with status 3"}}
-	if harness.Long() {
+	if sample.Long() {
 		cases = append(cases,
 			broken{`http     = "/"`, `http     = "/missing"`, `1 not healthy yet \(GET /missing\)`},
 			// Another app takes what the new version needs. Such a rollout leaves a task in

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/workload"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -61,7 +62,7 @@ module "sysdig" {
 // TestAcceptanceSysdig captures the system calls of a task with Debian's Sysdig, on a virtual
 // machine that builds the driver. Without KVM, that build takes most of the time.
 func TestAcceptanceSysdig(t *testing.T) {
-	if !harness.Long() {
+	if !sample.Long() {
 		t.Skip("it can take half an hour without KVM, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
 	}
 	suite.InTurn(t)

@@ -57,6 +57,8 @@ cd /usr/share/java
 cp zookeeper.jar zookeeper-jute.jar slf4j-api.jar metrics-core.jar snappy-java.jar /opt/zk-1/lib`
 
 // An ensemble from an archive, under a service name of its own, is adopted, changed, backed up, restored and retired.
+// CLUSTERFORM_ACCEPTANCE_ZOOKEEPER names a directory with jars to run instead of Debian's, such as ZooKeeper 3.4.14
+// with slf4j and log4j.
 func TestAcceptanceAdoptArchive(t *testing.T) {
 	suite.InTurn(t)
 	hosts := []string{"z1", "z2", "z3"}

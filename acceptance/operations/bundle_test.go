@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/fixture"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -111,7 +112,7 @@ func TestAcceptanceBundle(t *testing.T) {
 		t.Errorf("the second run found something else:\n%s\n%s", r, again)
 	}
 
-	if harness.Long() {
+	if sample.Long() {
 		nearServer(t, s, d.Env)
 	}
 
@@ -129,7 +130,7 @@ func TestAcceptanceBundle(t *testing.T) {
 	r = suite.Must(t, d, 7, "apply", "-auto-approve", "-bundle=site.bundle")
 	suite.Want(t, r.Stderr, "Bundle is incomplete", `the package cf-spare for debian-12-\w+ \(h1\)`, "clusterform bundle -out=site.bundle")
 	suite.Write(t, d, "more.cf.hcl", "")
-	if harness.Long() {
+	if sample.Long() {
 		withoutPorts(t, s, d)
 	}
 }

@@ -23,7 +23,7 @@ func TestAcceptanceSources(t *testing.T) {
 	t.Run("sops", sopsSource)
 	t.Run("vault", vaultSource)
 	t.Run("tofu", func(t *testing.T) { terraformSource(t, "tofu") })
-	if _, err := exec.LookPath("terraform"); err == nil { // acceptance/check installs OpenTofu only
+	if _, err := exec.LookPath("terraform"); err == nil { // CI installs OpenTofu only
 		t.Run("terraform", func(t *testing.T) { terraformSource(t, "terraform") })
 	}
 	t.Run("ansible", ansibleSource)

@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 const (
@@ -59,7 +60,7 @@ var (
 // A program may quote any secret that went into its settings, and an error any that went into its expression.
 func TestDerivedSecretsAreHidden(t *testing.T) {
 	dir := t.TempDir()
-	for seed := range uint64(400) {
+	for seed := range uint64(sample.Size(60, 400)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		around := func(list []string, inner string) string {
 			return strings.ReplaceAll(list[random.IntN(len(list))], "§", inner)

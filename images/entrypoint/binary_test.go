@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"debug/elf"
 	"errors"
-	"os"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/programs"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 var machines = map[string]elf.Machine{
@@ -40,7 +40,7 @@ func TestBinaries(t *testing.T) {
 		if size := entrypoint.For(entrypoint.Renderer, platform).Size; size > entrypoint.MaxSize {
 			t.Errorf("%s: %d bytes, more than %d", platform, size, entrypoint.MaxSize)
 		}
-		if platform != own() && os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") == "" {
+		if platform != own() && !sample.Long() {
 			continue // each platform compiles Go's own packages again
 		}
 		program := bytesFor(t, platform)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // root makes the file system of an image FROM scratch: the program, the spec, the
@@ -258,9 +259,7 @@ func TestSpecFile(t *testing.T) {
 }
 
 func TestHugeTemplate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	sample.Omit(t)
 	const lines = 1_000_000
 	line := "a line of some fifty bytes, $A and ${A} and $uri\x00\r\n"
 	spec := one(t, strings.Repeat(line, lines), entrypoint.Variable{Name: "A"})

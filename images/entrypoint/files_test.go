@@ -12,9 +12,6 @@ import (
 
 // TestValuesFromFiles: without File, NAME_FILE only counts where the app wouldn't start otherwise.
 func TestValuesFromFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	const secret = "a \"b\" $A `c`\nd"
 	file := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, []byte(secret+"\n\n"), 0o600); err != nil {

@@ -12,9 +12,6 @@ import (
 // TestModeAndOwner: a server that starts as root and switches to another user can read
 // what was filled in, and a template can say who else may.
 func TestModeAndOwner(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	if os.Getuid() != 0 {
 		t.Skip("only root can give files away")
 	}

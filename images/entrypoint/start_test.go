@@ -201,9 +201,6 @@ func TestNoApp(t *testing.T) {
 // TestRandomTextsInEveryForm gives random templates, with defaults in them, to
 // every form; the rules as a function say what must come out.
 func TestRandomTextsInEveryForm(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	pieces := strings.Split("$ { } } ${ $A ${A} $B $C ${D} ${CA} _ : - :- $$ ${uri:- \\ ' \" é \r \n * ${A:- ${B:- ${C:- ${D:- ${A:-x} ${C:-y} ${C:-$B} ${D:-${B:-z}}", " ")
 	r := rand.New(rand.NewPCG(6, 7))
 	value := "v$A"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // install writes the program for the platform of this test.
@@ -75,7 +76,7 @@ func envsubst(t testing.TB) string {
 // forms lists every form that this machine can run.
 func forms(t *testing.T) map[string]form {
 	all := map[string]form{"program": program(own())}
-	if runtime.GOARCH == "amd64" && !testing.Short() {
+	if runtime.GOARCH == "amd64" && sample.All() {
 		// Kernels may be built or started without 32-bit programs.
 		if err := exec.Command(install(t, "linux/386"), "-help").Run(); errors.Is(err, syscall.ENOEXEC) {
 			t.Log("this kernel runs no 32-bit programs: the one for linux/386 is not tested")
@@ -83,7 +84,7 @@ func forms(t *testing.T) map[string]form {
 			all["program 386"] = program("linux/386")
 		}
 	}
-	for _, shell := range []string{"sh", "dash", "bash", "busybox sh"} {
+	for _, shell := range sample.Of([]string{"sh", "dash", "bash", "busybox sh"}, 1) {
 		words := strings.Fields(shell)
 		if path, err := exec.LookPath(words[0]); err != nil {
 			t.Logf("%s is missing: the script is not tested with it", words[0])
@@ -126,10 +127,7 @@ func TestGNUOnTheTable(t *testing.T) {
 }
 
 func TestFormsOnTheTable(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
-	cases := loadCases(t)
+	cases := sample.Of(loadCases(t), 10)
 	for name, start := range forms(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

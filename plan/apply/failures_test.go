@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // fleet is a group of n lanes whose members go out of service with their restart
@@ -143,11 +144,9 @@ func (w *watcher) event(e Event) {
 // both rules allow it, all others are done. After the causes are fixed, the next run completes
 // the rollout.
 func TestRandomFailuresWithinABudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	went, stopped, refused := 0, 0, 0
-	for seed := range int64(400) {
+	runs := sample.Size(80, 400)
+	for seed := range int64(runs) {
 		rnd := rand.New(rand.NewSource(seed))
 		f := fleet{n: 2 + rnd.Intn(9), value: "1", fail: map[string]string{}}
 		f.size = 1 + rnd.Intn(f.n)
@@ -228,7 +227,7 @@ func TestRandomFailuresWithinABudget(t *testing.T) {
 			t.Fatalf("seed %d: not settled", seed)
 		}
 	}
-	if went < 20 || stopped < 20 || refused < 5 {
+	if went < runs/20 || stopped < runs/20 || refused < runs/80 {
 		t.Errorf("%d rollouts went on after a failure, %d stopped, %d were refused: these tests test too little", went, stopped, refused)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/process"
@@ -236,10 +237,7 @@ func hostNames(n, from int) []string {
 // engine: also with a run that is killed at every operation and continued by the next one, and with
 // a host lost at every operation.
 func TestEveryChangeOfMasters(t *testing.T) {
-	largest := 7
-	if testing.Short() {
-		largest = 2
-	}
+	largest := sample.Size(3, 7)
 	for before := 1; before <= largest; before++ {
 		t.Run(fmt.Sprint(before), func(t *testing.T) {
 			t.Parallel()
@@ -257,7 +255,7 @@ func everyChangeOfMasters(t *testing.T, before int) {
 		t.Fatal(err)
 	}
 	for stay := 1; stay <= before; stay++ {
-		for added := 0; stay+added <= 7; added++ {
+		for added := 0; stay+added <= sample.Size(3, 7); added++ {
 			if before == 1 && added > 0 {
 				continue // the master's own diff refuses it
 			}

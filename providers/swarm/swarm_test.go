@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -377,7 +378,7 @@ func TestKilled(tt *testing.T) {
 	} {
 		tt.Run(name, func(tt *testing.T) {
 			var want string
-			for at, events := 0, 1; at <= events; at++ {
+			for at, events := 0, 1; at <= events; at += sample.Size(7, 1) {
 				t := newTrial(tt)
 				t.apply(first)
 				t.serve("web", "m1")

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -187,9 +188,6 @@ const allPasses = "peers trust both authorities, certificates of the new authori
 // However the authority changes and wherever the run is killed, peers always accept each other, and
 // in the end nobody trusts the old authority.
 func TestRotation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	h := conformance.NewHost()
 	given := func() string {
 		ca := authority(t, h, "given")
@@ -209,7 +207,7 @@ func TestRotation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, after := newPeers(t).declare(c.before), newPeers(t).declare(c.after)
-			for steps, titles := 1, "killed"; titles == "killed" && !t.Failed(); steps++ {
+			for steps, titles := 1, "killed"; titles == "killed" && !t.Failed(); steps += sample.Size(11, 1) {
 				p := newPeers(t)
 				if first := p.apply(before, plan.Options{}); first != "as declared" {
 					t.Fatalf("the first apply: %s", first)

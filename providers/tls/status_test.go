@@ -26,7 +26,7 @@ func TestStatusOfStores(t *testing.T) {
 	h.Now = time.Now().Add(70*day + time.Hour)
 	ca, password := authority(t, h, "ca"), secret.New("hunter2hunter2")
 	for _, format := range Formats {
-		s := sample("x", "ecdsa-p256")
+		s := sampleCertificate("x", "ecdsa-p256")
 		s.Validity, s.CA = 80*day, ca
 		s.Keystore = &Keystore{Path: "/etc/store", Format: format, Alias: "x", Password: password}
 		issue(t, h, s)
@@ -49,7 +49,7 @@ func TestStatusOfStores(t *testing.T) {
 func TestStatusBelowEndingAuthority(t *testing.T) {
 	h := conformance.NewHost()
 	h.Now = time.Now().Add(70 * day)
-	s := sample("x", "ecdsa-p256")
+	s := sampleCertificate("x", "ecdsa-p256")
 	s.Validity, s.RenewBefore, s.CA = 400*day, day, authority(t, h, "ca")
 	issue(t, h, s)
 	if got := statusOf(h, s); !strings.Contains(got, "Put a new one into the ca block") {

@@ -13,6 +13,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -37,7 +38,7 @@ func issue(t *testing.T, h *conformance.Host, s Certificate) *x509.Certificate {
 	return c
 }
 
-func sample(name, kind string) Certificate {
+func sampleCertificate(name, kind string) Certificate {
 	return Certificate{Path: "/etc/" + name + ".pem", KeyPath: "/etc/" + name + ".key", CommonName: name, KeyType: kind, Validity: 90 * day, RenewBefore: 30 * day}
 }
 
@@ -47,7 +48,7 @@ func diff(h *conformance.Host, s Certificate) plan.Change {
 
 func authority(t *testing.T, h *conformance.Host, name string) *Authority {
 	t.Helper()
-	s := sample(name, "ecdsa-p256")
+	s := sampleCertificate(name, "ecdsa-p256")
 	s.IsCA = true
 	issue(t, h, s)
 	return &Authority{Certificate: h.Files[s.Path].Content, Key: secret.New(h.Files[s.KeyPath].Content)}
@@ -58,7 +59,7 @@ func TestSignedByAuthority(t *testing.T) {
 	h.Now = time.Now()
 	ca, other := authority(t, h, "ca"), authority(t, h, "ca")
 	for _, kind := range KeyTypes {
-		s := sample("leaf", kind)
+		s := sampleCertificate("leaf", kind)
 		s.CA, s.Chain, s.DNS = ca, "/etc/leaf.chain", []string{"leaf.example.com"}
 		s.Validity = 400 * day // longer than the authority's
 		leaf := issue(t, h, s)
@@ -100,9 +101,9 @@ func TestSignedByAuthority(t *testing.T) {
 // as far as that is known.
 func TestSignedOnHost(t *testing.T) {
 	top, h := conformance.NewHost(), conformance.NewHost()
-	ca := sample("ca", "ecdsa-p256")
+	ca := sampleCertificate("ca", "ecdsa-p256")
 	ca.IsCA = true
-	s := sample("leaf", "ecdsa-p256")
+	s := sampleCertificate("leaf", "ecdsa-p256")
 	s.Signer, s.Authorities = &Signer{Addr: "certificate.ca", Lane: "top", Certificate: ca}, "/etc/ca.pem"
 	anew := func() {
 		t.Helper()
@@ -162,7 +163,7 @@ func TestSignedOnHost(t *testing.T) {
 
 func TestRenewal(t *testing.T) {
 	h := conformance.NewHost()
-	s := sample("x", "ecdsa-p256")
+	s := sampleCertificate("x", "ecdsa-p256")
 	issue(t, h, s)
 	for _, c := range []struct {
 		after time.Duration
@@ -183,8 +184,8 @@ func TestRenewal(t *testing.T) {
 // prints it.
 func TestKeyOfAnother(t *testing.T) {
 	h := conformance.NewHost()
-	for _, kind := range KeyTypes {
-		s, other := sample("x", kind), sample("y", kind)
+	for _, kind := range sample.Of(KeyTypes, 1) {
+		s, other := sampleCertificate("x", kind), sampleCertificate("y", kind)
 		issue(t, h, s)
 		issue(t, h, other)
 		h.Outputs = map[string]func(*conformance.Host) steps.OutputFact{s.publicKey().Script: func(h *conformance.Host) steps.OutputFact {
@@ -213,7 +214,7 @@ func TestKeystores(t *testing.T) {
 	ca := authority(t, h, "ca")
 	password := secret.New("hunter2hunter2")
 	for _, format := range Formats {
-		s := sample("x", "rsa-2048")
+		s := sampleCertificate("x", "rsa-2048")
 		s.CA, s.Keystore = ca, &Keystore{Path: "/etc/x.store", Format: format, Alias: "web", Password: password}
 		leaf := issue(t, h, s)
 		if h.Files["/etc/x.store"].Mode != 0o600 {
@@ -240,7 +241,7 @@ func TestKeystores(t *testing.T) {
 
 func TestNothingSecretIsShown(t *testing.T) {
 	h := conformance.NewHost()
-	s := sample("x", "ecdsa-p256")
+	s := sampleCertificate("x", "ecdsa-p256")
 	s.CA, s.Keystore = authority(t, h, "ca"), &Keystore{Path: "/etc/x.p12", Format: "pkcs12", Password: secret.New("hunter2hunter2")}
 	key := strings.Split(s.CA.Key.Reveal(), "\n")[1]
 	texts := []string{fmt.Sprintf("%+v", diff(h, s)), fmt.Sprintf("%+v", s.Claim()), fmt.Sprintf("%+v", Issue{s})}
@@ -278,7 +279,7 @@ func TestUnsuitableAuthority(t *testing.T) {
 func TestIgnored(t *testing.T) {
 	h := conformance.NewHost()
 	h.Now = time.Now()
-	s := sample("web", "ecdsa-p256")
+	s := sampleCertificate("web", "ecdsa-p256")
 	s.DNS = []string{"theirs.example.com"}
 	issue(t, h, s)
 	s.DNS = []string{"ours.example.com"}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/providertest/simulated"
@@ -162,10 +163,7 @@ func ensembleDesired(t *testing.T, version int, hosts []string) *plan.Desired {
 // the quorum of the ensemble that runs at that time. Then a host is lost at every operation:
 // runs go on without it where that is safe, and finish when it is back.
 func TestEveryChangeOfAnEnsemble(t *testing.T) {
-	largest := 7
-	if testing.Short() {
-		largest = 2
-	}
+	largest := sample.Size(3, 7)
 	for before := 1; before <= largest; before++ {
 		t.Run(fmt.Sprint(before), func(t *testing.T) {
 			t.Parallel()
@@ -183,7 +181,7 @@ func everyChange(t *testing.T, before int) {
 		t.Fatal(err)
 	}
 	for stay := 1; stay <= before; stay++ {
-		for added := 0; stay+added <= 7; added++ {
+		for added := 0; stay+added <= sample.Size(3, 7); added++ {
 			next := append(slices.Clone(old[:stay]), names(added, before)...)
 			desired := ensembleDesired(t, 2, next)
 			for _, leader := range slices.Compact([]int{0, before - 1}) {

@@ -343,9 +343,6 @@ func TestLockWithNothingToDo(t *testing.T) {
 // The commands around the lock are those of the session's own shell, whichever
 // it is.
 func TestLockInEveryShell(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	t.Parallel()
 	for _, shell := range lockShells {
 		t.Run(shell, func(t *testing.T) { t.Parallel(); lockIn(t, shell) })

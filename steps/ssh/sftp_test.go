@@ -64,9 +64,6 @@ func (c *cutter) Write(p []byte) (int, error) {
 }
 
 func TestDownloadResumes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	content := make([]byte, 16<<20)
 	rand.Read(content)
 	path := writeFile(t, filepath.Join(t.TempDir(), "large"), string(content))

@@ -292,9 +292,6 @@ func uploads(t *testing.T, target Target) {
 }
 
 func TestUploads(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	eachWayForFiles(t, func(t *testing.T, s *sshd) { uploads(t, s.target()) })
 }
 
@@ -328,9 +325,6 @@ func TestUploadsOfTwoConfigurations(t *testing.T) {
 // A connection that dies in the middle of an upload leaves the old file, and the
 // next run goes on where it ended.
 func TestUploadInterrupted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	for name, config := range map[string]string{"SFTP": "Subsystem sftp internal-sftp", "commands": ""} {
 		t.Run(name, func(t *testing.T) { interruptedUpload(t, startSSHD(t, config)) })
 	}

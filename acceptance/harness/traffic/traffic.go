@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // Often is the time between two requests of a client that looks for short gaps.
@@ -24,7 +24,7 @@ const Often = 20 * time.Millisecond
 // Interval is the time between two requests to one of several apps. At the long form's rate, the requests to five
 // apps take half a processor.
 func Interval() time.Duration {
-	if harness.Long() {
+	if sample.Long() {
 		return Often
 	}
 	return 100 * time.Millisecond

@@ -16,15 +16,13 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // TestTestsOfExamples runs the tests that examples come with, as far as they need no hosts:
 // the others are checked up to the point where hosts would be made.
 func TestTestsOfExamples(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
-	for _, name := range examples.Names() {
+	for _, name := range sample.Of(examples.Names(), 8) {
 		dir := filepath.Join("..", "..", "..", "examples", name)
 		if files, err := config.ListTests(os.DirFS(dir)); err != nil || len(files) == 0 {
 			if !strings.HasPrefix(name, "image-") && name != "apps" { // they need a builder

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // clusterHCL is a valid cluster, and each case breaks one thing in it. No host answers at its
@@ -114,7 +116,7 @@ var badInputs = []badInput{
 func TestBadInput(t *testing.T) {
 	t.Parallel()
 	offline(t, map[string]string{"main.cf.hcl": clusterHCL}, 0, "validate")
-	for _, c := range badInputs {
+	for _, c := range sample.Of(badInputs, 10) {
 		t.Run(c.name, func(t *testing.T) {
 			if strings.Count(clusterHCL, c.old) != 1 {
 				t.Fatalf("%q is not once in the configuration", c.old)

@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/clusterform/clusterform/cmd/internal/view/linestest"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 func TestMain(m *testing.M) {
@@ -69,15 +70,13 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if testing.Short() {
-		short := []string{"init.txtar", "overview.txtar", "rollback.txtar", "run.txtar", "saved.txtar"}
-		scripts = slices.DeleteFunc(scripts, func(file string) bool {
-			return !slices.Contains(short, filepath.Base(file))
-		})
+	update := os.Getenv("UPDATE_SCRIPTS") != ""
+	if !update {
+		scripts = sample.Of(scripts, 10)
 	}
 	testscript.Run(t, testscript.Params{
 		Files:               scripts,
-		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",
+		UpdateScripts:       update,
 		RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("STATE", e.WorkDir+"/.state")

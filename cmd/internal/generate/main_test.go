@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan/programs"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 func TestLockFileIsCurrent(t *testing.T) {
@@ -23,9 +24,7 @@ func TestLockFileIsCurrent(t *testing.T) {
 
 // go generate checks the other architectures.
 func TestSourceGivesTheLockedPrograms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
+	sample.Omit(t)
 	for _, s := range sources {
 		p := s.For(runtime.GOARCH)
 		// Bytes compiles in turn with other tests, and fills the cache for them. Build then only links.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // generated writes an inventory of several files with groups in several depths. Its variables
@@ -117,14 +119,11 @@ func writeFiles(t *testing.T, files map[string]string) {
 // TestAsAnsibleReads compares generated inventories with what ansible-inventory makes of them. Its
 // output must also give the same hosts.
 func TestAsAnsibleReads(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	if _, err := exec.LookPath("ansible-inventory"); err != nil {
 		t.Skip("ansible-inventory is not installed")
 	}
-	seeds := uint64(8)
-	if os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" {
+	seeds := uint64(sample.Size(1, 8))
+	if sample.Long() {
 		seeds = 60
 	}
 	for seed := range seeds {

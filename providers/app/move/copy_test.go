@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
@@ -126,7 +127,8 @@ func (w *relocation) do(op plan.Operation) {
 // Runs are killed at any operation, and moves are given up, while whichever app runs takes orders.
 func TestHistoriesOfACopy(t *testing.T) {
 	finished := 0
-	for seed := range uint64(300) {
+	histories := sample.Size(60, 300)
+	for seed := range uint64(histories) {
 		random, w, orders := rand.New(rand.NewPCG(seed, 0)), newRelocation(), 1
 		serve := func() {
 			if w.started && (w.old.Running > 0 || w.target != orders) {
@@ -155,7 +157,7 @@ func TestHistoriesOfACopy(t *testing.T) {
 			finished++
 		}
 	}
-	if finished < 100 {
+	if finished < histories/3 {
 		t.Errorf("only %d moves have finished", finished)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -280,7 +281,7 @@ func TestLongHistory(t *testing.T) {
 		f, random := newFleet(t, web), rand.New(rand.NewPCG(seed, 0))
 		f.apply("80", "0", "a+b+c")
 		now, before := "0", "" // before is what a rollback returns to; "" if it isn't tried
-		for step := 1; step <= 50 && !t.Failed(); step++ {
+		for step := 1; step <= sample.Size(10, 50) && !t.Failed(); step++ {
 			word, kind := fmt.Sprint(step), random.IntN(10)
 			t.Logf("seed %d, step %d: kind %d", seed, step, kind)
 			switch {

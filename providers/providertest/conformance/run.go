@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -327,7 +328,7 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 	s.t.Helper()
 	for name := range s.hosts {
 		ops := len(want[name].Done) - len(s.hosts[name].Done)
-		for k := range ops + 1 {
+		for k := 0; k <= ops; k += sample.Size(5, 1) {
 			hosts := s.copies()
 			hosts[name].killAt = k
 			carryOut(d, hosts, o)

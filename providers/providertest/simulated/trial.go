@@ -3,12 +3,12 @@ package simulated
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // Trial is a change of a cluster that is carried out again and again, with a run
@@ -27,11 +27,13 @@ type Trial struct {
 	Losses func(op int) []string
 }
 
-// every returns how many operations apart the disturbed ones are. In large clusters only a
-// sample is disturbed, unless CLUSTERFORM_ACCEPTANCE_LONG is in the environment: a problem that
-// needs a sixth or seventh member rarely depends on a single operation.
+// every returns how many operations apart the disturbed ones are. In large clusters, only sample.Long disturbs
+// all: a problem that needs a sixth or seventh member rarely depends on a single operation.
 func (t Trial) every() int {
-	if len(t.Hosts.by)+len(t.More) > 5 && os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") == "" {
+	if !sample.All() {
+		return max(every, 11)
+	}
+	if len(t.Hosts.by)+len(t.More) > 5 && !sample.Long() {
 		return max(every, 5)
 	}
 	return every

@@ -137,9 +137,6 @@ func (do beforeReload) Write(line []byte) (int, error) {
 
 // A task on the proxy's host can take a port after the follower has found it free.
 func TestPortTakenDuringAReload(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	t.Parallel()
 	r := newRig(t)
 	r.platforms["old"].set(appOf("/web", r.task("a")))

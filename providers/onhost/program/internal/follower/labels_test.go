@@ -98,9 +98,6 @@ func TestCasesOfMarathonLB(t *testing.T) {
 }
 
 func TestCheckOnAnotherPort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	t.Parallel()
 	r := newRig(t)
 	a, admin := appOf("/web", r.task("a"), r.task("b")), r.task("admin")

@@ -201,9 +201,6 @@ func TestNameOfAnAppThatStopsFirst(t *testing.T) {
 }
 
 func TestNamesAndClientsOutliveOutages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
 	r := newNamesRig(t, func(*table.DNS) {})
 	port := r.freePort()
 	r.platforms["new"].set(appOf("web", r.task("one")))

@@ -1,0 +1,48 @@
+// Package sample chooses the cases of slow tests, so that go test ./... stays quick. Only tests import it, and it
+// imports nothing of the project.
+package sample
+
+import (
+	"flag"
+	"os"
+	"testing"
+)
+
+const variable = "CLUSTERFORM_ACCEPTANCE_WHOLE"
+
+// All reports whether tests run all their cases: in CI, and if -run names them.
+func All() bool {
+	named := flag.Lookup("test.run").Value.String() != ""
+	return named || os.Getenv(variable) != "" || Long()
+}
+
+// Long reports whether tests also run the cases that are too slow for every run of CI.
+func Long() bool { return os.Getenv("CLUSTERFORM_ACCEPTANCE_LONG") != "" }
+
+// Size returns all if tests run all their cases, and otherwise few.
+func Size(few, all int) int {
+	if All() {
+		return all
+	}
+	return few
+}
+
+// Of returns all cases, or a few that are spread evenly over the list.
+func Of[T any](cases []T, few int) []T {
+	if All() || len(cases) <= few {
+		return cases
+	}
+	var chosen []T
+	for i := range few {
+		chosen = append(chosen, cases[i*len(cases)/few])
+	}
+	return chosen
+}
+
+// Omit skips a test unless all cases run. It is for a slow test with a single case.
+func Omit(t testing.TB) {
+	t.Helper()
+	if !All() {
+		t.Skipf("it is slow, so it runs with -run or %s=1", variable)
+	}
+}
