@@ -31,19 +31,19 @@ func TestCheckIgnoresSettingsOfTheShell(t *testing.T) {
 
 // The run with the race detector skips some names in all packages, but only cli also runs without it.
 func TestOnlyCLIHasTheSkippedNames(t *testing.T) {
-	script, err := os.ReadFile("check")
+	script, err := os.ReadFile("../.ci/stage")
 	if err != nil {
 		t.Fatal(err)
 	}
 	names := regexp.MustCompile(`whole_runs='\^(\(.*\))\$'`).FindSubmatch(script)
 	if names == nil {
-		t.Fatal("acceptance/check doesn't set whole_runs")
+		t.Fatal(".ci/stage doesn't set whole_runs")
 	}
 	skipped := regexp.MustCompile(`(?m)^func ` + string(names[1]) + `\(`)
 	eachGoFile(t, func(name string, text []byte) {
 		found := skipped.FindSubmatch(text)
 		if found != nil && strings.HasSuffix(name, "_test.go") && path.Dir(name) != "cmd/internal/cli" {
-			t.Errorf("%s: acceptance/check may skip %s. Rename the test.", name, found[1])
+			t.Errorf("%s: .ci/stage may skip %s. Rename the test.", name, found[1])
 		}
 	})
 }

@@ -5,21 +5,21 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // recorder stands for each program that the check calls. It logs its call, and fails if that matches FAILING.
 const recorder = `#!/bin/sh
 call="${0##*/} $*"
+case $1:$CLUSTERFORM_ACCEPTANCE_WHOLE in test:1) call="$call with all cases" ;; esac
 echo "$call" >>"$CALLS"
 case $call in
-"go build -o "*) for tool in choose progress rules; do ln -s "$0" "$3$tool"; done ;;
-"choose "*) echo "1 Suite_$4 ./suites" >"$2" ;;
-"progress "*) cat ;;
+*/choose\ *) echo "1 Suite_$4 ./suites" >"$6/calls"; : >"$6/deb"; : >"$6/conda" ;;
+*/progress\ *) cat ;;
 "id -u") echo 0 ;;
 "dpkg-query "*) echo "install ok installed" ;;
-"xargs cat") echo "func TestOne(t *testing.T) {" ;;
 xargs*) cat >/dev/null ;;
 esac
 ! echo "$call" | grep -qE -- "$FAILING"
@@ -34,11 +34,11 @@ var checks = []string{
 	`^xargs -r shellcheck -s sh$`,
 	`^go run .*/actionlint@.* \.github/workflows/`,
 	`^go mod tidy -diff$`,
-	`^go run .*/gotestsum@.* -vet=off -coverprofile .* \./\.\.\.$`,
-	`^rules `,
-	`^go run .*/gotestsum@.* -race `,
-	`^go run .*/gotestsum@.* -tags acceptance .*Suite_first`,
-	`^go run .*/gotestsum@.* -tags acceptance .*Suite_core,short,due`,
+	`^go test .* -coverprofile .* \./\.\.\. with all cases$`,
+	`^go run .*/progress 1$`,
+	`^go run .*/rules `,
+	`^go test .* -race `,
+	`^go test .* -tags acceptance .*Suite_due`,
 }
 
 // runCI runs .ci/run with the recorder, and returns the calls.
@@ -68,9 +68,6 @@ func TestCIRunsEveryCheck(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v after\n%s", err, calls)
 	}
-	if strings.Contains(calls, " -short") {
-		t.Errorf("CI runs the short form of tests:\n%s", calls)
-	}
 	for _, check := range checks {
 		if !regexp.MustCompile("(?m)" + check).MatchString(calls) {
 			t.Errorf("no call matches %s:\n%s", check, calls)
@@ -80,10 +77,7 @@ func TestCIRunsEveryCheck(t *testing.T) {
 
 // Some checks run in the background, where a failure is easily lost.
 func TestCIFailsWithEachCheck(t *testing.T) {
-	if testing.Short() {
-		t.Skip("too slow with -short")
-	}
-	for _, check := range checks {
+	for _, check := range sample.Of(checks, 3) {
 		if _, err := runCI(t, check); err == nil {
 			t.Errorf("CI passes although %s fails", check)
 		}

@@ -30,7 +30,7 @@ func TestCheckBuildsEveryTestFile(t *testing.T) {
 			return
 		}
 		if why := whyOmitted(t, tree, name); why != "" {
-			t.Errorf("acceptance/check may leave out %s. %s", name, why)
+			t.Errorf("CI may leave out %s. %s", name, why)
 		}
 		if cutsFlags.Match(text) {
 			t.Errorf("%s removes the flags of the check from os.Args, which hides skips.", name)

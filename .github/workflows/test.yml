@@ -1,4 +1,4 @@
-# Runs the unit checks, every shard of acceptance/suites.txt, the comparison of embedded programs
+# Runs the unit checks, all suites of acceptance/suites.txt in shards, the comparison of embedded programs
 # and govulncheck, each in its own job.
 name: test
 on:

@@ -1,18 +1,24 @@
-// Choose prints acceptance suites for acceptance/check:
+// Choose prints acceptance suites, and measures them:
 //
-//	choose -shard A,B       those of shards: numbers, first, core, short, due (whose turn it is) or all
-//	choose [-base COMMIT]   those that cover the changes since a commit
-//	choose -list            the names of the shards, as JSON
+//	choose [-base COMMIT]   those that CI runs for the changes since a commit
+//	choose -shard A,B       those of shards: numbers, due (those that CI runs), core (those that it always runs) or all
+//	choose -list            the numbers of the shards, as JSON
+//	choose -time TEST...    runs suites one by one, and writes their minutes into the table
 //
-// With -o FILE, it also writes a line for each call of go test: the number of tests, their pattern,
-// and the packages.
+// With -o DIR, it also writes three files for .ci/stage. "calls" has a line for each call of go test: the number of
+// tests, their pattern, and the packages. "deb" and "conda" list the packages that the suites need.
 package main
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -30,83 +36,97 @@ func main() {
 
 func run() error {
 	base := flag.String("base", "", "the `commit` to compare with")
-	shard := flag.String("shard", "", "`shards`, with commas between them: numbers, first, core, short, due or all")
-	list := flag.Bool("list", false, "print the names of the shards")
-	out := flag.String("o", "", "write the calls of go test to this `file`")
+	shard := flag.String("shard", "due", "`shards`, with commas between them: numbers, due, core or all")
+	list := flag.Bool("list", false, "print the numbers of the shards")
+	timed := flag.Bool("time", false, "run the named suites, and write their minutes")
+	out := flag.String("o", "", "write the calls of go test and their tools to this `directory`")
 	flag.Parse()
-	if flag.NArg() > 0 {
-		return fmt.Errorf("unexpected argument %q", flag.Arg(0))
-	}
 	table, err := shards.Load(".")
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case *timed:
+		return measure(table, flag.Args())
+	case flag.NArg() > 0:
+		return fmt.Errorf("unexpected argument %q", flag.Arg(0))
+	case *list:
+		var numbers []int
+		for i := range table.Shards() {
+			numbers = append(numbers, i+1)
+		}
+		return json.NewEncoder(os.Stdout).Encode(numbers)
 	}
-	if *list {
-		return json.NewEncoder(os.Stdout).Encode(table.Shards())
+	var all shards.Table
+	for name := range strings.SplitSeq(*shard, ",") {
+		suites, err := named(table, name, *base)
+		if err != nil {
+			return err
+		}
+		all = append(all, suites...)
 	}
-	var chosen shards.Table
-	if *shard == "" {
-		chosen, err = covering(table, *base)
-	} else {
-		chosen, err = named(table, *shard)
-	}
-	if err != nil {
-		return err
-	}
+	chosen := table.Where(all.Has)
+	fmt.Printf("Chosen, for about %.0f minutes with empty caches:\n", chosen.Estimate().Minutes())
 	show(chosen)
 	if *out == "" {
 		return nil
 	}
-	var calls strings.Builder
-	for _, b := range chosen.Batches() {
-		fmt.Fprintf(&calls, "%d %s ./%s\n", len(b), strings.Join(b.Names(), "|"), strings.Join(b.Packages(), " ./"))
-	}
-	return os.WriteFile(*out, []byte(calls.String()), 0o644)
+	return write(*out, chosen)
 }
 
-func named(table shards.Table, list string) (shards.Table, error) {
-	if list == "all" {
+func named(table shards.Table, name, base string) (shards.Table, error) {
+	numbered := table.Shards()
+	switch number, _ := strconv.Atoi(name); {
+	case name == "all":
 		return table, nil
+	case name == "due":
+		return due(table, base)
+	case slices.Contains([]string{"core", "first", "short"}, name):
+		return table.Where(func(s shards.Suite) bool { return s.Always }), nil
+	case number >= 1 && number <= len(numbered):
+		return numbered[number-1], nil
 	}
-	names := strings.Split(list, ",")
-	for i, name := range names {
-		if name == "due" {
-			rotating := table.Rotating()
-			names[i] = rotating[checkout.Turn()%len(rotating)]
-			fmt.Printf("Shard %s has its turn in the rotation (%s).\n", names[i], strings.Join(rotating, ", "))
-		} else if len(table.Shard(name)) == 0 {
-			return nil, fmt.Errorf("unknown shard %q; the shards are %s", name, strings.Join(table.Shards(), ", "))
-		}
-	}
-	return table.Shard(names...), nil
+	return nil, fmt.Errorf("unknown shard %q; the shards are 1 to %d, due, core and all", name, len(numbered))
 }
 
-func covering(table shards.Table, base string) (shards.Table, error) {
+func due(table shards.Table, base string) (shards.Table, error) {
 	tests, err := shards.Tests(".")
 	if err != nil {
 		return nil, err
 	}
 	table.CoverOwnFiles(tests)
-	if base == "" {
-		base = checkout.Base()
-	}
-	if base == "" {
-		fmt.Println("The history doesn't show what changed, so everything counts as changed.")
-		return table, nil
-	}
-	changes, err := checkout.Changes(base)
-	if err != nil {
+	change := shards.Change{Turn: checkout.Turn()}
+	if base = cmp.Or(base, checkout.Base()); base == "" {
+		fmt.Println("The history doesn't show what changed, so the suites take turns.")
+	} else if change, err = checkout.Since(base); err != nil {
 		return nil, err
+	} else {
+		fmt.Printf("%d files changed since %.12s.\n", len(change.Changed), base)
 	}
-	fmt.Printf("%d files changed since %.12s.\n", len(changes), base)
-	return table.Covering(changes), nil
+	chosen, leftOut := table.Due(change)
+	if len(leftOut) > 0 {
+		fmt.Println("These suites cover the change too, but CI has no time for them:")
+		show(leftOut)
+	}
+	return chosen, nil
 }
 
-func show(chosen shards.Table) {
-	fmt.Printf("About %.0f minutes with empty caches:\n", chosen.Estimate().Minutes())
+func show(suites shards.Table) {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	for _, s := range chosen {
-		fmt.Fprintf(w, "  shard %s\t%s\t%s\t%.1f min\n", s.Shard, s.Package, s.Name, s.Takes.Minutes())
+	for _, s := range suites {
+		fmt.Fprintf(w, "  %s\t%s\t%.1f min\n", s.Package, s.Name, s.Takes.Minutes())
 	}
 	w.Flush()
+}
+
+func write(dir string, chosen shards.Table) (err error) {
+	files := map[string][]string{"deb": chosen.Tools("deb"), "conda": chosen.Tools("conda"), "calls": nil}
+	for _, b := range chosen.Batches() {
+		call := fmt.Sprintf("%d %s ./%s", len(b), strings.Join(b.Names(), "|"), strings.Join(b.Packages(), " ./"))
+		files["calls"] = append(files["calls"], call)
+	}
+	for name, lines := range files {
+		text := strings.Join(append(lines, ""), "\n")
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+	return err
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"encoding/json"
-	"path"
 	"regexp"
 	"strings"
 )
@@ -11,7 +9,7 @@ import (
 var excuses = regexp.MustCompile(strings.Join([]string{
 	// What only some runs have.
 	`a real Mesos`, `the real one is`, `CLUSTERFORM_ACCEPTANCE_LONG`, `the flags select other histories`,
-	`checkout lacks the commit`, `with -short`,
+	`checkout lacks the commit`,
 	// The machine's distribution and its Go.
 	`sources are for another distribution`, `which this machine has no packages of`, `GOTOOLCHAIN rules out`,
 	`none of .* is on this machine`, `this user has no home`,
@@ -25,22 +23,15 @@ var excuses = regexp.MustCompile(strings.Join([]string{
 // logged matches the first line of a message.
 var logged = regexp.MustCompile(`^\w+\.go:\d+:`)
 
-// unexcused lists the tests that were skipped for another reason, such as a missing tool.
-func unexcused(from *events) []string {
-	var found []string
-	last := map[string]string{} // the last line that each test logged
-	from.each(func(line []byte) {
-		var e event
-		if json.Unmarshal(line, &e) != nil || e.Test == "" {
-			return
+// skip is a test that didn't run.
+type skip struct{ test, reason string }
+
+// lastMessage returns the first line of the last message that a test has logged.
+func lastMessage(output []event, test string) (message string) {
+	for _, e := range output {
+		if text := strings.TrimSpace(e.Output); e.Test == test && logged.MatchString(text) {
+			message = text
 		}
-		name, text := path.Base(e.Package)+"."+e.Test, strings.TrimSpace(e.Output)
-		switch {
-		case e.Action == "skip" && !excuses.MatchString(last[name]):
-			found = append(found, name+": "+last[name])
-		case logged.MatchString(text):
-			last[name] = text
-		}
-	})
-	return found
+	}
+	return message
 }

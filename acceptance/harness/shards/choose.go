@@ -1,41 +1,32 @@
 package shards
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
 )
 
+// Limit is the time of a shard, and that of the suites in a run of CI.
+const Limit = 12 * time.Minute
+
 // overlap is how many parallel suites finish in the time of one: they mostly wait.
-const overlap = 3
-
-// Changes are the paths of changed files.
-type Changes []string
-
-// Shard returns the suites of some shards.
-func (t Table) Shard(names ...string) Table {
-	return slices.DeleteFunc(slices.Clone(t), func(s Suite) bool { return !slices.Contains(names, s.Shard) })
-}
-
-// Rotating lists the shards that take turns in CI: all with a number.
-func (t Table) Rotating() []string {
-	return slices.DeleteFunc(t.Shards(), func(name string) bool { return number(name) == 0 })
-}
+const overlap = 2
 
 // Batches returns the suites of each call of go test. All parallel suites share the last one: they need both
 // processors, while other work can run beside the others.
 func (t Table) Batches() (batches []Table) {
 	var parallel Table
-	var last *Process
 	for _, s := range t {
+		i := slices.IndexFunc(batches, func(b Table) bool { return b[0].Process == s.Process })
 		switch {
 		case s.Parallel:
 			parallel = append(parallel, s)
-		case s.Process == last:
-			batches[len(batches)-1] = append(batches[len(batches)-1], s)
+		case i >= 0:
+			batches[i] = append(batches[i], s)
 		default:
 			batches = append(batches, Table{s})
-			last = s.Process
 		}
 	}
 	if parallel != nil {
@@ -60,38 +51,74 @@ func (t Table) Estimate() (sum time.Duration) {
 	return sum
 }
 
-// Covering returns the suites that a change can affect.
-func (t Table) Covering(changes Changes) Table {
-	return slices.DeleteFunc(slices.Clone(t), func(s Suite) bool { return !s.covers(changes) })
-}
+// fits reports whether there is time for one more suite.
+func (t Table) fits(s Suite) bool { return append(slices.Clip(t), s).Estimate() <= Limit }
 
-// covers reports whether one of the files is in a suite's paths. A directory doesn't cover the tests in it.
-func (s Suite) covers(changes Changes) bool {
-	for _, file := range changes {
-		test := strings.HasSuffix(file, "_test.go") || strings.Contains(file, "/testdata/")
-		has := func(p string) bool { return file == p || !test && strings.HasPrefix(file, p+"/") }
-		if slices.ContainsFunc(s.Paths, has) {
-			return true
+// Shards cuts the table into parts that each take at most Limit.
+func (t Table) Shards() (shards []Table) {
+	for _, s := range t {
+		if last := len(shards) - 1; last >= 0 && shards[last].fits(s) {
+			shards[last] = append(shards[last], s)
+		} else {
+			shards = append(shards, Table{s})
 		}
 	}
-	return false
+	return shards
 }
 
-// Names lists the test functions.
-func (t Table) Names() []string {
-	var names []string
-	for _, s := range t {
-		names = append(names, s.Name)
-	}
-	return names
+// A Change is what a run of CI tests.
+type Change struct {
+	Changed, All []string // files
+	// Turn chooses the shard at which the search for further suites begins.
+	Turn int
 }
 
-// Packages lists the directories of the suites.
-func (t Table) Packages() []string {
-	var dirs []string
+// Due fills the time of CI. First come the suites that always run. Then come those that cover the change, the
+// narrowest paths first, and then the others in turn. leftOut are those that cover it, and don't fit.
+func (t Table) Due(c Change) (chosen, leftOut Table) {
+	shards := t.Shards()
+	first := c.Turn % len(shards)
+	candidates := slices.Concat(slices.Concat(shards[first:], shards[:first])...)
+	widths := map[string]int{}
 	for _, s := range t {
-		dirs = append(dirs, s.Package)
+		widths[s.Name] = c.narrowestPath(s)
 	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
+	slices.SortStableFunc(candidates, func(a, b Suite) int { return cmp.Compare(widths[a.Name], widths[b.Name]) })
+	for _, s := range candidates {
+		switch {
+		case s.Always || chosen.fits(s):
+			chosen = append(chosen, s)
+		case widths[s.Name] != uncovered:
+			leftOut = append(leftOut, s)
+		}
+	}
+	return chosen, leftOut
+}
+
+const uncovered = math.MaxInt
+
+// narrowestPath counts the files in the smallest of a suite's paths that has a changed one.
+func (c Change) narrowestPath(s Suite) int {
+	if s.Always {
+		return 0
+	}
+	width := uncovered
+	for _, p := range s.Paths {
+		if filesIn(p, c.Changed) > 0 {
+			width = min(width, filesIn(p, c.All))
+		}
+	}
+	return width
+}
+
+// filesIn counts the files that a path covers. A directory doesn't cover the tests in it.
+func filesIn(path string, files []string) (n int) {
+	dir := path + "/"
+	for _, file := range files {
+		isTest := strings.HasSuffix(file, "_test.go") || strings.Contains(file, "/testdata/")
+		if file == path || !isTest && strings.HasPrefix(file, dir) {
+			n++
+		}
+	}
+	return n
 }

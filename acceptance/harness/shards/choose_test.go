@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -17,18 +16,15 @@ func sample(t *testing.T) Table {
 	t.Helper()
 	table, err := parse(`
 in hosts 1 parallel
-core 6 Core   plan
-1    6 Walk   plan
-1    6 Kill   plan
-1    6 Faults plan
-1    6 Apps   apps hosts/apps_test.go
-2    3 Jobs   jobs
-3    20 VM    lab
-in swarm 1 parallel
-2    2 Swarm  swarm
+2  Start  always start
+8  Walk   plan
+8  Kill   plan
+8  Apps   apps hosts/apps_test.go deb:curl
+8  Store  plan/store.go conda:syft deb:curl
+4  Jobs   jobs
 in images 2
-4    1 Build  images
-4    1 Push   images
+1  Build  images
+1  Push   images
 `)
 	if err != nil {
 		t.Fatal(err)
@@ -36,51 +32,63 @@ in images 2
 	return table
 }
 
-func TestCovering(t *testing.T) {
-	for file, want := range map[string]string{
-		"plan/make.go":       "Core Walk Kill Faults",
-		"plan/make_test.go":  "",
-		"planner/make.go":    "",
-		"hosts/apps_test.go": "Apps",
+func TestDue(t *testing.T) {
+	all := []string{"plan/make.go", "plan/store.go", "apps/a.go", "hosts/apps_test.go", "images/a.go"}
+	for _, c := range []struct {
+		changed         string
+		turn            int
+		chosen, leftOut string
+	}{
+		{"plan/make.go", 0, "Start Walk Kill Jobs", ""},
+		{"plan/store.go", 0, "Start Store Walk Jobs", "Kill"},
+		{"hosts/apps_test.go", 0, "Start Apps Walk Jobs", ""},
+		{"images/a.go", 0, "Start Build Push Jobs", ""},
+		{"plan/make_test.go planner/make.go", 1, "Start Apps Store Jobs", ""},
+		{"README.md", 2, "Start Build Push Jobs", ""},
 	} {
-		if got := strings.Join(sample(t).Covering(Changes{file}).Names(), " "); got != want {
-			t.Errorf("%s is covered by %q, want %q", file, got, want)
+		chosen, leftOut := sample(t).Due(Change{strings.Fields(c.changed), all, c.turn})
+		if strings.Join(chosen.Names(), " ") != c.chosen || strings.Join(leftOut.Names(), " ") != c.leftOut {
+			t.Errorf("%+v: %v run, and %v are left out", c, chosen.Names(), leftOut.Names())
 		}
 	}
 }
 
-func TestEveryNumberedShardRotates(t *testing.T) {
-	if got := sample(t).Rotating(); !slices.Equal(got, []string{"1", "2", "3", "4"}) {
-		t.Errorf("the rotation is %v", got)
-	}
-}
-
-// A run of CI has the unit checks, the core, the short suites and any one of the other shards.
-func TestShardsFitIntoCI(t *testing.T) {
+func TestChangeOfTheBackupRunsItsSuite(t *testing.T) {
 	table, err := Load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range table.Shards() {
-		limit := 12 * time.Minute
-		if number(name) == 0 {
-			limit = 6 * time.Minute
-		}
-		if takes := table.Shard(name).Estimate(); takes > limit {
-			t.Errorf("the shard %s takes %s, and may take %s: split it, or put cases behind harness.Long",
-				name, takes, limit)
+	const store = "providers/zookeeper/store.go"
+	for turn := range table.Shards() {
+		chosen, _ := table.Due(Change{[]string{store}, []string{store, "providers/zookeeper/expand.go"}, turn})
+		if !slices.Contains(chosen.Names(), "TestAcceptanceBackup") {
+			t.Fatalf("in turn %d, CI runs %v", turn, chosen.Names())
 		}
 	}
 }
 
-func TestParallelSuitesShareOneBatch(t *testing.T) {
-	var got []string
-	for _, batch := range sample(t).Batches() {
-		got = append(got, fmt.Sprint(batch.Packages(), batch.Names()))
+func TestEverySuiteFitsIntoCI(t *testing.T) {
+	table, err := Load(root)
+	if err != nil {
+		t.Fatal(err)
 	}
-	want := []string{"[images] [Build Push]", "[hosts swarm] [Core Walk Kill Faults Apps Jobs VM Swarm]"}
-	if !slices.Equal(got, want) {
-		t.Errorf("the batches are %q, want %q", got, want)
+	always := table.Where(func(s Suite) bool { return s.Always })
+	for _, s := range table {
+		if !s.Always && !always.fits(s) {
+			t.Errorf("CI has no time for %s: split it, or put cases behind sample.Long", s.Name)
+		}
+	}
+}
+
+func TestShardsAndBatches(t *testing.T) {
+	var got []string
+	for _, part := range slices.Concat(sample(t).Shards(), sample(t).Batches()) {
+		got = append(got, fmt.Sprint(part.Packages(), part.Names(), part.Tools("deb")))
+	}
+	want := []string{"[hosts] [Start Walk Kill] []", "[hosts] [Apps Store Jobs] [curl]", "[images] [Build Push] []",
+		"[images] [Build Push] []", "[hosts] [Start Walk Kill Apps Store Jobs] [curl]"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
 	}
 }
 
@@ -104,11 +112,11 @@ func TestLanding(t *testing.T) {
 		git(hour, "-C", repo, "add", file)
 		git(hour, "-C", repo, "commit", "-m", file)
 	}
-	check := func(repo string, turn int, want Changes) {
+	check := func(repo string, turn int, want ...string) {
 		t.Helper()
 		c := Checkout(filepath.Join(dir, repo))
-		if got, err := c.Changes(c.Base()); err != nil || !cmp.Equal(got, want) || c.Turn() != turn {
-			t.Errorf("%s: turn %d and %v, %v; want %d and %v", repo, c.Turn(), got, err, turn, want)
+		if got, err := c.Since(c.Base()); err != nil || !cmp.Equal(got.Changed, want) || got.Turn != turn {
+			t.Errorf("%s: got %+v, %v; want turn %d and %v", repo, got, err, turn, want)
 		}
 	}
 	git(0, "init", "origin")
@@ -116,9 +124,9 @@ func TestLanding(t *testing.T) {
 	commit(9, "origin", "first")
 	commit(11, "origin", "second")
 	git(0, "clone", "origin", "clean")
-	check("clean", 3, Changes{"first", "second"})
+	check("clean", 3, "first", "second")
 	commit(12, "clean", "local")
-	check("clean", 4, Changes{"local"})
+	check("clean", 4, "local")
 
 	git(0, "clone", "--depth=1", "file://"+filepath.Join(dir, "origin"), "shallow")
 	for _, c := range []Checkout{Checkout(filepath.Join(dir, "shallow")), Checkout(filepath.Join(dir, "none"))} {

@@ -58,11 +58,13 @@ func (c Checkout) Base() string {
 	return base
 }
 
-// Changes compares the working tree with a commit.
-func (c Checkout) Changes(base string) (Changes, error) {
-	out, err := c.git("diff", "--name-only", "--no-renames", "-z", "--end-of-options", base, "--")
+// Since compares the working tree with a commit.
+func (c Checkout) Since(base string) (Change, error) {
+	changed, err := c.git("diff", "--name-only", "--no-renames", "-z", "--end-of-options", base, "--")
 	if err != nil {
-		return nil, err
+		return Change{}, err
 	}
-	return strings.FieldsFunc(out, func(r rune) bool { return r == 0 }), nil
+	all, err := c.git("ls-files", "-z")
+	isEnd := func(r rune) bool { return r == 0 }
+	return Change{strings.FieldsFunc(changed, isEnd), strings.FieldsFunc(all, isEnd), c.Turn()}, err
 }

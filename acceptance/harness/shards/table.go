@@ -1,27 +1,19 @@
-// Package shards reads the table of acceptance suites, acceptance/suites.txt, and groups
+// Package shards reads the table of acceptance suites, acceptance/suites.txt, chooses the suites of a run, and groups
 // them into calls of go test.
 package shards
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
 
 // File is the table's path in the project.
 const File = "acceptance/suites.txt"
-
-// These shards have names instead of numbers.
-const (
-	First = "first" // belongs to the README's check, and needs neither Java nor Docker
-	Core  = "core"  // belongs to every run in CI
-	Short = "short" // belongs to every run in CI: one suite for each system that the core lacks
-)
 
 // A Process is one run of a package's tests.
 type Process struct {
@@ -33,12 +25,14 @@ type Process struct {
 // A Suite is a test function behind the build tag acceptance.
 type Suite struct {
 	*Process
-	Name, Shard string
-	Takes       time.Duration
-	Paths       []string // files and directories that it covers
+	Name   string
+	Takes  time.Duration
+	Paths  []string // files and directories that it covers
+	Always bool     // it belongs to every run in CI
+	Tools  []string // packages that this machine needs for it, such as deb:age or conda:syft
 }
 
-// A Table lists all suites.
+// A Table lists suites.
 type Table []Suite
 
 // Load reads the table of the project in the directory root.
@@ -62,14 +56,13 @@ func parse(text string) (Table, error) {
 			process.Setup, err = minutes(f[2])
 		case process == nil || f[0] == "in":
 			err = fmt.Errorf("expected %q", "in PACKAGE MINUTES [parallel]")
-		case len(f) < 4 || !slices.Contains([]string{First, Core, Short}, f[0]) && number(f[0]) < 1:
-			err = fmt.Errorf("expected %q, with a number, %s, %s or %s as SHARD", "SHARD MINUTES TEST PATH...",
-				First, Core, Short)
-		case table.Find(process.Package, f[2]) != nil:
-			err = fmt.Errorf("%s already has a row", f[2])
+		case len(f) < 3:
+			err = fmt.Errorf("expected %q", "MINUTES TEST PATH...")
+		case table.Find(process.Package, f[1]) != nil:
+			err = fmt.Errorf("%s already has a row", f[1])
 		default:
-			s := Suite{Process: process, Shard: f[0], Name: f[2], Paths: f[3:]}
-			s.Takes, err = minutes(f[1])
+			s := suiteOf(process, f[1], f[2:])
+			s.Takes, err = minutes(f[0])
 			table = append(table, s)
 		}
 		if err != nil {
@@ -77,6 +70,21 @@ func parse(text string) (Table, error) {
 		}
 	}
 	return table, nil
+}
+
+func suiteOf(p *Process, name string, words []string) Suite {
+	s := Suite{Process: p, Name: name}
+	for _, word := range words {
+		switch {
+		case word == "always":
+			s.Always = true
+		case strings.HasPrefix(word, "deb:"), strings.HasPrefix(word, "conda:"):
+			s.Tools = append(s.Tools, word)
+		default:
+			s.Paths = append(s.Paths, word)
+		}
+	}
+	return s
 }
 
 func minutes(text string) (time.Duration, error) {
@@ -87,10 +95,10 @@ func minutes(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// number is 0 for a shard that has no number.
-func number(shard string) int {
-	n, _ := strconv.Atoi(shard)
-	return n
+// WithMinutes returns the text of a table with another time for a suite.
+func WithMinutes(text []byte, name string, takes time.Duration) []byte {
+	row := regexp.MustCompile(`(?m)^[0-9.]+ +` + regexp.QuoteMeta(name) + ` `)
+	return row.ReplaceAllLiteral(text, fmt.Appendf(nil, "%-4.1f %s ", max(takes.Minutes(), 0.1), name))
 }
 
 // Find returns the row of a test, or nil.
@@ -102,12 +110,44 @@ func (t Table) Find(pkg, name string) *Suite {
 	return &t[i]
 }
 
-// Shards lists the names of the shards: the words, then the numbers in order.
-func (t Table) Shards() []string {
-	var names []string
+// Where returns the suites that a function accepts.
+func (t Table) Where(accepts func(Suite) bool) Table {
+	return slices.DeleteFunc(slices.Clone(t), func(s Suite) bool { return !accepts(s) })
+}
+
+// Has reports whether a suite is in the table.
+func (t Table) Has(s Suite) bool { return t.Find(s.Package, s.Name) != nil }
+
+// Names lists the test functions.
+func (t Table) Names() []string {
+	return t.collect(func(s Suite) []string { return []string{s.Name} })
+}
+
+// Packages lists the directories of the suites.
+func (t Table) Packages() []string {
+	return t.collect(func(s Suite) []string { return []string{s.Package} })
+}
+
+// Tools lists the packages that the suites need from a source: deb or conda.
+func (t Table) Tools(source string) []string {
+	return t.collect(func(s Suite) (names []string) {
+		for _, tool := range s.Tools {
+			if name, found := strings.CutPrefix(tool, source+":"); found {
+				names = append(names, name)
+			}
+		}
+		return names
+	})
+}
+
+// collect lists the words of all suites in order, each once.
+func (t Table) collect(of func(Suite) []string) (words []string) {
 	for _, s := range t {
-		names = append(names, s.Shard)
+		for _, word := range of(s) {
+			if !slices.Contains(words, word) {
+				words = append(words, word)
+			}
+		}
 	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(number(a)-number(b), cmp.Compare(a, b)) })
-	return slices.Compact(names)
+	return words
 }

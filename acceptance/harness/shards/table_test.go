@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 const root = "../../.."
 
-func TestEverySuiteIsInAShard(t *testing.T) {
+func TestEverySuiteHasARow(t *testing.T) {
 	table, err := Load(root)
 	if err != nil {
 		t.Fatal(err)
@@ -21,7 +22,7 @@ func TestEverySuiteIsInAShard(t *testing.T) {
 	}
 	for _, test := range tests {
 		if table.Find(test.Package, test.Name) == nil {
-			t.Errorf("%s: %s is in no shard. Add a row to %s, below \"in %s\".",
+			t.Errorf("%s: %s has no row. Add one to %s, below \"in %s\".",
 				test.File, test.Name, File, test.Package)
 		}
 	}
@@ -37,14 +38,20 @@ func TestEverySuiteIsInAShard(t *testing.T) {
 	}
 }
 
+func TestWithMinutes(t *testing.T) {
+	got := WithMinutes([]byte("3    TestAB  a\n3    TestA   a\n"), "TestA", 90*time.Second)
+	if want := "3    TestAB  a\n1.5  TestA   a\n"; string(got) != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestInvalidTable(t *testing.T) {
 	for text, want := range map[string]string{
-		"1 1 TestA plan":                         `:1: expected "in PACKAGE`,
-		"in a 1 fast":                            `:1: expected "in PACKAGE`,
-		"in a 1\n1 1 TestA":                      `:2: expected "SHARD`,
-		"in a 1\none 1 TestA plan":               `:2: expected "SHARD`,
-		"in a 1\n1 long TestA plan":              `:2: "long" is not a positive number`,
-		"in a 1\n1 1 TestA plan\n2 1 TestA plan": ":3: TestA already has a row",
+		"1 TestA plan":                       `:1: expected "in PACKAGE`,
+		"in a 1 fast":                        `:1: expected "in PACKAGE`,
+		"in a 1\n1 TestA":                    `:2: expected "MINUTES`,
+		"in a 1\nlong TestA plan":            `:2: "long" is not a positive number`,
+		"in a 1\n1 TestA plan\n1 TestA plan": ":3: TestA already has a row",
 	} {
 		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", text, err, want)

@@ -67,7 +67,9 @@ func NewLabFrom(t *testing.T, spec lab.Spec) *lab.State {
 	}
 	began := time.Now()
 	s, err := lab.Up(t.Context(), spec, func(lab.Event) {})
+	spend(t, booting, began)
 	t.Cleanup(func() {
+		defer spend(t, removing, time.Now())
 		ctx := context.Background()
 		if err := lab.Down(ctx, name, lab.DownOptions{}, func(lab.Event) {}); err != nil {
 			t.Errorf("lab down: %v", err)

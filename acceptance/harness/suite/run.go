@@ -85,6 +85,7 @@ func Must(t *testing.T, d harness.Dir, code int, args ...string) harness.Result 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
 	http.DefaultClient.CloseIdleConnections() // they would count as users of what the run stops
+	defer spend(t, phaseOf(t, args), time.Now())
 	r := d.Run(ctx, args...)
 	if r.Code != code {
 		t.Fatalf("want exit status %d: %s", code, r)

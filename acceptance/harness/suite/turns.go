@@ -39,18 +39,20 @@ func roomRule() func(running int) bool {
 func InTurn(t *testing.T) {
 	t.Helper()
 	t.Parallel()
-	name, _, _ := strings.Cut(t.Name(), "/")
+	name, _, isSubtest := strings.Cut(t.Name(), "/")
+	if !isSubtest {
+		logPhases(t)
+	}
 	var takes time.Duration
 	if i := slices.IndexFunc(table, func(s shards.Suite) bool { return s.Name == name }); i >= 0 {
 		takes = table[i].Takes
 	}
-	began := time.Now()
+	defer spend(t, queued, time.Now())
 	leave, err := queue.Wait(t.Context(), takes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(leave)
-	t.Logf("its turn came after %v", time.Since(began).Round(time.Second))
 }
 
 // busy reports whether processes waited for a processor during more than half of the last ten
