@@ -212,6 +212,7 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 	hosts := conformance.Hosts{}
 	for n := range res.Hosts {
 		h := conformance.NewHost()
+		h.Now = time.Now() // plans check the dates of the examples' certificates
 		dir := conformance.Node{Kind: steps.Dir, Mode: 0o755, Owner: "root", Group: "root"}
 		file := conformance.Node{Kind: steps.Regular, Mode: 0o755, Owner: "root", Group: "root"}
 		for _, p := range []string{"/etc/default", "/etc/yum.repos.d", "/etc/apt/preferences.d"} {
