@@ -123,10 +123,12 @@ func edited(t *testing.T, text, edits string) string {
 	return text
 }
 
-func load(t *testing.T, s scenario) (*eval.Result, diag.List) {
+func load(t *testing.T, s scenario) (*eval.Result, diag.List) { return loadText(t, s.hcl()) }
+
+func loadText(t *testing.T, text string) (*eval.Result, diag.List) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(s.hcl()), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	return eval.Load(eval.Options{Dir: dir, Values: true, Providers: all.Providers()})

@@ -10,7 +10,8 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos"
 )
 
 // startCase is one row of testdata/startup.json or refusals.json.
@@ -68,7 +69,7 @@ func load(t *testing.T, text string) (*eval.Result, diag.List) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return eval.Load(eval.Options{Dir: dir, Providers: all.Providers()})
+	return eval.Load(eval.Options{Dir: dir, Providers: []providers.Provider{mesos.Provider()}})
 }
 
 // TestRefusedAtStart: a configuration that a real Mesos refused at startup, or refuses by its

@@ -1,6 +1,7 @@
-package mesos_test
+package all_test
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -8,7 +9,24 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
-const tenants = `
+// strictCluster takes lines of the cluster and of its masters.
+const strictCluster = `
+host "m1" { address = "10.0.0.11" }
+host "a1" { address = "10.0.0.21" }
+mesos "prod" {
+  version        = "1.11.0"
+  zk             = "zk://10.0.0.9:2181/mesos"
+  acl_permissive = false
+  %s
+  masters {
+    hosts = host.m1
+    %s
+  }
+  agents "default" {
+    hosts     = host.a1
+    resources = { "cpus(web)" = 1 }
+  }
+}
 marathon "main" {
   hosts   = host.m1
   version = "1.10.26"
@@ -46,6 +64,11 @@ job "report" {
 }
 `
 
+func checkRules(t *testing.T, rules []string, masters string) diag.List {
+	_, ds := loadText(t, fmt.Sprintf(strictCluster, strings.Join(rules, "\n"), masters))
+	return ds
+}
+
 // printed returns the acl blocks in the diagnostics of a severity.
 func printed(ds diag.List, severity diag.Severity) (blocks []string) {
 	block := regexp.MustCompile(`(?m)^ *acl "\w+" \{\n.*\n.*\n *\}`)
@@ -59,8 +82,7 @@ func printed(ds diag.List, severity diag.Severity) (blocks []string) {
 
 // One run prints all rules that clusterform, agents, frameworks, apps and jobs lack.
 func TestPrintedRulesSuffice(t *testing.T) {
-	c := startCase{Cluster: []string{"acl_permissive = false"}, Agents: []string{`resources = { "cpus(web)" = 1 }`}}
-	_, ds := load(t, c.config()+tenants)
+	ds := checkRules(t, nil, "")
 	required, optional := printed(ds, diag.Error), printed(ds, diag.Warning)
 	text := strings.Join(strings.Fields(strings.Join(required, " ")), " ")
 	for _, want := range []string{
@@ -76,20 +98,17 @@ func TestPrintedRulesSuffice(t *testing.T) {
 			t.Errorf("%s is printed %d times: %v", want, n, ds)
 		}
 	}
-	c.Cluster = append(c.Cluster, required...)
-	if _, ds = load(t, c.config()+tenants); ds.HasErrors() || len(printed(ds, diag.Warning)) == 0 {
+	if ds = checkRules(t, required, ""); ds.HasErrors() || len(printed(ds, diag.Warning)) == 0 {
 		t.Errorf("with the required rules: %v", ds)
 	}
-	c.Cluster = append(c.Cluster, optional...)
-	if _, ds = load(t, c.config()+tenants); len(ds) > 0 {
+	if ds = checkRules(t, append(required, optional...), ""); len(ds) > 0 {
 		t.Errorf("with all rules: %v", ds)
 	}
 }
 
 // Masters with another authorizer ignore the rules.
 func TestOtherAuthorizer(t *testing.T) {
-	c := startCase{Cluster: []string{"acl_permissive = false"}, Masters: []string{`flags = { authorizers = "ldap" }`}}
-	if _, ds := load(t, c.config()+tenants); len(printed(ds, diag.Error)) > 0 {
+	if ds := checkRules(t, nil, `flags = { authorizers = "ldap" }`); len(printed(ds, diag.Error)) > 0 {
 		t.Error(ds)
 	}
 }
