@@ -20,10 +20,35 @@ var _ daemon.Evacuator = besideHAProxy{}
 
 func (besideHAProxy) Queries() []plan.Query { return []plan.Query{statusFile} }
 
-func (besideHAProxy) Weigh(c *plan.Change, _ plan.Input) {
-	if c.Risk.Level == plan.Restart {
-		c.Risk.Level = plan.Reload // HAProxy keeps serving
+func (r besideHAProxy) Weigh(c *plan.Change, in plan.Input) {
+	if c.Risk.Level != plan.Restart {
+		return
 	}
+	c.Risk.Level = plan.Reload // HAProxy keeps serving
+	status, _ := statusIn(in.Facts)
+	lines := r.proxy.settings.Lines
+	if len(status.Routes) > 0 && lines.Defaults+lines.Backend != "" {
+		c.Ops = append(c.Ops, awaitFirstChecks(status))
+	}
+}
+
+// checkRound is how long HAProxy takes after a reload to check each server, and to mark it as down.
+const checkRound = 32 * time.Second
+
+// awaitFirstChecks lets the user's own health checks take effect before the run judges the host.
+func awaitFirstChecks(before table.Status) steps.WaitFor {
+	return steps.WaitFor{What: "HAProxy to check its servers", Queries: []plan.Query{statusFile},
+		Timeout: checkRound, Anyway: true, Until: func(f plan.Facts) (bool, string) {
+			now, _ := statusIn(f)
+			return serversDown(now) > serversDown(before), "none has failed so far"
+		}}
+}
+
+func serversDown(s table.Status) (n int) {
+	for _, r := range s.Routes {
+		n += r.Down
+	}
+	return n
 }
 
 const drainedPath = table.StateDir + "/" + table.DrainedFile

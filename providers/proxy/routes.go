@@ -294,13 +294,25 @@ func (s routes) Status(in plan.Input) []plan.Report {
 }
 
 // Advertised implements reach.Advertiser.
-func (s routes) Advertised(plan.Input) (servers []reach.Server) {
+func (s routes) Advertised(in plan.Input) (servers []reach.Server) {
+	status, _ := statusIn(in.Facts)
+	connects := map[string]bool{}
+	for _, r := range status.Routes {
+		connects[r.Name] = r.Servers > r.Down
+	}
 	ports := []int{s.settings.Port, s.settings.HTTPSPort}
 	for _, r := range s.list {
 		ports = append(ports, r.Listen)
 		if len(r.Hosts) > 0 && !strings.Contains(r.Hosts[0], "*") {
 			site, address := r.Hosts[0]+cmp.Or(r.Paths...), fmt.Sprint(":", s.settings.Port)
-			servers = append(servers, reach.Server{Address: address, What: "the route " + site, Site: site})
+			server := reach.Server{Address: address, What: "the route " + site, Site: site,
+				Restricted: r.Login != nil || len(r.Allow) > 0 || r.Backends[0].Labels != nil}
+			if connects[r.Name()] {
+				for _, backend := range s.blocks[r.Name()].Resources {
+					server.Apps = append(server.Apps, backend.Addr)
+				}
+			}
+			servers = append(servers, server)
 		}
 	}
 	for _, port := range slices.Compact(slices.Sorted(slices.Values(ports))) {
@@ -340,9 +352,10 @@ func findings(s table.Status) (out []plan.Finding) {
 			Remedy: "Look at their apps: clusterform app list", Symptom: plan.TasksMissing})
 	}
 	if len(down) > 0 {
-		out = append(out, plan.Finding{Problem: "the proxy can't connect to ready tasks of " + diag.Listed(down, 12),
-			Symptom: plan.TasksMissing,
-			Remedy:  "Check the network and the firewalls between this host and those of the tasks."})
+		out = append(out, plan.Finding{Problem: "ready tasks fail the proxy's check: " + diag.Listed(down, 12),
+			Symptom: plan.RouteDown,
+			Remedy: "Check the firewalls between this host and those of the tasks, and your own lines for HAProxy. " +
+				"It logs the reason: journalctl -u " + haproxyService})
 	}
 	for _, text := range s.Problems {
 		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; see docs/reference/routes.md.",

@@ -26,9 +26,22 @@ type connection struct {
 	from string
 	// listens: a program must accept it. Otherwise a refusal also shows that the way is open.
 	listens bool
+	// anyHost: it is compared with the connections of the same name to other hosts.
+	anyHost bool
+	// behind are the hosts of the tasks that answer for a route.
+	behind []string
 }
 
 const connectTimeout = 2 * time.Second
+
+func (c connection) name() string {
+	if c.anyHost {
+		return "to " + c.What
+	}
+	return fmt.Sprintf("to %s on %s", c.What, c.Host)
+}
+
+func (c connection) peers() []string { return append([]string{c.Host}, c.behind...) }
 
 func (c connection) query() plan.Query {
 	if c.Site == "" {
@@ -39,13 +52,24 @@ func (c connection) query() plan.Query {
 		Headers: map[string]string{"Host": host}, Timeout: connectTimeout}
 }
 
-// turnedAway are the statuses of a route that limits its clients on purpose.
-var turnedAway = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}
+// turnsAway reports whether a route limits its clients on purpose. Any route may limit their rate.
+func (c connection) turnsAway(status int) bool {
+	denied := status == http.StatusUnauthorized || status == http.StatusForbidden
+	return denied && c.Restricted || status == http.StatusTooManyRequests
+}
 
 // routeFindings has one finding for an error, and a second if no task answered. Many apps have no page for the request,
 // and their routes can still get worse.
-func routeFindings(status int) (out []plan.Finding) {
-	if status >= http.StatusBadRequest && !slices.Contains(turnedAway, status) {
+func (c connection) routeFindings(a steps.HTTPFact) (out []plan.Finding) {
+	status := a.Status
+	if a.Late {
+		silence := plan.Finding{Problem: fmt.Sprint("no answer within ", connectTimeout), Symptom: plan.TasksMissing}
+		if len(c.Apps) > 0 {
+			silence.Problem, silence.Symptom = "its tasks accept connections, but give "+silence.Problem, plan.Fault
+		}
+		return []plan.Finding{silence, silence}
+	}
+	if status >= http.StatusBadRequest && !c.turnsAway(status) {
 		out = append(out, plan.Finding{Problem: fmt.Sprint("it answers with status ", status), Symptom: plan.RouteDown})
 	}
 	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
@@ -58,7 +82,7 @@ func routeFindings(status int) (out []plan.Finding) {
 func (c connection) findings(answer any) []plan.Finding {
 	switch a := answer.(type) {
 	case steps.HTTPFact:
-		return routeFindings(a.Status)
+		return c.routeFindings(a)
 	case steps.TCPFact:
 		if !strings.Contains(a.Error+c.What, c.Address) {
 			a.Error = c.Address + ": " + a.Error
@@ -123,6 +147,11 @@ func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *cl
 			c.addTasks(r.Addr, s.App, facts[r.Lane])
 		}
 	}
+	for i, x := range c.list {
+		for _, addr := range x.Apps {
+			c.list[i].behind = append(c.list[i].behind, c.taskHosts[addr]...)
+		}
+	}
 	for _, from := range slices.Sorted(maps.Keys(e.calls)) {
 		for _, address := range slices.Sorted(maps.Keys(e.calls[from])) {
 			server := reach.Server{Address: address, Host: e.calls[from][address], What: address}
@@ -138,7 +167,7 @@ func hostPart(address string) string {
 }
 
 // addTasks adds the ports of an app's ready tasks. A new task has nothing to be compared with, and may not listen yet.
-// So each port also stands for the app on its host.
+// So the way to each port is also compared with those to the app's earlier tasks, on whichever host.
 func (c *clients) addTasks(addr plan.Addr, a app.App, f plan.Facts) {
 	endpoints, _ := a.Endpoints((&app.Replay{Facts: f}).Ask) // the app's own report tells of an error
 	ports := map[string]int{}                                // by task
@@ -151,7 +180,7 @@ func (c *clients) addTasks(addr plan.Addr, a app.App, f plan.Facts) {
 		ports[e.Task]++
 		c.taskHosts[addr] = append(c.taskHosts[addr], host)
 		server := reach.Server{Address: e.Address, Host: host, What: fmt.Sprintf("port %s of %s", port, addr)}
-		c.add(connection{Server: server, of: addr})
+		c.add(connection{Server: server, of: addr, anyHost: true})
 		server.What = fmt.Sprintf("port %s of the task %s", port, e.Task)
 		c.add(connection{Server: server, of: addr, listens: true})
 	}
@@ -171,7 +200,9 @@ func (c *clients) try(read plan.Reader, hosts []string) (out []plan.Report) {
 	for _, host := range hosts {
 		concerned[host] = true
 	}
-	list := slices.DeleteFunc(c.list, func(x connection) bool { return !concerned[x.from] && !concerned[x.Host] })
+	list := slices.DeleteFunc(c.list, func(x connection) bool {
+		return !concerned[x.from] && !slices.ContainsFunc(x.peers(), func(host string) bool { return concerned[host] })
+	})
 	asked := map[string][]plan.Query{}
 	for _, x := range list {
 		asked[x.from] = append(asked[x.from], x.query())
@@ -179,11 +210,10 @@ func (c *clients) try(read plan.Reader, hosts []string) (out []plan.Report) {
 	facts := read(asked)
 	for _, x := range list {
 		answer := facts[x.from][x.query().Key()]
-		if a, isHTTP := answer.(steps.HTTPFact); isHTTP && a.Status == 0 {
-			continue // the port has a report of its own
-		}
-		out = append(out, plan.Report{Of: x.of, Kind: "connection", Name: fmt.Sprintf("to %s on %s", x.What, x.Host),
-			Host: x.from, Peers: []string{x.Host}, Findings: x.findings(answer), Unknown: answer == nil})
+		a, isHTTP := answer.(steps.HTTPFact)
+		refused := isHTTP && a.Status == 0 && !a.Late // the port has a report of its own
+		out = append(out, plan.Report{Of: x.of, Kind: "connection", Name: x.name(), Host: x.from, Peers: x.peers(),
+			Findings: x.findings(answer), Unknown: answer == nil || refused})
 	}
 	return out
 }

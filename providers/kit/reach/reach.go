@@ -21,6 +21,10 @@ type Server struct {
 	What    string // "master"
 	// Site is the host name and the path that an advertised server answers HTTP requests for; "" for none.
 	Site string
+	// Restricted says that the site turns some clients away on purpose.
+	Restricted bool
+	// Apps get the requests for the site. There are none while it can't connect to any task.
+	Apps []plan.Addr
 }
 
 // Advertiser is a plan.StatusReporter that tells clients where to connect. A server without a Host is on the
