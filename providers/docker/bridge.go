@@ -18,6 +18,7 @@ type bridge struct {
 	ip       string // of published ports without an address of their own; "" for all addresses
 	isolated bool   // its containers can't reach each other
 	noNAT    bool
+	noPorts  bool // neither rules nor a proxy lead to published ports
 }
 
 func bridgeOf(settings setting.List) bridge {
@@ -29,6 +30,7 @@ func bridgeOf(settings setting.List) bridge {
 		disabled: value("bridge") == "none",
 		isolated: daemon.IsOff(value("icc")),
 		noNAT:    daemon.IsOff(value("iptables")) || daemon.IsOff(value("ip-masq")),
+		noPorts:  daemon.IsOff(value("iptables")) && daemon.IsOff(value("userland-proxy")),
 	}
 	if daemon.IsOneAddress(value("ip")) {
 		b.ip = value("ip")
@@ -56,6 +58,10 @@ func (e *Engine) bridgeEffects(q *plan.Inquiry, lane string, now, next bridge) [
 		if x.publishes(func(b binding) bool { return b.HostIP == "" }) {
 			effects = append(effects, now.portEffects(next, "the ports of "+object)...)
 		}
+		if next.noPorts && !now.noPorts && !next.disabled && x.publishes(func(binding) bool { return true }) {
+			effects = append(effects, portsLeadNowhere.On("the ports of "+object,
+				"they accept connections, but nothing passes them on", "Keep iptables or userland-proxy on."))
+		}
 		for i := range effects {
 			effects[i].FollowsTask = x.isTask()
 		}
@@ -66,6 +72,8 @@ func (e *Engine) bridgeEffects(q *plan.Inquiry, lane string, now, next bridge) [
 var (
 	bridgeIsDisabled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 		When: "An engine gets `bridge = \"none\"` while containers or tasks run on the network `bridge`."}
+	portsLeadNowhere = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
+		When: "An engine loses both `iptables` and `userland-proxy` while containers or tasks publish ports."}
 	isolationEnds = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 		When: "Running containers on the network `bridge` lose `icc = false`."}
 	bridgeIsRestricted = plan.Rule{Kind: plan.Closes,

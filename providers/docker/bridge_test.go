@@ -19,6 +19,8 @@ func TestSettingsOfTheDefaultBridge(t *testing.T) {
 		{"", local, closes},
 		{"", `daemon = { ip = "0.0.0.0", icc = false, ip-masq = false }`, ""},
 		{"", `options = ["--bridge=none"]`, "breaks the container db; breaks the service web"},
+		{"", `daemon = { iptables = false, userland-proxy = false }`,
+			"breaks the ports of the container db; breaks the ports of the service web"},
 		{local, "", exposes},
 		{local, `daemon = { ip = "10.0.0.1" }`, closes + "; " + exposes},
 		{local, `options = ["--ip=127.0.0.1"]`, ""},
