@@ -36,6 +36,9 @@ func TestLogsTellTheReason(t *testing.T) {
 			many(30, "\tat a.B.run(B.java:1)") + many(30, "INFO  [Learner@1] - Revalidating"), "Too many", "B.java"},
 		{"a server that a gate asks", "Cannot open channel to 3\n" +
 			many(60, "INFO  [NIOServerCnxn@517] - Processing srvr command from /127.0.0.1:5"), "channel to 3", "srvr"},
+		{"an agent that ends an executor", "I0103 03:00:00.1 7 slave.cpp:7605] Terminating executor 'a' of " +
+			"framework b because it did not register within 10ms\n" + many(30, info) +
+			many(9, "I0103 03:00:01.1 7 gc.cpp:95] Scheduling"), "within 10ms", "gc.cpp"},
 		{"another program", many(30, "nothing") + "no such file: x\n", "no such file: x", "\x00"},
 	}
 	eachShell(t, func(t *testing.T, sh []string) {

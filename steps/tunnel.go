@@ -19,6 +19,8 @@ type Tunnel struct {
 	Do      func(ctx context.Context, dial Dial, say func(last string)) error
 	Timeout time.Duration // 0 means 10 min
 	Hint    string        // shown after a failure
+	// Logs names a service whose last log lines are shown after a failure.
+	Logs string
 	// Optional lets the step go on with a warning if the host's SSH server forwards no connections.
 	Optional bool
 }

@@ -60,6 +60,12 @@ const (
 	checkUser = `user=%s; [ "$(command -p id -u)" = "$(command -p id -u "$user")" ] ||
 { echo "tasks of the user $user run as $(command -p id -un): is switch_user off?" >&2; exit 1; }
 `
+	// curl binds the port as a server would. The kernel checks the permission before it looks whether a port is free.
+	checkPort = `port=%d; said=$(LC_ALL=C command -p curl -sS -m 10 --local-port $port http://127.0.0.1:1/ 2>&1)
+case $said in *'bind failed'*denied*)
+  echo "tasks of the user $user may not listen on port $port: see net.ipv4.ip_unprivileged_port_start" >&2; exit 1
+esac
+`
 )
 
 func (t tests) usesMesos() bool {
@@ -97,10 +103,26 @@ func (t tests) inMesos() []testTask {
 			round = withTask(round, x)
 		case n.Met || slices.Contains(t.could.Users, n.User):
 			x.User, x.Command = n.User, fmt.Sprintf(checkUser, steps.Quote(n.User))+sandbox
+			if port := t.portOf(n.User); port > 0 {
+				x.Command += fmt.Sprintf(checkPort, port)
+			}
 			round = withTask(round, x)
 		}
 	}
 	return round
+}
+
+// firstUserPort is the lowest port that needs no capability, by default. An app may have one that a test lacks.
+const firstUserPort = 1024
+
+// portOf returns a port of the host on which tasks of a user listen, 0 for none.
+func (t tests) portOf(user string) (port uint64) {
+	for _, n := range t.needs {
+		if n.User == user && !n.Docker && n.Network == "" && n.Port >= firstUserPort {
+			port = max(port, n.Port)
+		}
+	}
+	return port
 }
 
 // inDocker returns a task for each network. All take the first image, because one that the agent runs needs neither a

@@ -16,16 +16,19 @@ import (
 
 // A test demands what apps need, and what the agent had before its change.
 func TestTestsNeedWhatAppsNeed(t *testing.T) {
-	needs := []workload.Need{{User: "nobody"}, {Docker: true, Image: "web:1", Mode: "BRIDGE", ChecksHTTP: true}}
+	needs := []workload.Need{{User: "nobody", Port: 31007},
+		{Docker: true, Image: "web:1", Mode: "BRIDGE", ChecksHTTP: true}}
 	const (
-		sound    = "user nobody\nnoexec /var/lib/m\nwork_dir /var/lib/mesos\nhas curl\nhas forwarding\n"
-		demands  = "as the user nobody|switch_user|./probe|curl|forwarding|image web:1, in the network BRIDGE"
+		sound   = "user nobody\nnoexec /var/lib/m\nwork_dir /var/lib/mesos\nhas curl\nhas forwarding\n"
+		demands = "as the user nobody|switch_user|port=31007|./probe|need curl|look for curl|forwarding|" +
+			"image web:1, in the network BRIDGE"
 		declared = "/var/lib/mesos"
 	)
 	for _, c := range []struct{ name, host, flag, spared string }{
 		{"a sound agent", sound, "--port=5051", ""},
-		{"a bare host", "user root\n", "--port=5051", "as the user nobody|switch_user|curl|forwarding"},
-		{"switch_user was off", sound, "--no-switch_user", "switch_user"},
+		{"a bare host", "user root\n", "--port=5051",
+			"as the user nobody|switch_user|port=31007|need curl|look for curl|forwarding"},
+		{"switch_user was off", sound, "--no-switch_user", "switch_user|port=31007"},
 		{"it was noexec", sound + "noexec /var\n", "--work_dir=" + declared, "./probe"},
 		{"it moves to a noexec mount", sound + "noexec /var\n", "--work_dir=/srv/mesos", ""},
 	} {

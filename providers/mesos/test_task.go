@@ -51,8 +51,7 @@ var (
 // defaultTask takes as little as the masters offer (min_allocatable_resources).
 var defaultTask = scheduler.Task{Command: "true", CPUs: 0.01}
 
-const testHint = "The daemon's log has the details. If the test itself doesn't suit this cluster, " +
-	"set task = false in the rollout block"
+const testHint = "If the test itself doesn't suit this cluster, set task = false in the rollout block"
 
 // agentTest returns the test of the agent on n; nil if the block switches it off.
 func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
@@ -74,7 +73,9 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 		rounds, notes := c.testRounds(g, t)
 		ops = t.onHost()
 		for _, round := range rounds {
-			ops = append(ops, c.testOf(target, round))
+			test := c.testOf(target, round)
+			test.Logs = connection.Service.Name
+			ops = append(ops, test)
 			full := round[0].Lacks(c.view.Listed(in.Lanes, id), target.Host, []string{target.role})
 			if full != nil && !c.window(n).Empties(true, connection, in.Facts, in.Lanes) {
 				notes = append(notes, fmt.Sprintf("no task tests the changed agent unless %g %s are free on it",

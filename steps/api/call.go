@@ -52,15 +52,23 @@ func (b *Batch) Wait(ctx context.Context, at Spot, w steps.WaitFor) error {
 	if _, err := b.await(ctx, []*task{t}, cmp.Or(w.Interval, pollInterval), b.Succeed); err != nil || t.done {
 		return err
 	}
-	if t.expired && w.Logs != "" {
-		q := steps.Logs(w.Logs)
-		if reading, err := b.from.Read(ctx, []plan.Query{q}); err == nil {
-			log, _ := q.In(reading.Facts)
-			b.Outcomes[at.Step].Output = log.String()
-		}
+	if t.expired {
+		b.QuoteLog(ctx, at, w.Logs)
 	}
 	b.Fail(at, t.err)
 	return nil
+}
+
+// QuoteLog gives a step that fails the last log lines of a service, if one is named.
+func (b *Batch) QuoteLog(ctx context.Context, at Spot, service string) {
+	if service == "" {
+		return
+	}
+	q := steps.Logs(service)
+	if reading, err := b.from.Read(ctx, []plan.Query{q}); err == nil {
+		log, _ := q.In(reading.Facts)
+		b.Outcomes[at.Step].Output = log.String()
+	}
 }
 
 // Call carries out a call, together with the calls of later steps that it can be merged with. A

@@ -85,13 +85,14 @@ cf_dead() {
 # cf_said: at most 20 lines of a log, in their order. It prefers the line with which the daemon ended, or what stands
 # before a usage; then the latest errors and warnings, each kind once; then the last lines. What precedes the last
 # start counts only if the service manager made that start after a crash. It leaves out stack frames, the requests of
-# gates, and the advice of Mesos to erase all containers.
+# gates, an agent's bookkeeping, and the advice of Mesos to erase all containers.
 cf_said() {
   awk 'function take(i, more) {
     do { if (!(i in keep)) kept++; keep[i++] } while (more-- > 0 && i <= n && !head[i])
   }
   /^[ \t]*$|@ +(0x[0-9a-f]+|\(nil\)) |^[ \t]*at [^ ]+\(.*\)/ { next }
   / - Processing [a-z][a-z][a-z][a-z] command from |\] HTTP (GET|POST) for |\] Processing call GET_/ { next }
+  /(^|: )I[0-9].* (gc|task_status_update_manager)\.cpp:/ { next }
   {
     glog = /(^|: |!)[IWEF][0-9][0-9][0-9][0-9]+ [0-9][0-9]:/
     own = glog || /^(Start|Stopp)(ed|ing) |\.service:? |(^|[^A-Za-z])(INFO|WARN|ERROR|FATAL)[^A-Za-z]|level=/
@@ -106,7 +107,7 @@ cf_said() {
   /^Started / { crashed = 0 }
   glog ? /(^|: )F[0-9]|\] EXIT with status/ : /FATAL|EMERG|ALERT|level=fatal|^panic: |^terminate called/ { fatal = n }
   glog ? /(^|: )W[0-9]/ : /WARN|level=warn/ { rank[n] = 1 }
-  glog ? /(^|: )E[0-9]/ : /ERROR|level=error|^Exception in / { rank[n] = 2 }
+  glog ? /(^|: )E[0-9]|\] Terminating executor .* because / : /ERROR|level=error|^Exception in / { rank[n] = 2 }
   END {
     if (fatal && fatal <= n) take(fatal, 7)
     if (usage) take(usage, 0)

@@ -42,6 +42,7 @@ func (r *run) tunnel(ctx context.Context, at api.Spot, o steps.Tunnel) error {
 	if o.Hint != "" {
 		err = fmt.Errorf("%w. %s", err, o.Hint)
 	}
+	r.QuoteLog(ctx, at, o.Logs)
 	r.Fail(at, err)
 	return nil
 }

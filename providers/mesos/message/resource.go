@@ -205,3 +205,15 @@ func BareName(key string) string {
 	name, _, _ = strings.Cut(name, "(")
 	return name
 }
+
+// LastPort returns the highest port among some resources, 0 if there is none.
+func LastPort(list []Resource) (port uint64) {
+	for _, r := range list {
+		if r.Name == "ports" && r.Ranges != nil {
+			for _, s := range r.Ranges.Range {
+				port = max(port, s.End)
+			}
+		}
+	}
+	return port
+}

@@ -42,6 +42,7 @@ type mesosTask struct {
 	User      string                 // "" for that of the framework
 	Check     *struct{ Type string } `json:"health_check"`
 	Container message.Container
+	Resources []message.Resource
 	Statuses  []taskStatus
 }
 

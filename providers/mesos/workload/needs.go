@@ -18,6 +18,8 @@ type Need struct {
 	// Mode is that of Docker's network, and Network the name of one that it joins.
 	Mode, Network string
 	ChecksHTTP    bool
+	// Port is the highest one of the host that such a task has, 0 for none.
+	Port uint64
 	// Met: such a task runs on the agent in question.
 	Met bool
 }
@@ -57,16 +59,18 @@ func (n *census) findDemands() []demand {
 		Need
 		app *App
 	}
-	agents := map[key][]string{}
+	agents, ports := map[key][]string{}, map[key]uint64{}
 	for _, t := range n.alive {
 		if t.health() == Serving {
 			k := key{NeedOf(t.Container), owners[t.ID.Value]}
 			k.User, k.ChecksHTTP = cmp.Or(t.User, n.users[t.Framework.Value]), t.Check != nil && t.Check.Type == "HTTP"
 			agents[k] = append(agents[k], t.Agent.Value)
+			ports[k] = max(ports[k], message.LastPort(t.Resources))
 		}
 	}
 	all := []demand{}
 	for k, list := range agents {
+		k.Port = ports[k]
 		all = append(all, demand{k.Need, k.app, list})
 	}
 	slices.SortFunc(all, func(a, b demand) int { return strings.Compare(fmt.Sprint(a.Need), fmt.Sprint(b.Need)) })
@@ -86,8 +90,9 @@ func (c *Cluster) Needs(lanes map[string]plan.Facts, agent string, alike func(id
 	listed, found := now.agent(agent), map[Need]bool{}
 	for _, d := range now.demands {
 		kind := d.Need
+		kind.Port = min(kind.Port, 1) // one is enough
 		if kind.Docker {
-			kind.Image = "" // one is enough
+			kind.Image = "" // so is one image
 		}
 		switch d.Met = slices.Contains(d.agents, agent); {
 		case d.Met:
