@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/traffic"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -100,13 +101,16 @@ func TestAcceptanceAfterEarlyRelease(t *testing.T) {
 	}
 }
 
-// TestAcceptanceAfterRelease continues the platforms of the later releases, while clients use them.
+// TestAcceptanceAfterRelease continues the platforms of the later releases, while clients use them. Each release must
+// be compiled, so the short form takes only the last one.
 func TestAcceptanceAfterRelease(t *testing.T) {
 	t.Parallel()
-	for commit, change := range map[string]string{
-		"a40d71ae": `its\s+tasks\s+leave\s+clusterform-tasks`,
-		"c452f354": `follower`,
-	} {
+	changes := map[string]string{"d9cf4485": `Nothing to do`}
+	if sample.Long() {
+		changes["a40d71ae"] = `its\s+tasks\s+leave\s+clusterform-tasks`
+		changes["c452f354"] = `follower`
+	}
+	for commit, change := range changes {
 		t.Run(commit, func(t *testing.T) { afterRelease(t, commit, change) })
 	}
 }
