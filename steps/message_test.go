@@ -106,7 +106,7 @@ func TestPartialMessageNeverRuns(t *testing.T) {
 		}
 		text := m.Encode(testNonce)
 		end := len(text) - len("\n")
-		step := sample.Size(31, 1)
+		step := sample.Stride(31)
 		if sh[0] == "bash" {
 			step *= 7
 		}

@@ -83,7 +83,8 @@ var loginTraces = regexp.MustCompile(`(?m)^. /home/ops/\.cache(/motd\.legal-disp
 
 // TestAcceptanceDistributions applies, changes and destroys a configuration on hosts with other
 // distributions than this machine's, with their ZooKeeper, systemd and apt. On Debian, Ubuntu's releases need
-// CLUSTERFORM_ACCEPTANCE_ARCHIVE: the URL of an archive, a space, and the path of its keyring. So do Debian's on Ubuntu.
+// CLUSTERFORM_ACCEPTANCE_ARCHIVE: the URL of an archive, a space, and the path of its keyring.
+// So do Debian's on Ubuntu.
 func TestAcceptanceDistributions(t *testing.T) {
 	t.Parallel() // otherwise, no other suite could begin before this one ends
 	for _, c := range releases {

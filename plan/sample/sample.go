@@ -12,7 +12,8 @@ const variable = "CLUSTERFORM_ACCEPTANCE_WHOLE"
 
 // All reports whether tests run all their cases: in CI, and if -run names them.
 func All() bool {
-	named := flag.Lookup("test.run").Value.String() != ""
+	run := flag.Lookup("test.run") // only test programs have it
+	named := run != nil && run.Value.String() != ""
 	return named || os.Getenv(variable) != "" || Long()
 }
 
@@ -26,6 +27,9 @@ func Size(few, all int) int {
 	}
 	return few
 }
+
+// Stride returns the step of a loop that takes only every nth case for the sample.
+func Stride(n int) int { return Size(n, 1) }
 
 // Of returns all cases, or a few that are spread evenly over the list.
 func Of[T any](cases []T, few int) []T {

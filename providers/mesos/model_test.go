@@ -242,12 +242,12 @@ func TestEveryChangeOfMasters(t *testing.T) {
 		t.Run(fmt.Sprint(before), func(t *testing.T) {
 			t.Parallel()
 			// Waits take no real time here.
-			synctest.Test(t, func(t *testing.T) { everyChangeOfMasters(t, before) })
+			synctest.Test(t, func(t *testing.T) { everyChangeOfMasters(t, before, largest) })
 		})
 	}
 }
 
-func everyChangeOfMasters(t *testing.T, before int) {
+func everyChangeOfMasters(t *testing.T, before, largest int) {
 	sum := map[string]int{}
 	old := hostNames(before, 0)
 	up, err := simulated.Up(&masterModel{replica: map[string]*replica{}, first: before}, mastersDesired(t, 1, old))
@@ -255,7 +255,7 @@ func everyChangeOfMasters(t *testing.T, before int) {
 		t.Fatal(err)
 	}
 	for stay := 1; stay <= before; stay++ {
-		for added := 0; stay+added <= sample.Size(3, 7); added++ {
+		for added := 0; stay+added <= largest; added++ {
 			if before == 1 && added > 0 {
 				continue // the master's own diff refuses it
 			}

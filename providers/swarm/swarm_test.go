@@ -378,7 +378,7 @@ func TestKilled(tt *testing.T) {
 	} {
 		tt.Run(name, func(tt *testing.T) {
 			var want string
-			for at, events := 0, 1; at <= events; at += sample.Size(7, 1) {
+			for at, events := 0, 1; at <= events; at += sample.Stride(7) {
 				t := newTrial(tt)
 				t.apply(first)
 				t.serve("web", "m1")

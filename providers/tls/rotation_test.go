@@ -207,7 +207,7 @@ func TestRotation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, after := newPeers(t).declare(c.before), newPeers(t).declare(c.after)
-			for steps, titles := 1, "killed"; titles == "killed" && !t.Failed(); steps += sample.Size(11, 1) {
+			for steps, titles := 1, "killed"; titles == "killed" && !t.Failed(); steps += sample.Stride(11) {
 				p := newPeers(t)
 				if first := p.apply(before, plan.Options{}); first != "as declared" {
 					t.Fatalf("the first apply: %s", first)

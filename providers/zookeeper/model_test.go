@@ -168,12 +168,12 @@ func TestEveryChangeOfAnEnsemble(t *testing.T) {
 		t.Run(fmt.Sprint(before), func(t *testing.T) {
 			t.Parallel()
 			// The test's own clock runs ahead when everybody waits.
-			synctest.Test(t, func(t *testing.T) { everyChange(t, before) })
+			synctest.Test(t, func(t *testing.T) { everyChange(t, before, largest) })
 		})
 	}
 }
 
-func everyChange(t *testing.T, before int) {
+func everyChange(t *testing.T, before, largest int) {
 	sum := map[string]int{}
 	old := names(before, 0)
 	up, err := simulated.Up(servers{&model{running: map[string]bool{}, list: map[string][]string{}, data: map[string]bool{}}, map[string]string{}, new(bool)}, ensembleDesired(t, 1, old))
@@ -181,7 +181,7 @@ func everyChange(t *testing.T, before int) {
 		t.Fatal(err)
 	}
 	for stay := 1; stay <= before; stay++ {
-		for added := 0; stay+added <= sample.Size(3, 7); added++ {
+		for added := 0; stay+added <= largest; added++ {
 			next := append(slices.Clone(old[:stay]), names(added, before)...)
 			desired := ensembleDesired(t, 2, next)
 			for _, leader := range slices.Compact([]int{0, before - 1}) {

@@ -36,8 +36,8 @@ func measure(table shards.Table, names []string) error {
 
 // timeOf goes by the times of events, because the one that go test reports lacks parallel subtests.
 func timeOf(s shards.Suite) (time.Duration, error) {
-	args := []string{"test", "-tags", "acceptance", "-count=1", "-timeout=60m", "-run", "^" + s.Name + "$", "./" + s.Package}
-	cmd := exec.Command("go", append(args, "-json")...)
+	cmd := exec.Command("go", "test", "-json", "-tags=acceptance", "-count=1", "-timeout=60m", "-run=^"+s.Name+"$",
+		"./"+s.Package)
 	cmd.Stderr = os.Stderr
 	out, _ := cmd.Output() // the events tell
 	var began time.Time

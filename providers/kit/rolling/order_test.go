@@ -35,7 +35,7 @@ func TestShares(t *testing.T) {
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		for n := 1; n <= 50; n += sample.Size(7, 1) {
+		for n := 1; n <= 50; n += sample.Stride(7) {
 			if got, want := parsed.Of(n), s.of(n); got != want {
 				t.Errorf("%s of %d is %d, want %d", s.text, n, got, want)
 			}

@@ -138,7 +138,7 @@ func TestKilledMoves(t *testing.T) {
 		"back":       {moveTo("memory.two", 50), "memory.one", "\n", 2, 0, 1},
 		"no overlap": {exclusive, "memory.two", exclusive, 0, 2, 0},
 	} {
-		for n := 0; n < 16; n += sample.Size(5, 1) {
+		for n := 0; n < 16; n += sample.Stride(5) {
 			undo := n%2 == 1
 			t.Run(fmt.Sprint(name, " ", n), func(t *testing.T) {
 				w := newWatched(t, "\n")

@@ -328,7 +328,7 @@ func (s *scenario) killed(d *plan.Desired, want Hosts, o plan.Options) {
 	s.t.Helper()
 	for name := range s.hosts {
 		ops := len(want[name].Done) - len(s.hosts[name].Done)
-		for k := 0; k <= ops; k += sample.Size(5, 1) {
+		for k := 0; k <= ops; k += sample.Stride(5) {
 			hosts := s.copies()
 			hosts[name].killAt = k
 			carryOut(d, hosts, o)
