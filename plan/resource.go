@@ -199,8 +199,8 @@ type Resource struct {
 	// Gate marks a resource that changes nothing: its operations only wait,
 	// and run only when a trigger changed.
 	Gate bool
-	// Return marks a gate that takes its member back into service. It doesn't run when a member
-	// is restored: a member whose change failed stays out of service.
+	// Return marks a gate that takes its member back into service. A member whose own step failed stays
+	// out of service after its restore.
 	Return bool
 	// Trial marks a gate that tests the new configuration on the whole group: any changed member may have
 	// taken over by then. If it fails, all of them are restored. It doesn't run on the way back.

@@ -155,6 +155,23 @@ func TestFindingStopsTheRolloutOfMembers(t *testing.T) {
 	}
 }
 
+// Otherwise a late finding would leave all changed members drained.
+func TestRestoredMembersReturnToService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newExamined(t, 3)
+		w.kernel, w.value = "1", "2"
+		w.ill = func(string, Facts) bool { return w.values("fileHOST") == "222" }
+		ds := w.apply(t)
+		if w.values("fileHOST") != "111" || strings.Contains(ds.Error(), "stays") {
+			t.Errorf("the files are %s: %v", w.values("fileHOST"), ds)
+		}
+		returns := slices.DeleteFunc(w.Log, func(line string) bool { return !strings.Contains(line, ":back:") })
+		if len(returns) != 2*w.n {
+			t.Errorf("each member must return after its change and after its restore: %v", returns)
+		}
+	})
+}
+
 func TestStagesKeepDependenciesAcrossHosts(t *testing.T) {
 	w := newExamined(t, 3)
 	w.value = "2"

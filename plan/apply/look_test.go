@@ -145,7 +145,7 @@ func TestLookAsksTheNextLane(t *testing.T) {
 		w := newWatched(t, fleet{n: 1, size: 1})
 		w.Then = func(*FakeLane, Set) { w.Down["p1"], w.Lanes["p2"].Values["lacks"] = true, "m1" }
 		_, ds := w.apply(t)
-		const says = "It stays out of service until a run succeeds there: the master doesn't list it."
+		const says = "It still doesn't serve: the master doesn't list it."
 		if len(ds) == 0 || !strings.Contains(ds[0].Detail, says) {
 			t.Errorf("got %v", ds)
 		}

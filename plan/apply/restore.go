@@ -16,7 +16,8 @@ import (
 
 // A member whose change fails is rolled back alone, to its working state (Rollout.Working). The
 // walk reads the member again, and plans the way back with the specs and checks of a rollback.
-// The member's gates run again, except those that return it to service. restore_order.go says when that begins.
+// The member's gates run again. It returns to service only if it had done so before it was found to fail: several such
+// members may go back in turn, and each needs the others for its tasks. restore_order.go says when that begins.
 
 // restore is the way back of one member, or of one host.
 type restore struct {
@@ -55,7 +56,8 @@ func (w *walker) findWayBack(r *restore) bool {
 	if !last.Is(w.p.rollout) || !r.host && (it.Removal || w.restored[plan.MemberKey(it.Group, it.Lane)]) {
 		return false
 	}
-	r.WayBack = planner.WayBack{Lane: it.Lane, Groups: w.groupsOf(r), Pasts: map[string]plan.Snapshot{}}
+	r.WayBack = planner.WayBack{Lane: it.Lane, Groups: w.groupsOf(r), Pasts: map[string]plan.Snapshot{},
+		Returned: w.returned}
 	r.asked, r.facts, r.items, r.steps, r.stays = map[string]bool{}, nil, nil, nil, nil
 	for addr, past := range last.Working {
 		ofHost := r.host && past.Group == hostPart && b.begun[hostPart]
@@ -265,7 +267,7 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 	}}
 	if r.NoGates {
 		l.tries[m] = quorumTries
-	} else if w.s.Group(group).Watched && w.out(group, lane) {
+	} else if w.s.Group(group).Watched && (r.down || w.out(lane)) {
 		l.tries[m] = 1
 	}
 	w.ask(ctx, l)
@@ -274,7 +276,9 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 // standing says whether a restored member is in service; "" if nothing speaks against that.
 func (w *walker) standing(m member, v verdict) string {
 	switch {
-	case !w.out(m.group, m.lane):
+	case !w.out(m.lane) && v.fault != "":
+		return " It still doesn't serve: " + v.fault + "."
+	case !w.out(m.lane):
 		return ""
 	case v.fault != "":
 		return " It stays out of service until a run succeeds there: " + v.fault + "."
@@ -292,11 +296,12 @@ func (w *walker) tellRestore(r *restore, text string) {
 	w.endRestore(r)
 }
 
-// out reports whether a member stays out of service, because the gate that should return it
+// out reports whether a member on a host stays out of service, because the gate that should return it
 // into service doesn't run any more.
-func (w *walker) out(group, lane string) bool {
-	return w.disturbed[plan.MemberKey(group, lane)] && slices.ContainsFunc(w.p.On(lane), func(it *planner.Item) bool {
-		return it.Return && it.Group == group && (it.Change.IsChange() || it.Change.Action == plan.Wait)
+func (w *walker) out(lane string) bool {
+	return slices.ContainsFunc(w.p.On(lane), func(it *planner.Item) bool {
+		due := it.Return && !w.returned[it.Key()] && (it.Change.IsChange() || it.Change.Action == plan.Wait)
+		return due && w.disturbed[plan.MemberKey(it.Group, lane)]
 	})
 }
 

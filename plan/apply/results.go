@@ -157,6 +157,9 @@ func (w *walker) succeeded(n int, out plan.Outcome, after plan.Facts) {
 	if !w.p.Options.Rollback && it.Change.IsChange() {
 		w.books[it.Lane].left(it, w.lanes[it.Lane].States(it.Change.Ops, after))
 	}
+	if it.Return {
+		w.returned[it.Key()] = true
+	}
 	w.worked(it)
 	w.pass(it, after)
 	w.countDone(n, out)

@@ -80,7 +80,7 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
 		passed: map[member]*planner.Item{}, restarts: map[member]int{}, failures: map[member]int{},
-		progress: map[int]plan.Progress{}, secrets: again.UndeclaredSecrets()}
+		progress: map[int]plan.Progress{}, returned: map[string]bool{}, secrets: again.UndeclaredSecrets()}
 	w.unnoted = touched
 	removed := w.p.removedHosts()
 	for _, n := range touched {
@@ -149,6 +149,7 @@ type walker struct {
 	// By group and lane: disturbed has the members that this run changed, true for those that it
 	// took down. restored are those whose way back was begun.
 	disturbed, restored map[string]bool
+	returned            map[string]bool // see planner.WayBack.Returned
 
 	passed   map[member]*planner.Item // with which a changed member was seen to work
 	restarts map[member]int           // Group.Restarts after the change of its process

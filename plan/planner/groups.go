@@ -38,6 +38,7 @@ func (p *Plan) rollouts() diag.List {
 	var ds diag.List
 	groups, order := p.groupMembers(), hostOrder{}
 	p.freeGates()
+	p.freeReturns(groups)
 	p.leaders = map[string]string{}
 	p.rows = make([]rollout.Item, len(p.item))
 	for n, it := range p.item {

@@ -68,6 +68,40 @@ func (p *Plan) freeGates() {
 	}
 }
 
+// freeReturns lets a member that only returns to service do so before its peers change: they need it for their tasks.
+// A depends_on of its block can make it wait for all of them.
+func (p *Plan) freeReturns(groups map[string]*members) {
+	var before *graph.Graph
+	for n, it := range p.item {
+		ms := groups[it.Group]
+		if !it.Return || !it.Change.IsChange() || ms == nil || len(ms.lane[it.Lane].nodes) > 1 {
+			continue
+		}
+		if before == nil {
+			before = p.ix.Edges.Reversed()
+		}
+		var peers, others []int
+		for m, precedes := range before.Reach(n)[:len(p.item)] {
+			switch {
+			case !precedes || m == n || !p.item[m].Row().Todo:
+			case slices.Contains(p.item[m].Groups(), it.Group):
+				peers = append(peers, m)
+			default:
+				others = append(others, m)
+			}
+		}
+		if len(peers) == 0 {
+			continue
+		}
+		for _, m := range before.Next(n) {
+			p.ix.Edges.Cut(int(m), n)
+		}
+		for _, m := range others {
+			p.ix.Edges.Edge(m, n)
+		}
+	}
+}
+
 // hostOrder ranks the hosts that several groups change together. The first group that has a host
 // decides: the ZooKeeper leader then comes last, even if the leading master doesn't.
 type hostOrder map[string]int

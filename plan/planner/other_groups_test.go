@@ -87,3 +87,17 @@ func TestChangeInTwoQuorumsNeedsRoomInBoth(t *testing.T) {
 		t.Errorf("the second of three masters may go down: %v", ds)
 	}
 }
+
+func TestMemberReturnsBeforeItsPeersChange(t *testing.T) {
+	w := NewWorld("a", "b")
+	engine, setting, back := NewThing("a", "engine", "2"), NewThing("a", "setting", "2"), NewThing("b", "back", "in")
+	engine.Group, engine.Needs = "agents", []string{setting.Key()}
+	back.Group, back.Gate, back.Return, back.Needs = "agents", true, true, []string{engine.Key()}
+	d := Declare(setting, engine, back)
+	d.Groups = []*Group{{Name: "agents", Size: 2,
+		Decide: FixedRule(0, func([]Member) [][]string { return [][]string{{"b"}, {"a"}} })}}
+	MustWalk(t, MustMake(t, d, w, Options{}), w)
+	if want := []string{"a:setting=2", "b:back=in", "a:engine=2"}; !slices.Equal(w.Log, want) {
+		t.Errorf("got %v", w.Log)
+	}
+}

@@ -15,6 +15,8 @@ type WayBack struct {
 	Pasts  map[string]plan.Snapshot // by key
 	// NoGates leaves out the members' gates, which would wait for peers that have yet to go back.
 	NoGates bool
+	// Returned has the keys of the gates that have taken a member back into service in this run. They do so again.
+	Returned map[string]bool
 }
 
 // resourcesOf returns the resources of a way back. Gates keep their operations, because these compare the member with
@@ -25,7 +27,9 @@ func (p *Plan) resourcesOf(back WayBack) []*plan.Resource {
 	for _, it := range p.On(back.Lane) {
 		_, recorded := back.Pasts[it.Key()]
 		switch {
-		case it.Removal, it.Return, it.Trial, it.Gate && (back.NoGates || it.Change.Action != plan.Wait):
+		case it.Return && !back.Returned[it.Key()]:
+			continue
+		case it.Removal, it.Trial, it.Gate && (back.NoGates || it.Change.Action != plan.Wait):
 			continue
 		case recorded, slices.Contains(back.Groups, it.Group):
 		case p.reactsAgain(it, back):
