@@ -178,6 +178,13 @@ func (g gated) agentProcesses(t *testing.T) (pids []string) {
 	return pids
 }
 
+// uselessAgent is a change of the agents that must fail for a cause. mode has further variables.
+type uselessAgent struct {
+	name, change, mode string
+	firewall           func(*testing.T) []func()
+	cause              string
+}
+
 // TestAcceptanceUselessMembers makes changes after which a daemon runs, but can't do its job. Each must stop at the
 // first member, name its cause, and cost no request.
 func TestAcceptanceUselessMembers(t *testing.T) {
@@ -199,11 +206,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 		}
 		return undo
 	}
-	for _, c := range []struct {
-		name, change, mode string
-		firewall           func(*testing.T) []func()
-		cause              string
-	}{
+	for _, c := range harness.Sample(t, []uselessAgent{
 		{"no launcher", noLauncher, "", nil, "TASK_FAILED"},
 		{"no time for executors", `agent_flags={executor_registration_timeout="1ms"}`, needed, nil, "TASK_FAILED"},
 		{"no shell in PATH", `agent_flags={executor_environment_variables="{\"PATH\":\"/opt/bin\"}"}`, needed, nil,
@@ -215,7 +218,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 		{"agents can't connect", harmless, needed, fromAgents, "(?i)connection refused"},
 		{"no launcher, idle", noLauncher, idle, nil, "TASK_FAILED"},
 		{"wrong port", `agent_flags={advertise_port="5999"}`, idle, nil, `reach it at \S+:5999`},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			apps, mode := []string{"/web"}, strings.Fields(c.mode)
 			if c.mode == idle {

@@ -10,20 +10,20 @@ import (
 	"github.com/clusterform/clusterform/plan/sample"
 )
 
-// Sample returns all points at which a suite kills a run if sample.Long, and otherwise three of them,
-// in order. The commit chooses them: each commit tries other points, and a failure repeats.
-func Sample[T any](t interface{ Logf(string, ...any) }, points []T) []T {
+// Sample returns all cases of a suite if sample.Long, and otherwise three of them, in order. The commit chooses them:
+// each commit tries other cases, and a failure repeats.
+func Sample[T any](t interface{ Logf(string, ...any) }, cases []T) []T {
 	const size = 3
-	if sample.Long() || len(points) <= size {
-		return points
+	if sample.Long() || len(cases) <= size {
+		return cases
 	}
-	indexes := Random(t).Perm(len(points))[:size]
+	indexes := Random(t).Perm(len(cases))[:size]
 	slices.Sort(indexes)
 	var chosen []T
 	for _, i := range indexes {
-		chosen = append(chosen, points[i])
+		chosen = append(chosen, cases[i])
 	}
-	t.Logf("%d of %d points: %v", size, len(points), chosen)
+	t.Logf("%d of %d cases: %v", size, len(cases), indexes)
 	return chosen
 }
 
