@@ -166,7 +166,9 @@ func TestReadOnly(t *testing.T) {
 	}
 	spec := entrypoint.Spec{Templates: []entrypoint.Template{{Name: "one", Source: "/in", Target: "/etc/out"}}}
 	dir := root(t, spec, map[string]string{"/in": "text", "/etc/other": ""})
-	cmd := exec.Command(unshare, "-rm", "sh", "-c", `mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec chroot "$0" "$@"`, dir, entrypoint.ProgramPath, "/app", "exit", "0")
+	// Debian gives ordinary users no sbin in their PATH.
+	const script = `mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && PATH=$PATH:/usr/sbin exec chroot "$0" "$@"`
+	cmd := exec.Command(unshare, "-rm", "sh", "-c", script, dir, entrypoint.ProgramPath, "/app", "exit", "0")
 	_, stderr, status := run(cmd)
 	if strings.Contains(stderr, "unshare") {
 		t.Skipf("this machine gives no user namespace: %s", stderr)
