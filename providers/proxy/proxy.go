@@ -236,7 +236,7 @@ func (p *proxy) secure(in *providers.Instance, b *httpsBlock) (ds diag.List) {
 	for _, name := range slices.Sorted(maps.Keys(p.certificates)) {
 		text := p.certificates[name]
 		in.World.Secrets.Add(secret.New(text))
-		if !table.HostName.MatchString(name) || len(name) > 200 {
+		if !table.IsHostName(name) || len(name) > 200 {
 			ds = append(ds, diag.Errorf(b.Certificates.At, "Invalid name of a certificate", "%q becomes a file name. "+
 				"Use lower case letters, digits, dots and dashes.", name)...)
 		} else if _, err := cryptotls.X509KeyPair([]byte(text), []byte(text)); err != nil {

@@ -91,7 +91,7 @@ var (
 	deploymentLabel = regexp.MustCompile(`^HAPROXY_(DEPLOYMENT_\w+|APP_ID)$`)
 	oneLine         = regexp.MustCompile(`^.*\s*$`)
 	// plainLocation has nothing that HAProxy's file would expand, except groups of the pattern.
-	plainLocation = regexp.MustCompile(`^([\w/:.~?&=%+-]|\\[1-3]){0,400}$`)
+	plainLocation = regexp.MustCompile(`^([\w/:.~?&=%+-]|\\[1-3])*$`)
 	checkLines    = regexp.MustCompile(`^(\s*(option +(httpchk|tcp-check)|http-check|tcp-check|timeout)\b.*)*\s*$`)
 )
 
@@ -191,7 +191,8 @@ func supported(setting, value string) bool {
 	case "BALANCE":
 		return slices.Contains(balances, value)
 	case "HTTP_BACKEND_REVPROXY_PATH":
-		return plainLocation.MatchString(value)
+		const longest = 400 // a group counts as one
+		return len(value)-strings.Count(value, `\`) <= longest && plainLocation.MatchString(value)
 	case "MODE":
 		return strings.EqualFold(value, "tcp") || strings.EqualFold(value, "http")
 	case "SSL_CERT": // further words are options of the listener, such as a demand for client certificates

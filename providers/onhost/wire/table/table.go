@@ -275,8 +275,8 @@ func (o Owners) Take(r Route) Route {
 }
 
 var (
-	// HostName and Path match what a route may contain. Mesos-DNS and marathon-lb allow underscores.
-	HostName = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_.-]{0,251}[a-z0-9_])?$`)
+	// hostName and Path match what a route may contain. Mesos-DNS and marathon-lb allow underscores.
+	hostName = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$`)
 	Path     = regexp.MustCompile(`^/[^\x00-\x20\x7f]*$`)
 	word     = regexp.MustCompile(`^[^\x00-\x1f\x7f]+$`)
 	// Hash matches the formats of crypt(3). HAProxy refuses its whole file for another one, such as $apr1$.
@@ -312,7 +312,7 @@ func (r Route) checkValues() error {
 	for _, host := range slices.Concat(r.Hosts, r.Redirects) {
 		need(isHost(host), "a host name", host)
 	}
-	need(r.TaskTLS == TaskTLS{} || HostName.MatchString(r.TaskTLS.Name), "a host name", r.TaskTLS.Name)
+	need(r.TaskTLS == TaskTLS{} || IsHostName(r.TaskTLS.Name), "a host name", r.TaskTLS.Name)
 	need(r.Timeout >= 0, "a timeout", strconv.Itoa(int(r.Timeout)))
 	for _, path := range append([]string{"/" + strings.TrimPrefix(r.Strip, "/")}, r.Paths...) {
 		need(Path.MatchString(path), "a path", path)
@@ -331,7 +331,10 @@ func (r Route) checkValues() error {
 	return err
 }
 
-func isHost(s string) bool { return HostName.MatchString(strings.TrimPrefix(s, "*.")) }
+func isHost(s string) bool { return IsHostName(strings.TrimPrefix(s, "*.")) }
+
+// IsHostName reports whether a route may have this name. In the pattern, the limit would slow down every start.
+func IsHostName(s string) bool { return len(s) <= 253 && hostName.MatchString(s) }
 
 func isAddress(s string) bool {
 	a, err := netip.ParseAddr(s)
