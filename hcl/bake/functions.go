@@ -3,7 +3,6 @@ package bake
 import (
 	"errors"
 	"maps"
-	"regexp"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/ext/userfunc"
@@ -12,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 
 	"github.com/clusterform/clusterform/hcl/eval/functions"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // addFunctions gives a scope the functions of bake, and those that files declare.
@@ -80,6 +80,6 @@ var sanitizeFunc = function.New(&function.Spec{Params: []function.Parameter{{Nam
 		return cty.StringVal(sanitize(args[0].AsString())), nil
 	}})
 
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9_-]`)
+var notInNames = lazy.Compile(`[^A-Za-z0-9_-]`)
 
 func sanitize(name string) string { return notInNames.ReplaceAllString(name, "_") }

@@ -5,12 +5,12 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"sort"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Source is where a module is read from.
@@ -57,7 +57,7 @@ func ignored(name string) bool {
 }
 
 // autoVars matches the variables files that are read automatically.
-var autoVars = regexp.MustCompile(`^(clusterform|.*\.auto)\.cfvars\.(hcl|json|ya?ml)$`)
+var autoVars = lazy.Compile(`^(clusterform|.*\.auto)\.cfvars\.(hcl|json|ya?ml)$`)
 
 // FormatFiles lists the files in dir that fmt rewrites, in order. With recursive, it includes
 // those of all directories below, except hidden ones.
@@ -118,7 +118,7 @@ func list(src Source) (listing, diag.List) {
 	return l, nil
 }
 
-var foreignVars = regexp.MustCompile(`^(terraform|.+\.auto)\.tfvars(\.json)?$`)
+var foreignVars = lazy.Compile(`^(terraform|.+\.auto)\.tfvars(\.json)?$`)
 
 // unreadVars warns of variables files that are not read under their names.
 func unreadVars(src Source, l listing) diag.List {

@@ -2,12 +2,12 @@ package config
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // habits maps blocks and arguments of Terraform, which many users know, to their equivalents here.
@@ -25,7 +25,7 @@ var habits = map[string]string{
 	"replace_triggered_by":  "Use restart_on in a service block, or run_on in a command block.",
 }
 
-var resourceHeader = regexp.MustCompile(`^resource\s+"([^"]+)"\s+"([^"]+)"`)
+var resourceHeader = lazy.Compile(`^resource\s+"([^"]+)"\s+"([^"]+)"`)
 
 // unexpected reports blocks and arguments that a schema doesn't have, with the equivalent for
 // those of Terraform, and says whether one of them is an error.

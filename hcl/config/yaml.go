@@ -15,6 +15,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // yamlFile is a YAML document that is being read. Its values may be secret, so no message quotes it.
@@ -76,7 +77,7 @@ func advance(p diag.Pos, text []byte) diag.Pos {
 }
 
 var (
-	yamlProblem = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
+	yamlProblem = lazy.Compile(`^yaml: (?:line (\d+): )?(.*)`)
 	// yamlTrailer matches the comments and empty lines before the next name.
 	yamlTrailer = regexp.MustCompile(`(\s|\n#.*)+$`)
 	// yamlBreak matches what the parser counts as the end of a line.

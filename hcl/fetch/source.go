@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -26,11 +27,11 @@ type Source struct {
 var (
 	commit = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 	// scp is the short form of an SSH address: git@host:path.
-	scp     = regexp.MustCompile(`^[\w.][\w.-]*@[\w.][\w.-]*:[^:]`)
-	hosted  = regexp.MustCompile(`^[\w-]+(\.[\w-]+)+/`)
+	scp     = lazy.Compile(`^[\w.][\w.-]*@[\w.][\w.-]*:[^:]`)
+	hosted  = lazy.Compile(`^[\w-]+(\.[\w-]+)+/`)
 	schemes = map[string]bool{"https": true, "http": true, "ssh": true, "git": true, "file": true}
 	// confidential are pieces of the names of query arguments that carry secrets.
-	confidential = regexp.MustCompile(`(?i)token|sig|key|secret|password|credential|auth`)
+	confidential = lazy.Compile(`(?i)token|sig|key|secret|password|credential|auth`)
 )
 
 // Parse reads the source of a module that is neither a path nor part of the

@@ -2,13 +2,14 @@ package guard
 
 import (
 	"bytes"
-	"regexp"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
-var textAfterCR = regexp.MustCompile(`\r[^\n]*\S`)
+var textAfterCR = lazy.Compile(`\r[^\n]*\S`)
 
 // lineEnds refuses a line that ends in CR alone. HCL ends a comment only at LF, so it would silently take the
 // following lines, or the whole file, for a part of that comment.

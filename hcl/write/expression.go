@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -117,7 +118,7 @@ func (w *writer) text(s string, p place) string {
 	return "file(" + quoted(f.Name) + ")"
 }
 
-var notInName = regexp.MustCompile(`[^A-Za-z0-9]+`)
+var notInName = lazy.Compile(`[^A-Za-z0-9]+`)
 
 // guessed is secret for a value that its block hasn't marked, because the argument may not accept a sensitive one. The
 // variable is still sensitive, so that runs keep its text out of their output.
@@ -158,7 +159,7 @@ func quoted(s string) string { return Literal(cty.StringVal(s)) }
 func Literal(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
 
 // endOfHeredoc is a line that ends one, wherever it stands in the text.
-var endOfHeredoc = regexp.MustCompile(`(?m)^\s*EOT\s*$`)
+var endOfHeredoc = lazy.Compile(`(?m)^\s*EOT\s*$`)
 
 // long is a text, as a heredoc where that reads better.
 func long(s string) string {

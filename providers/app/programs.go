@@ -1,17 +1,17 @@
 package app
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // mostWords bounds the search in a long script.
 const mostWords = 100
 
-var commandWord = regexp.MustCompile(`[\w./+-]+`)
+var commandWord = lazy.Compile(`[\w./+-]+`)
 
 // HostPrograms returns the words in the command of an app without an image that could name programs of its hosts. Only
 // a host can tell which of them do.

@@ -3,10 +3,11 @@ package chronos
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
 	_ "time/tzdata" // workstations and pipelines may have none
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // schedule is R[n]/START/PERIOD. Chronos rewrites n and START with each run.
@@ -24,8 +25,8 @@ type period struct {
 }
 
 var (
-	scheduleText = regexp.MustCompile(`^R(\d*)/([^/]*)/(P.*)$`)
-	periodText   = regexp.MustCompile(`^P(?:(\d{1,6})Y)?(?:(\d{1,6})M)?(?:(\d{1,6})W)?(?:(\d{1,6})D)?` +
+	scheduleText = lazy.Compile(`^R(\d*)/([^/]*)/(P.*)$`)
+	periodText   = lazy.Compile(`^P(?:(\d{1,6})Y)?(?:(\d{1,6})M)?(?:(\d{1,6})W)?(?:(\d{1,6})D)?` +
 		`(?:T(?:(\d{1,6})H)?(?:(\d{1,7})M)?(?:(\d{1,9})S)?)?$`)
 	// Months and days may have one digit.
 	startLayouts = []string{"2006-1-2T15:04:05Z07:00", "2006-1-2T15:04:05Z0700", "2006-1-2T15:04Z07:00",

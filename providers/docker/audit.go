@@ -73,9 +73,10 @@ func optionsOf(args []string) (out setting.List) {
 	return out
 }
 
-// stock are the options of the packages' units that our command line has too, or that have their default.
-var stock = optionsOf([]string{"-H=fd://", "-H=unix://" + DefaultSocket,
-	"--containerd=/run/containerd/containerd.sock"})
+// stock returns the options of the packages' units that our command line has too, or that have their default.
+func stock() setting.List {
+	return optionsOf([]string{"-H=fd://", "-H=unix://" + DefaultSocket, "--containerd=/run/containerd/containerd.sock"})
+}
 
 // audit compares found settings with the declared ones. A setting may move between the file and the
 // command line.
@@ -88,7 +89,7 @@ func (e *Engine) audit(found setting.List, place, remedy string, c plan.Change) 
 		declared[i].Name = strings.TrimLeft(declared[i].Name, "-")
 	}
 	a := plan.Audit{Replaced: c.IsChange(), Remedy: remedy}
-	for _, s := range found.Without(stock.Contains) {
+	for _, s := range found.Without(stock().Contains) {
 		s.Name = strings.TrimLeft(s.Name, "-")
 		coverage := declared.Covers(s)
 		if coverage == plan.Overridden && s.Name == "host" { // addresses add up

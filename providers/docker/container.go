@@ -3,7 +3,6 @@ package docker
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -92,11 +92,11 @@ func withoutSystemd(sys steps.SystemFact) string {
 }
 
 var (
-	plainName    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.@-]*$`)
-	validName    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]+$`)
-	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
-	portMapping  = regexp.MustCompile(`^(([0-9.]+|\[[0-9a-fA-F:]+\]):)?\d+(-\d+)?:\d+(-\d+)?(/(tcp|udp|sctp))?$`)
-	volume       = regexp.MustCompile(`^(/[^:\n]*|[A-Za-z0-9][A-Za-z0-9_.-]+):/[^:\n]*(:[A-Za-z,]+)?$`)
+	plainName    = lazy.Compile(`^[A-Za-z0-9][A-Za-z0-9_.@-]*$`)
+	validName    = lazy.Compile(`^[A-Za-z0-9][A-Za-z0-9_-]+$`)
+	variableName = lazy.Compile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+	portMapping  = lazy.Compile(`^(([0-9.]+|\[[0-9a-fA-F:]+\]):)?\d+(-\d+)?:\d+(-\d+)?(/(tcp|udp|sctp))?$`)
+	volume       = lazy.Compile(`^(/[^:\n]*|[A-Za-z0-9][A-Za-z0-9_.-]+):/[^:\n]*(:[A-Za-z,]+)?$`)
 	// reserved are the options of docker run that the service depends on.
 	reserved = []string{"--name", "--rm", "--restart", "--detach", "-d"}
 )

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
@@ -40,7 +40,7 @@ type mounted struct {
 }
 
 // anonymous matches the names that Docker gives to volumes.
-var anonymous = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var anonymous = lazy.Compile(`^[0-9a-f]{64}$`)
 
 // HasUnnamedData reports whether Docker has chosen the name of a volume in a data root, and the volume has files.
 func HasUnnamedData(q *plan.Inquiry, lane, dataRoot, volume string) bool {
@@ -185,7 +185,7 @@ func (r restart) Evacuate(plan.Input) daemon.Evacuation {
 }
 
 // emptiedAtBoot matches the paths of a host that systemd's tmpfiles.d or a tmpfs usually empties.
-var emptiedAtBoot = regexp.MustCompile(`^(/tmp|/dev/shm)(/|$)`)
+var emptiedAtBoot = lazy.Compile(`^(/tmp|/dev/shm)(/|$)`)
 
 // temporaryMounts finds the files of containers and of Swarm's tasks that a reboot may delete. Such paths are meant for
 // temporary files, so this needs no consent.
@@ -300,7 +300,7 @@ func removeContainer(c plan.Orphan) plan.Spec { return examine(c, removedContain
 type removedContainer struct{ script string }
 
 // removesItself matches the line of that script with the socket and the name.
-var removesItself = regexp.MustCompile(`-H unix://(\S+) rm -f (\S+)`)
+var removesItself = lazy.Compile(`-H unix://(\S+) rm -f (\S+)`)
 
 func (r removedContainer) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	script := steps.Output{Script: "head -n 2 " + steps.Quote(r.script)}

@@ -1,16 +1,16 @@
 package docker
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // These match a setting in daemon.json, on a command line and in a unit.
 var (
-	driverSetting      = regexp.MustCompile(`(?:"storage-driver"\s*:\s*"|(?:--storage-driver| -s)[= ])([^"\s]+)`)
-	snapshotterSetting = regexp.MustCompile(`containerd-snapshotter(?:"\s*:\s*|=)true`)
+	driverSetting      = lazy.Compile(`(?:"storage-driver"\s*:\s*"|(?:--storage-driver| -s)[= ])([^"\s]+)`)
+	snapshotterSetting = lazy.Compile(`containerd-snapshotter(?:"\s*:\s*|=)true`)
 )
 
 // defaultSnapshotter is the driver of an engine that keeps its images in containerd.

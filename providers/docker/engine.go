@@ -3,11 +3,11 @@ package docker
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -170,7 +170,7 @@ func (e *Engine) check() daemon.Check {
 }
 
 // swarmTask matches the names of a swarm's containers, which end with the id of their task.
-var swarmTask = regexp.MustCompile(`\.[a-z0-9]{25}$`)
+var swarmTask = lazy.Compile(`\.[a-z0-9]{25}$`)
 
 // restart is the role of the engine on one host: it says what a restart costs.
 type restart struct {

@@ -40,7 +40,7 @@ func (l loadedSettings) restarts(service *plan.Resource) bool {
 // sameSettings reports whether an engine runs the same with daemon.json or the drop-in as with its original.
 func sameSettings(file, text, original string) bool {
 	if file != settingsPath {
-		return len(optionsOf(strings.Fields(text)).Without(stock.Contains)) == 0
+		return len(optionsOf(strings.Fields(text)).Without(stock().Contains)) == 0
 	}
 	now, next := keysOf([]byte(text)), keysOf([]byte(original))
 	return len(now.Without(next.Contains))+len(next.Without(now.Contains)) == 0

@@ -2,11 +2,11 @@ package docker
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -14,7 +14,7 @@ import (
 // A restart of the engine also changes things around it: units of systemd, the firewall, and who has a port.
 
 // removesVolumes matches the command lines of Docker and Compose that delete named volumes.
-var removesVolumes = regexp.MustCompile(`\bdown\b[^;&|\n]* (-v|--volumes)\b|\bvolume (rm|remove|prune)\b`)
+var removesVolumes = lazy.Compile(`\bdown\b[^;&|\n]* (-v|--volumes)\b|\bvolume (rm|remove|prune)\b`)
 
 func commandsOf(unit string) steps.Output {
 	return steps.Output{Script: "systemctl show -p ExecStartPre -p ExecStop -p ExecStopPost -- " + steps.Quote(unit)}
@@ -48,9 +48,9 @@ func (r restart) dependentUnits(q *plan.Inquiry, lane string) (effects []plan.Ef
 
 var (
 	firewallRules = steps.Output{Script: `for chain in FORWARD DOCKER DOCKER-USER; do iptables -w -S $chain; done`}
-	denyingRule   = regexp.MustCompile(` -j (DROP|REJECT)\b`)
+	denyingRule   = lazy.Compile(` -j (DROP|REJECT)\b`)
 	// Docker's own denying rules name one bridge twice, and nothing else.
-	bridgeRule = regexp.MustCompile(`^-A \S+ (?:! )?-i (\S+) (?:! )?-o (\S+) -j DROP$`)
+	bridgeRule = lazy.Compile(`^-A \S+ (?:! )?-i (\S+) (?:! )?-o (\S+) -j DROP$`)
 )
 
 var firewallRuleLapses = plan.Rule{Kind: plan.Drops, Needs: plan.AllowAccess,

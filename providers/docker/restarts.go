@@ -2,11 +2,11 @@ package docker
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -75,7 +75,7 @@ func (e *Engine) Stops(ops []plan.Operation, f plan.Facts) bool {
 }
 
 // mesosContainer matches the names that Mesos gives to containers. Before 1.4, they also have the id of the agent.
-var mesosContainer = regexp.MustCompile(`^mesos-(.*[.])?[0-9a-f-]{36}$`)
+var mesosContainer = lazy.Compile(`^mesos-(.*[.])?[0-9a-f-]{36}$`)
 
 // listStrays prints the running containers of Mesos that no process has as an argument. Mesos' executor follows its
 // container through docker run, and gives the task up when that ends (src/docker/executor.cpp). Executors that run in

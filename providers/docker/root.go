@@ -2,11 +2,11 @@ package docker
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -17,8 +17,8 @@ const defaultRoot = "/var/lib/docker"
 
 // These match a setting in daemon.json, on a command line and in a unit.
 var (
-	rootSetting  = regexp.MustCompile(`(?:"(?:data-root|graph)"\s*:\s*"|(?:--data-root|--graph| -g)[= ])([^"\s]+)`)
-	remapSetting = regexp.MustCompile(`(?:"userns-remap"\s*:\s*"|--userns-remap[= ])([^"\s]+)`)
+	rootSetting  = lazy.Compile(`(?:"(?:data-root|graph)"\s*:\s*"|(?:--data-root|--graph| -g)[= ])([^"\s]+)`)
+	remapSetting = lazy.Compile(`(?:"userns-remap"\s*:\s*"|--userns-remap[= ])([^"\s]+)`)
 )
 
 // root is where an engine keeps its data. With userns-remap, it uses a directory below dir.

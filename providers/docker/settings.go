@@ -2,13 +2,13 @@ package docker
 
 import (
 	"path"
-	"regexp"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -36,7 +36,7 @@ const (
 )
 
 // unitWord is what a unit file takes as one word without quoting.
-var unitWord = regexp.MustCompile(`^[A-Za-z0-9@:/._,=+\[\]~-]+$`)
+var unitWord = lazy.Compile(`^[A-Za-z0-9@:/._,=+\[\]~-]+$`)
 
 // given returns the places of the settings that configure an engine, by name. Settings that
 // weren't written have the zero Range.

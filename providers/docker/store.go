@@ -1,14 +1,14 @@
 package docker
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
-var classicSetting = regexp.MustCompile(`containerd-snapshotter(?:"\s*:\s*|=)false|userns-remap`)
+var classicSetting = lazy.Compile(`containerd-snapshotter(?:"\s*:\s*|=)false|userns-remap`)
 
 // DeclaresClassicStore reports whether the settings keep images out of containerd. e may be nil.
 func (e *Engine) DeclaresClassicStore() bool {

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -105,7 +105,7 @@ func (h *Handle) Start() app.ImageStart {
 }
 
 // variableUse matches $NAME, ${NAME} and ${NAME:-default}.
-var variableUse = regexp.MustCompile(`\$\{?(\w+)(?::-([^}\n]*)\})?`)
+var variableUse = lazy.Compile(`\$\{?(\w+)(?::-([^}\n]*)\})?`)
 
 func (s *start) addTemplate(t images.Template) {
 	listed := providers.Map(t.Variables, func(v images.Variable) rules.Variable { return rules.Variable(v) })

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -99,7 +100,7 @@ func (x *expander) unquoted(t templateBlock, text []byte) {
 }
 
 // upperCase matches ${NAME} and the beginning of ${NAME:-default}.
-var upperCase = regexp.MustCompile(`\$\{([A-Z][A-Z0-9_]*)(?:\}|:-)`)
+var upperCase = lazy.Compile(`\$\{([A-Z][A-Z0-9_]*)(?:\}|:-)`)
 
 // unlisted warns of references that were probably forgotten in variables. A shell replaces them itself.
 func (x *expander) unlisted(t templateBlock, text []byte) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
 )
@@ -73,7 +74,7 @@ func (p prospect) mentioned(gone kube.Object, around []kube.Object) (effects []p
 }
 
 // referenceSuffix matches what follows the kind in a path such as tls.secretRef.name.
-var referenceSuffix = regexp.MustCompile(`s*((key)?refs?)?(\.?names?)?$`)
+var referenceSuffix = lazy.Compile(`s*((key)?refs?)?(\.?names?)?$`)
 
 // fieldsNaming returns the paths in a value that have the name of an object, and its kind in or beside them.
 func fieldsNaming(target kube.Object, path string, value any) (paths []string) {

@@ -1,10 +1,11 @@
 package linux
 
 import (
-	"regexp"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Assignments reads the variables that a shell script or an environment file sets, as far as
@@ -38,7 +39,7 @@ func Assignments(script string, read func(path string) string) map[string]string
 	return out
 }
 
-var escape = regexp.MustCompile(`(?s)\\(.)`)
+var escape = lazy.Compile(`(?s)\\(.)`)
 
 func word(parts []syntax.WordPart, read func(string) string) string {
 	var b strings.Builder

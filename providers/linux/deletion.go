@@ -3,12 +3,12 @@ package linux
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -31,7 +31,7 @@ func inside(p string, dirs ...string) bool {
 }
 
 // transient matches the paths of logs, caches and temporary files, which programs add all the time.
-var transient = regexp.MustCompile(`^/(tmp|run|var/(log|cache|tmp|run))/|/(logs?|\.?cache|tmp)/[^/]+$|` +
+var transient = lazy.Compile(`^/(tmp|run|var/(log|cache|tmp|run))/|/(logs?|\.?cache|tmp)/[^/]+$|` +
 	`\.(log([.-][^/]*)?|tmp|pid|lock|sock)$|\.clusterform-tmp-`)
 
 // lasting returns the plan.Effect.Contents for some paths in a directory, which may be relative to it.

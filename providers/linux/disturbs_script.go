@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // harmlessVerbs leave the process of a service running. Every other verb counts as one that doesn't. They are from
@@ -22,19 +24,19 @@ var valuedOptions = strings.Fields(`-s --signal --kill-whom --kill-who -p -P --p
 	-n --lines -o --output --job-mode -H --host -M --machine`)
 
 var (
-	shellComment = regexp.MustCompile(`(?m)(^|\s)#.*`)
+	shellComment = lazy.Compile(`(?m)(^|\s)#.*`)
 	// unquote also joins continued lines.
 	unquote = strings.NewReplacer("\\\n", " ", `\`, "", `"`, "", "'", "")
 
 	// systemctlCall captures the arguments.
-	systemctlCall = regexp.MustCompile("\\bsystemctl[ \t]+([^;&|<>)`\n]+)")
+	systemctlCall = lazy.Compile("\\bsystemctl[ \t]+([^;&|<>)`\n]+)")
 	// initCall captures the service, the verb, and the start of a further word, which only a sentence would have.
-	initCall = regexp.MustCompile(`(?:(?:^|[^\w.-])service +|\binvoke-rc\.d +|/etc/init\.d/)` +
+	initCall = lazy.Compile(`(?:(?:^|[^\w.-])service +|\binvoke-rc\.d +|/etc/init\.d/)` +
 		`(\S+) +([a-z][a-z-]*)( +[a-z])?`)
 	// withVariable captures the name of a variable, and the text around it.
-	withVariable = regexp.MustCompile(`^([^$]*)\$\{?(\w+)\}?([^$]*)$`)
+	withVariable = lazy.Compile(`^([^$]*)\$\{?(\w+)\}?([^$]*)$`)
 	// literalUnit matches names and patterns. It leaves out variables and templates.
-	literalUnit = regexp.MustCompile(`^[\w*?[][\w.:*?[\]-]*(@[\w*?[][\w.:*?[\]-]*)?$`)
+	literalUnit = lazy.Compile(`^[\w*?[][\w.:*?[\]-]*(@[\w*?[][\w.:*?[\]-]*)?$`)
 )
 
 // stoppedByScript returns the literal names and patterns of the services that a script may stop or restart. If it takes

@@ -1,9 +1,8 @@
 package linux
 
 import (
-	"regexp"
-
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -12,7 +11,7 @@ import (
 // have no argument for the mode of the file, so the operator's choice on the host counts.
 
 // settingLine matches NAME=VALUE, and "NAME": "VALUE" of JSON.
-var settingLine = regexp.MustCompile(`(?m)^[ \t]*(?:([\w.-]+)=["']?|"([\w.-]+)": ")(.*?)["']?,?$`)
+var settingLine = lazy.Compile(`(?m)^[ \t]*(?:([\w.-]+)=["']?|"([\w.-]+)": ")(.*?)["']?,?$`)
 
 // unmarkedSecret returns the name of a setting that looks like a secret, in a daemon's file that is declared as
 // readable for everybody. It returns "" for none.

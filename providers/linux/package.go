@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -438,7 +438,7 @@ func removePackage(c plan.Orphan) plan.Spec {
 	return r
 }
 
-var upstreamVersion = regexp.MustCompile(`^(?:\d+:)?(\d+(?:\.\d+)*)`)
+var upstreamVersion = lazy.Compile(`^(?:\d+:)?(\d+(?:\.\d+)*)`)
 
 // UpstreamVersion is the part of a package's version that its authors gave: 1.11.0 of
 // 1:1.11.0-2.0.1. "" for none.

@@ -1,10 +1,10 @@
 package linux
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -122,4 +122,4 @@ func repositoryName(in *providers.Instance) string {
 	return strings.Trim(notInFileName.ReplaceAllString(strings.ReplaceAll(name, `"`, ""), "-"), "-")
 }
 
-var notInFileName = regexp.MustCompile(`[^A-Za-z0-9_.-]`)
+var notInFileName = lazy.Compile(`[^A-Za-z0-9_.-]`)

@@ -1,10 +1,10 @@
 package linux
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -21,7 +21,7 @@ echo =
 cat /etc/yum.repos.d/*.repo 2>/dev/null || :`}
 }
 
-var fromRepo = regexp.MustCompile(`(?m)^From repo(?:sitory)?\s*: (\S+)`)
+var fromRepo = lazy.Compile(`(?m)^From repo(?:sitory)?\s*: (\S+)`)
 
 // yumOriginOf is OriginOf for a host with yum or dnf.
 func yumOriginOf(f plan.Facts, names []string, name string) (Origin, bool) {

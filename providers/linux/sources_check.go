@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -58,7 +59,7 @@ func (s sources) check(in plan.Input) []plan.Report {
 
 var (
 	uris    = regexp.MustCompile(`(?m)^(?:URIs: |baseurl=)(.*)$`)
-	withURL = regexp.MustCompile(`^https?://[^/$]+`)
+	withURL = lazy.Compile(`^https?://[^/$]+`)
 )
 
 // servers returns the servers of a repository without their paths, which may contain variables.

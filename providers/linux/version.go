@@ -1,15 +1,16 @@
 package linux
 
 import (
-	"regexp"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // distributionTag matches a revision that ends with the distribution it was built for, as in
 // 1.11.0-0.9.0.debian12. Without it, one version serves hosts of several distributions.
-var distributionTag = regexp.MustCompile(`(-[0-9.]*[0-9])\.[a-z]\w*$`)
+var distributionTag = lazy.Compile(`(-[0-9.]*[0-9])\.[a-z]\w*$`)
 
 // satisfies reports whether an installed or offered version, as the package
 // manager writes it, is within what was declared.
@@ -81,4 +82,4 @@ func numeric(v string) string {
 	return num
 }
 
-var notAlphanumeric = regexp.MustCompile(`[^0-9A-Za-z]`)
+var notAlphanumeric = lazy.Compile(`[^0-9A-Za-z]`)

@@ -2,11 +2,11 @@ package maintenance
 
 import (
 	_ "embed"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -16,9 +16,9 @@ var volatileScript string
 var (
 	askVolatile = steps.Output{Script: volatileScript}
 	// systemMount matches the mounts of the kernel, and those that containers get again when they start.
-	systemMount = regexp.MustCompile(`^/($|(dev|proc|run|sys|tmp)(/|$))|/(containerd|docker|kubelet|mesos)/`)
+	systemMount = lazy.Compile(`^/($|(dev|proc|run|sys|tmp)(/|$))|/(containerd|docker|kubelet|mesos)/`)
 	// systemUnit matches the services that systemd starts on demand.
-	systemUnit = regexp.MustCompile(`^(systemd-|(user|getty|sshd?)@)`)
+	systemUnit = lazy.Compile(`^(systemd-|(user|getty|sshd?)@)`)
 )
 
 var unitNotEnabled = plan.Rule{Kind: plan.Stops,

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strconv"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -11,7 +12,7 @@ import (
 )
 
 var (
-	quorumSetting = regexp.MustCompile(`(--quorum=["']?|MESOS_QUORUM=["']?|\A)\d+`)
+	quorumSetting = lazy.Compile(`(--quorum=["']?|MESOS_QUORUM=["']?|\A)\d+`)
 	masterSetting = regexp.MustCompile(`(?m)^MASTER=.*$`)
 )
 

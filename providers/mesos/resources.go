@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -349,7 +349,7 @@ func (idleZooKeeper) Diff(in plan.Input) plan.Change {
 }
 
 // configured is a zoo.cfg with servers, or one that clusterform made.
-var configured = regexp.MustCompile(`(?m)^(server\.\d+\s*=|# Made by clusterform)`)
+var configured = lazy.Compile(`(?m)^(server\.\d+\s*=|# Made by clusterform)`)
 
 // jumpOf is the version change of the daemon on n. Where from installs no packages, the daemon
 // itself is asked for its current version.

@@ -3,7 +3,6 @@ package metronome
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	_ "time/tzdata" // workstations and pipelines may have none
 
 	"github.com/hashicorp/cronexpr"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // cron is when a schedule runs, as Metronome understands it (CronSpec.scala, cron-utils 9.0.0):
@@ -24,15 +25,15 @@ type cron struct {
 var (
 	cronNames = map[string]int{"SUN": 0, "MON": 1, "TUE": 2, "WED": 3, "THU": 4, "FRI": 5, "SAT": 6,
 		"JAN": 1, "FEB": 2, "MAR": 3, "APR": 4, "MAY": 5, "JUN": 6, "JUL": 7, "AUG": 8, "SEP": 9, "OCT": 10, "NOV": 11, "DEC": 12}
-	cronName  = regexp.MustCompile(`\b[A-Z]{3}\b`)
-	cronZeros = regexp.MustCompile(`\b0+(\d)`)
-	cronEvery = regexp.MustCompile(`\*/1\b`) // answers have * instead
+	cronName  = lazy.Compile(`\b[A-Z]{3}\b`)
+	cronZeros = lazy.Compile(`\b0+(\d)`)
+	cronEvery = lazy.Compile(`\*/1\b`) // answers have * instead
 	// cronSunday matches 7 where 0 means the same: not as a step, and not at the end of 0-7.
-	cronSunday = regexp.MustCompile(`(^|,|[1-6]-)7`)
+	cronSunday = lazy.Compile(`(^|,|[1-6]-)7`)
 	// cronEntry is an entry of any field; those for days have more.
-	cronEntry    = regexp.MustCompile(`^(\*(/\d+)?|\d+(-\d+)?(/\d+)?)$`)
-	cronMonthDay = regexp.MustCompile(`^\d+W$`)
-	cronWeekday  = regexp.MustCompile(`^(\*(/\d+)?|[0-7]|([0-7])-([0-7])(/[1-7])?|[0-7]#[1-5])$`)
+	cronEntry    = lazy.Compile(`^(\*(/\d+)?|\d+(-\d+)?(/\d+)?)$`)
+	cronMonthDay = lazy.Compile(`^\d+W$`)
+	cronWeekday  = lazy.Compile(`^(\*(/\d+)?|[0-7]|([0-7])-([0-7])(/[1-7])?|[0-7]#[1-5])$`)
 )
 
 const (

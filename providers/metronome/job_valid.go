@@ -4,23 +4,23 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-version"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 )
 
 var (
-	jobID = regexp.MustCompile(`^[a-z0-9]+(-+[a-z0-9]+)*(\.[a-z0-9]+(-+[a-z0-9]+)*)*$`)
+	jobID = lazy.Compile(`^[a-z0-9]+(-+[a-z0-9]+)*(\.[a-z0-9]+(-+[a-z0-9]+)*)*$`)
 	// singleDashes are the versions that refuse two dashes in a row (jobspec_v0.schema.json).
 	singleDashes = version.MustConstraints(version.NewConstraint(">= 0.6.43, < 0.6.70"))
 	// lenient matches the objects in which Metronome's schema allows unknown fields.
-	lenient = regexp.MustCompile(`^(schedules\[|dependencies\[|run\.(env|secrets)\.)`)
+	lenient = lazy.Compile(`^(schedules\[|dependencies\[|run\.(env|secrets)\.)`)
 )
 
 // split returns the jobs of a list, as Metronome's API returns them; nil for a single job.

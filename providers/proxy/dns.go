@@ -3,12 +3,12 @@ package proxy
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
@@ -54,7 +54,7 @@ type nameServer struct {
 	forwards       map[string][]*plan.Resource
 }
 
-var domainName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}(\.[a-z0-9][a-z0-9-]{0,62})*$`)
+var domainName = lazy.Compile(`^[a-z0-9][a-z0-9-]{0,62}(\.[a-z0-9][a-z0-9-]{0,62})*$`)
 
 // answer reads the block dns.
 func (p *proxy) answer(in *providers.Instance, b *dnsBlock) diag.List {

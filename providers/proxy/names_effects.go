@@ -3,11 +3,11 @@ package proxy
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
@@ -87,7 +87,7 @@ func (f *forecast) changedNames() (out []plan.Effect) {
 	return out
 }
 
-var hostsLabel = regexp.MustCompile(`^(master\d*|slave)$`)
+var hostsLabel = lazy.Compile(`^(master\d*|slave)$`)
 
 // ofHosts reports whether a name is that of masters or agents. Like leader.mesos, it comes and goes with them.
 func ofHosts(d *table.DNS, name string) bool {

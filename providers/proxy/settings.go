@@ -3,11 +3,11 @@ package proxy
 import (
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
@@ -77,7 +77,7 @@ func (p *proxy) trust(b *Block) (ds diag.List) {
 }
 
 // section matches a line that would end the section of the user's lines (configuration.txt of HAProxy, 2.1).
-var section = regexp.MustCompile(`(?m)^\s*(global|defaults|frontend|backend|listen|userlist|peers|resolvers|mailers|` +
+var section = lazy.Compile(`(?m)^\s*(global|defaults|frontend|backend|listen|userlist|peers|resolvers|mailers|` +
 	`program|cache|ring|http-errors|log-forward|fcgi-app|crt-store|traces|acme)(\s|$)`)
 
 // ownLines reads the block haproxy. HAProxy itself checks the lines on each host, before they are used.

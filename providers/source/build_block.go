@@ -2,13 +2,13 @@ package source
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 )
@@ -27,7 +27,7 @@ type buildBlock struct {
 }
 
 // versionInName finds the version in the name of a release's archive.
-var versionInName = regexp.MustCompile(`-(\d+(?:\.\d+)+)(?:-rc\d+)?\.t`)
+var versionInName = lazy.Compile(`-(\d+(?:\.\d+)+)(?:-rc\d+)?\.t`)
 
 // build makes the resources of the builders.
 func (s *Source) build(in *providers.Instance, b *buildBlock) ([]*plan.Resource, diag.List) {

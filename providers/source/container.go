@@ -1,10 +1,10 @@
 package source
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -17,7 +17,7 @@ type containerBlock struct {
 	Options    providers.Attr[providers.StringList] `cf:"options" doc:"further arguments of docker run, such as --volume /data:/data; the containers of executors do not get them"`
 }
 
-var imageName = regexp.MustCompile(`^[a-z0-9][a-zA-Z0-9._:/@-]*$`)
+var imageName = lazy.Compile(`^[a-z0-9][a-zA-Z0-9._:/@-]*$`)
 
 // ours are arguments of docker run that the start wrapper gives.
 var ours = map[string]bool{"--name": true, "--net": true, "--network": true, "--pid": true, "--restart": true, "--rm": true, "--detach": true, "-d": true, "--entrypoint": true}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/distro"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -197,7 +197,7 @@ func (s *Source) Unpacked() linux.Archive {
 // label is the address of the block without its type.
 func (s *Source) label() string { return strings.Replace(string(s.Addr), "package_source.", "", 1) }
 
-var notInPaths = regexp.MustCompile(`[^A-Za-z0-9_]+`)
+var notInPaths = lazy.Compile(`[^A-Za-z0-9_]+`)
 
 // LibraryOnce returns the resource that brings the libmesos of s to a lane. bring makes it, for the first
 // block that asks.

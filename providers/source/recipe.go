@@ -3,13 +3,13 @@ package source
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/distro"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -17,7 +17,7 @@ import (
 
 // linuxOnly are arguments with which Mesos' configure fails on OS X (configure.ac: isolators
 // that need Linux, and the libraries for them).
-var linuxOnly = regexp.MustCompile(`^--(?:with-network-isolator|enable-(?:port-mapping|network-ports|xfs-disk|seccomp)-?isolator|with-(?:nl|xfs|libseccomp))(?:=|$)`)
+var linuxOnly = lazy.Compile(`^--(?:with-network-isolator|enable-(?:port-mapping|network-ports|xfs-disk|seccomp)-?isolator|with-(?:nl|xfs|libseccomp))(?:=|$)`)
 
 // kegs are the Homebrew packages that arguments of configure need. Homebrew installs them
 // outside of the compiler's paths.

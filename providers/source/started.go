@@ -2,11 +2,11 @@ package source
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -27,7 +27,7 @@ func Unit(service string) steps.File {
 	return steps.File{Path: "/etc/systemd/system/" + service + ".service", Content: 32 << 10}
 }
 
-var starts = regexp.MustCompile(`(?m)^ExecStart=[-@:+!]*(/\S+)`)
+var starts = lazy.Compile(`(?m)^ExecStart=[-@:+!]*(/\S+)`)
 
 // StartedBy reads the command line of a running service; ok is false if that isn't one of its system's
 // programs. A program in Java is started by a script, which only the unit names.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
@@ -238,7 +238,7 @@ func (r *reader) prefix(text string, at diag.Range) (netip.Prefix, bool) {
 }
 
 // objectName leaves room for a number within the 64 characters that the engine accepts.
-var objectName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_.-]{0,54}[A-Za-z0-9])?$`)
+var objectName = lazy.Compile(`^[A-Za-z0-9]([A-Za-z0-9_.-]{0,54}[A-Za-z0-9])?$`)
 
 // maxData is the limit of secrets, and before Docker 23 also that of configs.
 const maxData = 500 << 10

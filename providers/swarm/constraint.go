@@ -2,14 +2,15 @@ package swarm
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Constraint matches a placement constraint: its key, its operator and its value
 // (SwarmKit, manager/constraint/constraint.go).
-var Constraint = regexp.MustCompile(`(?i)^\s*(node\.(?:id|hostname|ip|role|platform\.os|platform\.arch)|` +
+var Constraint = lazy.Compile(`(?i)^\s*(node\.(?:id|hostname|ip|role|platform\.os|platform\.arch)|` +
 	`(?:node|engine)\.labels\.[\w.-]+)\s*([=!]=)\s*([\w:\s.*()?+\[\]\\^$|/-]+?)\s*$`)
 
 // Description is what a node reports of itself.

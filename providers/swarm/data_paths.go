@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // dataVariable matches the usual names for a program's data directory, such as PGDATA and ETCD_DATA_DIR.
-var dataVariable = regexp.MustCompile(`(?i)(^|_|PG)DATA(_?(DIR|PATH|ROOT|FOLDER))?$|^path\.data$`)
+var dataVariable = lazy.Compile(`(?i)(^|_|PG)DATA(_?(DIR|PATH|ROOT|FOLDER))?$|^path\.data$`)
 
 // variable has the parts of one that may tell a program where its data is. The rest may be a secret, so it isn't kept.
 type variable struct {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/placement"
 	"github.com/clusterform/clusterform/steps"
@@ -14,10 +15,10 @@ import (
 // A service that is new, stopped or waiting has no tasks that tell where its data is, so the plan asks the nodes.
 
 var (
-	anyTemplate  = regexp.MustCompile(`{{.*?}}`)
+	anyTemplate  = lazy.Compile(`{{.*?}}`)
 	nameTemplate = regexp.MustCompile(`{{\s*\.Service\.Name\s*}}`)
 	slotTemplate = regexp.MustCompile(`{{\s*\.Task\.Slot\s*}}`)
-	taskIdentity = regexp.MustCompile(`\.Task\.(ID|Name)\b`)
+	taskIdentity = lazy.Compile(`\.Task\.(ID|Name)\b`)
 )
 
 // mayUse reports whether a new task of a service may get an existing volume through the mount.

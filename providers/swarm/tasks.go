@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -295,7 +295,7 @@ func (w workload) missingOn(n node, before workload) string {
 }
 
 // unavailableNodes matches a part of the scheduler's reason for a pending task.
-var unavailableNodes = regexp.MustCompile(`(\d+) nodes? not available for new tasks`)
+var unavailableNodes = lazy.Compile(`(\d+) nodes? not available for new tasks`)
 
 // forgotten describes a service without tasks that still waits for a node which is back; "" for none. The scheduler
 // drops the pending task of a service that has been updated, and its reason then stays as it was.

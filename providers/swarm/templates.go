@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // Swarm expands the templates in a mount when a task starts. So the same text can name other files after an update,
 // even after one that replaces no task.
 var (
-	labelInTemplate = regexp.MustCompile(`\.Service\.Labels(?:\.(\w+)|\s+["\x60]([^"\x60]+))`)
-	nameInTemplate  = regexp.MustCompile(`\.(Service\.(Name|ID)|Task\.Name)\b`)
+	labelInTemplate = lazy.Compile(`\.Service\.Labels(?:\.(\w+)|\s+["\x60]([^"\x60]+))`)
+	nameInTemplate  = lazy.Compile(`\.(Service\.(Name|ID)|Task\.Name)\b`)
 )
 
 var action = regexp.MustCompile(`\{\{[^}]*\.Service\.[^}]*\}\}`)

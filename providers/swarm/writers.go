@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
@@ -23,7 +24,7 @@ const serviceLabel = "com.docker.swarm.service.name"
 
 // inVolume matches the directory in which an engine keeps a volume. That of all volumes doesn't count: tools such as
 // Portainer mount it.
-var inVolume = regexp.MustCompile(`^/(?:.*/)?volumes/([^/]+)/_data(/|$)|^/.*docker/volumes/([^/]+)$`)
+var inVolume = lazy.Compile(`^/(?:.*/)?volumes/([^/]+)/_data(/|$)|^/.*docker/volumes/([^/]+)$`)
 
 // place returns the name of a volume, or the directory that a mount or the driver local binds.
 func (m mount) place() string {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/steps"
@@ -23,7 +24,7 @@ func (p place) startOfServer() daemon.Start {
 var (
 	// scripted matches the options that the start scripts of the packages add by themselves (Debian's init
 	// script, bin/zkServer.sh).
-	scripted = regexp.MustCompile(`^-Dzookeeper\.(log\.dir|log\.file|log\.threshold|root\.logger)=|` +
+	scripted = lazy.Compile(`^-Dzookeeper\.(log\.dir|log\.file|log\.threshold|root\.logger)=|` +
 		`^-Dcom\.sun\.management\.jmxremote(\.local\.only=\w*)?$|^-XX:OnOutOfMemoryError=kill -9 %p$`)
 	// ownProgram matches the packages' start scripts, and the commands that start a server.
 	ownProgram = regexp.MustCompile(`/etc/init\.d/zookeeper|zkServer\.sh|QuorumPeerMain|ZOOMAIN`)

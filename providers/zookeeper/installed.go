@@ -2,12 +2,12 @@ package zookeeper
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -28,8 +28,8 @@ var packaged = place{"zookeeper", confDir + "/zoo.cfg"}
 func (p place) asksService() steps.Service { return steps.Service{Name: p.service} }
 
 var (
-	serviceName = regexp.MustCompile(`^\w[\w.@:-]*$`)
-	plainPath   = regexp.MustCompile(`^(/[\w.@+-]+)+$`)
+	serviceName = lazy.Compile(`^\w[\w.@:-]*$`)
+	plainPath   = lazy.Compile(`^(/[\w.@+-]+)+$`)
 )
 
 // checkInstalled refuses the arguments that only apply to servers which clusterform installs and starts.

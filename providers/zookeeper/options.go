@@ -2,13 +2,13 @@ package zookeeper
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/steps"
@@ -49,7 +49,7 @@ func (o startOptions) shell(javaVariable string) string {
 }
 
 // listens matches the options that may open a port.
-var listens = regexp.MustCompile(`^-(javaagent|agentlib|Dcom\.sun\.management)`)
+var listens = lazy.Compile(`^-(javaagent|agentlib|Dcom\.sun\.management)`)
 
 // splits reports whether the start scripts would make several options of one.
 func splits(option string) bool { return strings.ContainsAny(option, " \t\r\n") }

@@ -2,18 +2,18 @@ package zookeeper
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 )
 
 var (
 	// clientURL has the groups: scheme with login, servers, path.
-	clientURL  = regexp.MustCompile(`(zk://(?:[^\s/@]*@)?)([^\s/@"'$]+)(/[^\s"'\\]*)`)
-	serverLine = regexp.MustCompile(`(?m)^[ \t]*server\.(\d+)[ \t]*=[ \t]*(.*)\n?`)
+	clientURL  = lazy.Compile(`(zk://(?:[^\s/@]*@)?)([^\s/@"'$]+)(/[^\s"'\\]*)`)
+	serverLine = lazy.Compile(`(?m)^[ \t]*server\.(\d+)[ \t]*=[ \t]*(.*)\n?`)
 )
 
 // Peers describes the files of a client that may have URLs zk://…. Each gets the servers of the declared URL with the

@@ -1,12 +1,12 @@
 package zookeeper
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
@@ -14,11 +14,11 @@ import (
 )
 
 var (
-	unitHeap = regexp.MustCompile(`-Xmx\d+m`)
+	unitHeap = lazy.Compile(`-Xmx\d+m`)
 	// agent matches the options that Java must not get twice.
-	agent = regexp.MustCompile(`^-(javaagent|agentlib|agentpath|Xrun)`)
+	agent = lazy.Compile(`^-(javaagent|agentlib|agentpath|Xrun)`)
 	// setsJava matches lines that may set options. The process has their result.
-	setsJava = regexp.MustCompile(`JAVA_OPTS|JVMFLAGS|(^|\s)(\.|source)\s`)
+	setsJava = lazy.Compile(`JAVA_OPTS|JVMFLAGS|(^|\s)(\.|source)\s`)
 )
 
 // startOf sets the arguments that say how a server starts: the options of its process, and the other

@@ -5,10 +5,10 @@ import (
 	"encoding/base64"
 	"fmt"
 	"path"
-	"regexp"
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/backupfile/inspect"
@@ -63,8 +63,8 @@ func (p place) places() steps.Output {
 }
 
 var (
-	lastZxid      = regexp.MustCompile(`(?m)^Zxid: 0x([0-9a-f]+)`)
-	serverVersion = regexp.MustCompile(`(?m)^Zookeeper version: (\d+\.\d+\.\d+)`)
+	lastZxid      = lazy.Compile(`(?m)^Zxid: 0x([0-9a-f]+)`)
+	serverVersion = lazy.Compile(`(?m)^Zookeeper version: (\d+\.\d+\.\d+)`)
 )
 
 // conf asks a server for the settings that it runs with. Its whitelist may lack the word.

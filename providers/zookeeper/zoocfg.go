@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // settings are what zoo.cfg says besides the servers.
@@ -100,7 +101,7 @@ func wordsIn(value string) []string {
 	return strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-var property = regexp.MustCompile(`^((?:\\.|[^\s=:])*)\s*[=:]?\s*(.*)$`)
+var property = lazy.Compile(`^((?:\\.|[^\s=:])*)\s*[=:]?\s*(.*)$`)
 
 // continues reports whether a line ends with a backslash that isn't escaped.
 func continues(line string) bool { return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 }
@@ -134,7 +135,7 @@ type serverPorts struct {
 	more bool
 }
 
-var serverValue = regexp.MustCompile(
+var serverValue = lazy.Compile(
 	`^(?:\[[^]]*]|[^:]*):(\d+):(\d+)(?::participant)?([^;]*)(?:;\s*(?:0\.0\.0\.0:)?(.*:)?(\d+))?$`)
 
 func readServerLine(value string) serverPorts {

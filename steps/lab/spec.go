@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Where labs and bases live unless the Spec says otherwise.
@@ -128,10 +128,10 @@ type Event struct {
 }
 
 var (
-	labName     = regexp.MustCompile(`^[a-z][a-z0-9-]{0,19}$`)
-	hostName    = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$`)
-	suiteName   = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
-	packageName = regexp.MustCompile(`^[a-z0-9][a-z0-9+.-]+$`)
+	labName     = lazy.Compile(`^[a-z][a-z0-9-]{0,19}$`)
+	hostName    = lazy.Compile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$`)
+	suiteName   = lazy.Compile(`^[a-z][a-z0-9-]*$`)
+	packageName = lazy.Compile(`^[a-z0-9][a-z0-9+.-]+$`)
 )
 
 // complete fills the defaults in and checks what can be checked without looking

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // vms runs hosts as virtual machines with QEMU. Their disks are differences to one disk with the
@@ -151,7 +152,7 @@ func HasKVM() bool {
 }
 
 // hardwareKVM finds the extension of Intel or AMD among the flags of a processor.
-var hardwareKVM = regexp.MustCompile(`(?m)^flags\s*:.* (vmx|svm)\b`)
+var hardwareKVM = lazy.Compile(`(?m)^flags\s*:.* (vmx|svm)\b`)
 
 func (vms) bootTimeout() time.Duration { return 10 * time.Minute } // without KVM, under load
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // version of the program; the commit it was built from stands in the build
@@ -63,7 +63,7 @@ func buildName() string {
 	return fmt.Sprintf("%s (commit %.12s)", version, commit)
 }
 
-var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
+var pseudoVersion = lazy.Compile(`[-.]\d{14}-([0-9a-f]{12})$`)
 
 // origin is what a program was built from: the commit of a checkout; or, by go install,
 // the version of the module, which names the commit where it has no tag.

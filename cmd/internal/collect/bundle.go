@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"regexp"
 	"runtime"
 	"slices"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/fetch"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
 
@@ -33,7 +33,7 @@ type Request struct {
 // session is the configuration that a bundle is made for, with its hosts and builders.
 type session struct{ *run.Session }
 
-var serverName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$`)
+var serverName = lazy.Compile(`^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$`)
 
 // Bundle collects what the configuration needs into a file. It returns what the file has for it.
 func Bundle(ctx context.Context, opened *run.Session, o Request) ([]view.BundleItem, diag.List) {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Shrinking says which image to make small, and how to exercise it.
@@ -61,8 +61,8 @@ func (s Shrinking) Draft() (*Draft, diag.List) {
 }
 
 var (
-	identifier = regexp.MustCompile(`^[\pL_][\pL\w-]*$`)
-	notInNames = regexp.MustCompile(`^[^A-Za-z]+|[^\w-]+`)
+	identifier = lazy.Compile(`^[\pL_][\pL\w-]*$`)
+	notInNames = lazy.Compile(`^[^A-Za-z]+|[^\w-]+`)
 )
 
 func (d *Draft) setOriginal(original, name string) diag.List {
@@ -145,7 +145,7 @@ func (d *Draft) setTests(s Shrinking) diag.List {
 	return nil
 }
 
-var singleQuoted = regexp.MustCompile(`'[^']*'`)
+var singleQuoted = lazy.Compile(`'[^']*'`)
 
 // needsShell reports whether a command line may be more than a program with its arguments.
 func needsShell(line string) bool {

@@ -7,13 +7,13 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // The rules for files, groups and variables are those of ansible-core 2.19 ("How to build your
@@ -94,7 +94,7 @@ func (a *ansible) errorf(at diag.Range, format string, args ...any) {
 }
 
 // skipped matches the names that Ansible ignores in the directory of an inventory.
-var skipped = regexp.MustCompile(
+var skipped = lazy.Compile(
 	`^\.|^(host_vars|group_vars|vars_plugins)$|(~|\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry))$`)
 
 // deepest is how far directories and groups may be nested. It ends loops of links and aliases.
@@ -160,7 +160,7 @@ func (a *ansible) file(s source, text []byte) {
 }
 
 // withPort matches a host, or an address in brackets, with a port.
-var withPort = regexp.MustCompile(`^(?:\[([0-9a-fA-F:.]+)\]|((?:[^:\[\]]|\[[^\]]*\])+)):([0-9]+)$`)
+var withPort = lazy.Compile(`^(?:\[([0-9a-fA-F:.]+)\]|((?:[^:\[\]]|\[[^\]]*\])+)):([0-9]+)$`)
 
 // host adds the hosts of a pattern to a group. A port in the pattern counts only for new hosts.
 func (a *ansible) host(pattern, in string, vars variables, at diag.Range) {

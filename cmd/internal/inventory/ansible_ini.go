@@ -1,18 +1,19 @@
 package inventory
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/google/shlex"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 var (
-	header = regexp.MustCompile(`^\[([^\[\]:\s]+)(?::(\w+))?\]\s*(#.*)?$`)
+	header = lazy.Compile(`^\[([^\[\]:\s]+)(?::(\w+))?\]\s*(#.*)?$`)
 	// uncommented matches a line up to the first # outside quotes, which may be inside a word.
-	uncommented = regexp.MustCompile(`^(?:[^#"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')*`)
+	uncommented = lazy.Compile(`^(?:[^#"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')*`)
 	// literal matches the values that Ansible reads as Python: texts in quotes, whole numbers, None.
-	literal = regexp.MustCompile(`^(?:"([^"\\]*)"|'([^'\\]*)'|(-?[0-9]+)|None)\s*(?:#.*)?$`)
+	literal = lazy.Compile(`^(?:"([^"\\]*)"|'([^'\\]*)'|(-?[0-9]+)|None)\s*(?:#.*)?$`)
 )
 
 // iniValue returns what a value stands for. Anything but a literal is text, with its comment.

@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/google/shlex"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // connect reads the variables by which Ansible reaches a host, and its labels. Of two names for one
@@ -118,7 +118,7 @@ var sshFlags = map[byte]string{'J': "proxyjump", 'p': "port", 'l': "user", 'i': 
 
 const valued = "BbcDEeFIiJLlmOoPpQRSWw"
 
-var optionValue = regexp.MustCompile(`^(\w+)[\s=]+(.*)$`)
+var optionValue = lazy.Compile(`^(\w+)[\s=]+(.*)$`)
 
 // sshOptions splits arguments of ssh into options and other words.
 func sshOptions(text string) (options []sshOption, rest []string, ok bool) {

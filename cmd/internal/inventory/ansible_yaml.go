@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // yamlExtensions are those of files in YAML or JSON, in the order in which Ansible tries them.
@@ -30,7 +30,7 @@ func isMapping(text []byte) bool {
 	return yaml.Unmarshal(text, &doc) == nil && len(doc.Content) > 0 && doc.Content[0].Kind == yaml.MappingNode
 }
 
-var yamlLine = regexp.MustCompile(`line (\d+)`)
+var yamlLine = lazy.Compile(`line (\d+)`)
 
 // parse reads a file whose top is a mapping; want says so in a sentence. It returns an empty mapping
 // for any other file.

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Host is a machine, and how to reach it as far as its source says so.
@@ -170,7 +171,7 @@ func unreadable(name string, err error) diag.List {
 		"Name an Ansible inventory, an ssh_config file, or the ZooKeeper of a cluster: zk://HOST:2181/mesos.", name, err)
 }
 
-var sshConfig = regexp.MustCompile(`(?im)^\s*(Host|Match|Include)[ \t=]`)
+var sshConfig = lazy.Compile(`(?im)^\s*(Host|Match|Include)[ \t=]`)
 
 // redacted is the address of a ZooKeeper without its password.
 func redacted(url string) string {

@@ -10,12 +10,13 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // patience is how long ZooKeeper and the leading master may take to answer.
@@ -142,7 +143,7 @@ func agentsOf(ctx context.Context, leader master) ([]Host, error) {
 	return out, nil
 }
 
-var digits = regexp.MustCompile(`[0-9]+`)
+var digits = lazy.Compile(`[0-9]+`)
 
 // counted is a name to sort by, with a2 before a10.
 func counted(name string) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/mattn/go-runewidth"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }
@@ -102,7 +103,7 @@ func unaddressed(text, host string) string {
 	return text
 }
 
-var addressed = regexp.MustCompile(`\x00 \((?:[^@()]*@)?([^()]+?)(?::\d+)?\)`)
+var addressed = lazy.Compile(`\x00 \((?:[^@()]*@)?([^()]+?)(?::\d+)?\)`)
 
 // place tells apart messages with different subjects: two blocks can have the same error.
 // Unreachable hosts are an exception: each has its own block, but one message covers them all.

@@ -3,12 +3,12 @@ package view
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // tiles is how many hosts of a state stand on the page by themselves.
@@ -102,7 +102,7 @@ func (g *pager) state(level plan.Level, lanes []string) part {
 	return el("div", class("state "+name), el("p", text), names)
 }
 
-var numbered = regexp.MustCompile(`^(.*?)(\d{1,9})(\D?)$`)
+var numbered = lazy.Compile(`^(.*?)(\d{1,9})(\D?)$`)
 
 // hostRanges names hosts, and from a dozen on joins those with consecutive numbers: a1 to a9.
 func hostRanges(names []string) string {

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clusterform/clusterform/hcl/guard"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // growth has the functions whose result can be far larger than their arguments. Each row refuses
@@ -109,7 +110,7 @@ func matches(text, search string, most int) int {
 	return len(re.FindAllStringIndex(text, most))
 }
 
-var widths = regexp.MustCompile(`%[-+# 0]*(\d*)(?:\.(\d*))?`)
+var widths = lazy.Compile(`%[-+# 0]*(\d*)(?:\.(\d*))?`)
 
 // padding checks the widths of a format, and how often it repeats its arguments.
 func padding(a []cty.Value) error {

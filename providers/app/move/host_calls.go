@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
@@ -130,7 +130,7 @@ func fieldsWithPorts(rs []*plan.Resource) (fields []field) {
 	return fields
 }
 
-var assignment = regexp.MustCompile(`\b(\w+_(?:HOST|HOSTNAME|ADDR|ADDRESS|SERVER|PORT))=["']?(?:\$\{?)?([\w.-]+)`)
+var assignment = lazy.Compile(`\b(\w+_(?:HOST|HOSTNAME|ADDR|ADDRESS|SERVER|PORT))=["']?(?:\$\{?)?([\w.-]+)`)
 
 // withAssignments adds the hosts that a command line assigns to variables, as in DB_HOST=$HOST, with their ports.
 func withAssignments(texts []app.Text) []app.Text {

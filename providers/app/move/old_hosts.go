@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -19,7 +19,7 @@ import (
 var (
 	askSearchDomains  = steps.Output{Script: `grep -E '^(search|domain)' /etc/resolv.conf | tail -n 1`}
 	askEngineSettings = steps.File{Path: "/etc/docker/daemon.json", Content: 1 << 20}
-	zoneOfMesos       = regexp.MustCompile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
+	zoneOfMesos       = lazy.Compile(`(^|\.)(mesos|marathon|thisdcos)(\.|$)`)
 )
 
 // NoteAgents implements app.Mover. It notes the search domains that an app leaves on its agents, and the agents that

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/steps"
@@ -104,7 +105,7 @@ func (s Started) Variables() setting.List {
 	return setting.Variables(s.Env).Without(func(v setting.Setting) bool { return setting.Inherited(v.Name) })
 }
 
-var commentLine = regexp.MustCompile(`(?m)^\s*#.*$`)
+var commentLine = lazy.Compile(`(?m)^\s*#.*$`)
 
 // Mentioned returns a function that reports whether a setting is written in one of the files for which
 // among is true.

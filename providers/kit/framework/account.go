@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
@@ -101,7 +102,7 @@ func (s *Software) flagSetting(name, value string) setting.Setting {
 }
 
 // ensembleURL matches the login, the servers and the path of an address in ZooKeeper.
-var ensembleURL = regexp.MustCompile(`^zk://(.*@)?([^/]*)(.*)$`)
+var ensembleURL = lazy.Compile(`^zk://(.*@)?([^/]*)(.*)$`)
 
 // canonical replaces the variables that set flags by these.
 func (s *Software) canonical(list setting.List) setting.List {

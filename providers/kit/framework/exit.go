@@ -3,12 +3,12 @@ package framework
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -125,7 +125,7 @@ func (f *Framework) explain(e exit) plan.Finding {
 }
 
 // logPrefix is the time and the level of a line in the log.
-var logPrefix = regexp.MustCompile(`^\[[0-9 :,.-]+\] +[A-Z]+ +`)
+var logPrefix = lazy.Compile(`^\[[0-9 :,.-]+\] +[A-Z]+ +`)
 
 // loopRestarts is how many restarts during one wait make a loop of exits whose cause may pass.
 const loopRestarts = 2

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -61,7 +61,7 @@ func (f *Framework) of(i Instance) Flags {
 	return out
 }
 
-var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var variableName = lazy.Compile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // written has the variables that the block writes itself, with what to use instead.
 var written = map[string]string{"JAVA_OPTS": "heap and java_options", "MESOSPHERE_HTTP_CREDENTIALS": "the login block", "MESOSPHERE_KEYSTORE_PATH": "the tls block", "MESOSPHERE_KEYSTORE_PASS": "the tls block"}

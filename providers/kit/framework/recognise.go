@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -87,8 +87,8 @@ func Take(m map[string]string, name string) string {
 }
 
 var (
-	unitVariable = regexp.MustCompile(`(?m)^Environment="?([A-Za-z_]+)=(.*?)"?$`)
-	unitFile     = regexp.MustCompile(`(?m)^EnvironmentFile=-?(/\S+)$`)
+	unitVariable = lazy.Compile(`(?m)^Environment="?([A-Za-z_]+)=(.*?)"?$`)
+	unitFile     = lazy.Compile(`(?m)^EnvironmentFile=-?(/\S+)$`)
 )
 
 // variableFiles are the files with the variables of the service, in the order in which they are

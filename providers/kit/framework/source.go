@@ -2,7 +2,6 @@ package framework
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -125,7 +125,7 @@ func (f *Framework) lacks(host string, facts plan.Facts) string {
 	return f.lacksLibrary(host, facts)
 }
 
-var needed = regexp.MustCompile(`java|jdk|jre|mesos`)
+var needed = lazy.Compile(`java|jdk|jre|mesos`)
 
 // Settle makes instances start after declared packages with Java or Mesos, and refuses to start
 // an instance that lacks them.

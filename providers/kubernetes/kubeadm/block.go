@@ -16,7 +16,6 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
@@ -268,7 +268,7 @@ func isHostPort(text string) bool {
 	return number > 0 && validation.IsDNS1123Subdomain(host) == nil
 }
 
-var repository = regexp.MustCompile(`^[a-z0-9.-]+(:\d+)?(/[a-z0-9._-]+)*$`)
+var repository = lazy.Compile(`^[a-z0-9.-]+(:\d+)?(/[a-z0-9._-]+)*$`)
 
 // software reads where the programs come from.
 func (r *reader) software(c *Cluster) {

@@ -1,10 +1,10 @@
 package kubeadm
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 )
 
@@ -16,7 +16,7 @@ func explainLabels(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 }
 
 // sandboxImage matches the line of containerd's file that follows the version.
-var sandboxImage = regexp.MustCompile(`(?m)^"sandbox_image" = "(.*)"$`)
+var sandboxImage = lazy.Compile(`(?m)^"sandbox_image" = "(.*)"$`)
 
 func explainContainerd(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 	before, after := sandboxImage.FindStringSubmatch(d.Before), sandboxImage.FindStringSubmatch(d.After)

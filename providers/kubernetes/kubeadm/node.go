@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -183,7 +183,7 @@ func (m member) ahead(in plan.Input, cluster state) string {
 	return ""
 }
 
-var invitation = regexp.MustCompile(`--token (\S+) +--discovery-token-ca-cert-hash (\S+) *\n(\S*)$`)
+var invitation = lazy.Compile(`--token (\S+) +--discovery-token-ca-cert-hash (\S+) *\n(\S*)$`)
 
 // join removes what the cluster has of an earlier host with this name, and joins with a token of its own.
 func (m member) join(in plan.Input) plan.Operation {

@@ -3,7 +3,6 @@ package kubeadm
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
@@ -59,7 +59,7 @@ func (c *Cluster) describe(in *providers.Instance, policy rolling.Policy) (x pro
 
 var (
 	adminFile  = steps.File{Path: OnHosts.Kubeconfig, Content: 1 << 20}
-	serverLine = regexp.MustCompile(`(?m)^( *server: ).*$`)
+	serverLine = lazy.Compile(`(?m)^( *server: ).*$`)
 )
 
 // kubeconfig returns that of a control plane, with a server that other machines reach.

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/message"
@@ -322,8 +322,8 @@ const executorVariables = "executor_environment_variables"
 // These match executorVariables. Verification is switched off, and not just unset, in the pass that replaces a rejected
 // certificate.
 var (
-	unverified = regexp.MustCompile(`SSL_VERIFY_(SERVER_)?CERT":"false"`)
-	verified   = regexp.MustCompile(`SSL_(VERIFY|REQUIRE)_\w*CERT":"true"`)
+	unverified = lazy.Compile(`SSL_VERIFY_(SERVER_)?CERT":"false"`)
+	verified   = lazy.Compile(`SSL_(VERIFY|REQUIRE)_\w*CERT":"true"`)
 )
 
 // anew replaces an agent that won't recover: it comes back as a new one, without its previous

@@ -6,21 +6,21 @@ package amount
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
 var (
-	resourceName = regexp.MustCompile(`^([A-Za-z0-9_.-]+)(\(([^()/;:\s]+(/[^()/;:\s]+)*|\*)\))?$`)
-	rangeText    = regexp.MustCompile(`^\[?\s*(\d+\s*-\s*\d+\s*(,\s*\d+\s*-\s*\d+\s*)*)\]?$`)
-	rangeOne     = regexp.MustCompile(`(\d+)\s*-\s*(\d+)`)
-	scalarText   = regexp.MustCompile(`^\d+(\.\d+)?$`)
-	setText      = regexp.MustCompile(`^\{[^{};\s]+\}$`)
+	resourceName = lazy.Compile(`^([A-Za-z0-9_.-]+)(\(([^()/;:\s]+(/[^()/;:\s]+)*|\*)\))?$`)
+	rangeText    = lazy.Compile(`^\[?\s*(\d+\s*-\s*\d+\s*(,\s*\d+\s*-\s*\d+\s*)*)\]?$`)
+	rangeOne     = lazy.Compile(`(\d+)\s*-\s*(\d+)`)
+	scalarText   = lazy.Compile(`^\d+(\.\d+)?$`)
+	setText      = lazy.Compile(`^\{[^{};\s]+\}$`)
 )
 
 // inMegabytes are the resources that Mesos counts in megabytes.

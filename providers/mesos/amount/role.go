@@ -2,11 +2,12 @@ package amount
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
-var rolePart = regexp.MustCompile(`^[^\s/\\\x08\-][^\s/\\\x08]*$`)
+var rolePart = lazy.Compile(`^[^\s/\\\x08\-][^\s/\\\x08]*$`)
 
 // IsRole follows Mesos docs/roles.md: components of a hierarchy, none of them
 // "." or "..", without blanks and backslashes, not beginning with a dash.

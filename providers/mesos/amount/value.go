@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"sort"
 	"strconv"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -111,8 +111,8 @@ func Number(f float64) string { return strconv.FormatFloat(Rounded(f), 'f', -1, 
 
 // These are the numbers that stout's numify<double> accepts; hexadecimal ones are whole.
 var (
-	numberText = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
-	hexText    = regexp.MustCompile(`^-?0[xX][0-9a-fA-F]+$`)
+	numberText = lazy.Compile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+	hexText    = lazy.Compile(`^-?0[xX][0-9a-fA-F]+$`)
 )
 
 // Parse reads a value in the form of the flags resources and attributes, as

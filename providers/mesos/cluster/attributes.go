@@ -3,7 +3,6 @@ package cluster
 import (
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,12 +10,13 @@ import (
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
-var attributeName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`)
+var attributeName = lazy.Compile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`)
 
 // checkAttributes checks names and values of agent attributes: both stand in
 // one flag, where a colon and a semicolon have a meaning.

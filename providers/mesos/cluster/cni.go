@@ -5,13 +5,13 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -54,8 +54,8 @@ type Networks struct {
 }
 
 var (
-	cniName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
-	hexSHA  = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
+	cniName = lazy.Compile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
+	hexSHA  = lazy.Compile(`^[0-9a-fA-F]{64}$`)
 )
 
 // cni writes the networks and the two flags that an agent needs to use them.

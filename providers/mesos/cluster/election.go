@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
@@ -27,7 +27,7 @@ type Election struct {
 }
 
 // zkText is what Mesos takes as an address of ZooKeeper with a path.
-var zkText = regexp.MustCompile(`^zk://(?:[^@/]+@)?[^@/,\s]+(?:,[^@/,\s]+)*(/[^\s]*)$`)
+var zkText = lazy.Compile(`^zk://(?:[^@/]+@)?[^@/,\s]+(?:,[^@/,\s]+)*(/[^\s]*)$`)
 
 func newElection(in *providers.Instance, b *Block) (Election, diag.List) {
 	p := b.ZKPath.Or("/mesos")

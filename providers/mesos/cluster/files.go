@@ -3,11 +3,11 @@ package cluster
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
@@ -20,7 +20,7 @@ import (
 )
 
 // ulimits are arguments that ulimit takes.
-var ulimits = regexp.MustCompile(`^-[HS]?[a-zA-Z] (\d+|unlimited|hard|soft)( -[HS]?[a-zA-Z] (\d+|unlimited|hard|soft))*$`)
+var ulimits = lazy.Compile(`^-[HS]?[a-zA-Z] (\d+|unlimited|hard|soft)( -[HS]?[a-zA-Z] (\d+|unlimited|hard|soft))*$`)
 
 func checkUlimit(a providers.Attr[string]) diag.List {
 	if a.Set && a.V != "" && !ulimits.MatchString(a.V) {

@@ -1,13 +1,13 @@
 package cluster
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -76,7 +76,7 @@ func (c *Cluster) runBy(d *Daemons, service providers.Attr[string]) diag.List {
 	return nil
 }
 
-var serviceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.@:-]*$`)
+var serviceName = lazy.Compile(`^[A-Za-z0-9][A-Za-z0-9_.@:-]*$`)
 
 // Packaged is the name that the packages have for the service of these daemons.
 func (d *Daemons) Packaged() string {

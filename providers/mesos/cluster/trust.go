@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/pem"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
@@ -17,10 +17,10 @@ import (
 
 // checksCertificates matches the variables that switch the check on. Requiring certificates also
 // means checking them.
-var checksCertificates = regexp.MustCompile(`^(LIBPROCESS_)?SSL_(VERIFY_CERT|VERIFY_SERVER_CERT|REQUIRE_CERT|REQUIRE_CLIENT_CERT)$`)
+var checksCertificates = lazy.Compile(`^(LIBPROCESS_)?SSL_(VERIFY_CERT|VERIFY_SERVER_CERT|REQUIRE_CERT|REQUIRE_CLIENT_CERT)$`)
 
 // namesAuthorities are the variables that replace the host's trust store.
-var namesAuthorities = regexp.MustCompile(`^(LIBPROCESS_)?SSL_CA_(FILE|DIR)$`)
+var namesAuthorities = lazy.Compile(`^(LIBPROCESS_)?SSL_CA_(FILE|DIR)$`)
 
 // byTrustStore is nil where the daemons of a role don't check certificates, or have
 // their authorities declared.

@@ -2,11 +2,12 @@ package release
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	version "github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // ClusterD is the maintained fork of Mesos (github.com/m3scluster/clusterd). Its daemons all report
@@ -26,7 +27,7 @@ const (
 	Docker26       Feature = "1.11.0+clusterd.0.5.0" // it reads the images of Docker 26: commit 6a8cbbff2
 )
 
-var clusterDPackage = regexp.MustCompile(`^(?:\d+:)?1\.11\.0-(0\.\d+\.\d+)(\.[a-z]\w*)?$`)
+var clusterDPackage = lazy.Compile(`^(?:\d+:)?1\.11\.0-(0\.\d+\.\d+)(\.[a-z]\w*)?$`)
 
 // ClusterDRelease returns the release in the version of a package of ClusterD: 0.9.0 of
 // 1.11.0-0.9.0.debian12. It is "" for other packages.

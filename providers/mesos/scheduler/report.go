@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -147,7 +147,7 @@ func (r *runner) read(ctx context.Context, j *job) {
 
 // routine matches the lines of stderr that executors write in any case: those of their log, and traces of the stack.
 // Docker's client adds a few more after its error.
-var routine = regexp.MustCompile(`^([IW]\d{4,8} |WARNING: Logging before|\*\*\* |PC: |\s+@ |\s*$)|` +
+var routine = lazy.Compile(`^([IW]\d{4,8} |WARNING: Logging before|\*\*\* |PC: |\s+@ |\s*$)|` +
 	`waiting for container: context canceled|'docker run --help'|^ \(exit status \d+\)`)
 
 // complaint returns the last line of a task's stderr that may say why it has failed.

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -104,7 +104,7 @@ func Ignores(of release.Component, variable string) bool {
 }
 
 // forOthers matches such variables that executors may inherit, or that OpenSSL reads.
-var forOthers = regexp.MustCompile(`^(MESOS_NATIVE|SSL_CERT)_`)
+var forOthers = lazy.Compile(`^(MESOS_NATIVE|SSL_CERT)_`)
 
 // Canonical replaces the variables that set flags by these, and limits by the wrapper's variable. It leaves out the
 // variables that nothing reads.

@@ -6,12 +6,12 @@ import (
 	"maps"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 )
@@ -227,7 +227,7 @@ func dnsProblem(v string) string {
 	return ""
 }
 
-var handleText = regexp.MustCompile(`^0x[0-9a-fA-F]{1,4}$`)
+var handleText = lazy.Compile(`^0x[0-9a-fA-F]{1,4}$`)
 
 func handleProblem(v string) string {
 	if !handleText.MatchString(v) {

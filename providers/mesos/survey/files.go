@@ -3,11 +3,11 @@ package survey
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
@@ -49,9 +49,9 @@ func (d *liveDaemon) unitFiles() (paths []string) {
 }
 
 var (
-	execStart       = regexp.MustCompile(`(?m)^\s*ExecStart\s*=\s*[-@:+!]*(\S+)(.*)$`)
-	environmentFile = regexp.MustCompile(`(?m)^\s*EnvironmentFile\s*=\s*-?(/\S+)`)
-	setsFlags       = regexp.MustCompile(`(?m)^\s*Environment(File\s*=|\s*=.*MESOS_)`)
+	execStart       = lazy.Compile(`(?m)^\s*ExecStart\s*=\s*[-@:+!]*(\S+)(.*)$`)
+	environmentFile = lazy.Compile(`(?m)^\s*EnvironmentFile\s*=\s*-?(/\S+)`)
+	setsFlags       = lazy.Compile(`(?m)^\s*Environment(File\s*=|\s*=.*MESOS_)`)
 )
 
 func isWrapper(program string) bool {

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	secrets "github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
@@ -94,9 +94,9 @@ func limits(pid int) steps.Output {
 }
 
 var (
-	openFiles = regexp.MustCompile(`(?m)^Max open files +(\d+)`)
+	openFiles = lazy.Compile(`(?m)^Max open files +(\d+)`)
 	// A limit counts only if somebody chose it. Some programs raise their own, such as Docker's client.
-	setsLimit = regexp.MustCompile(`(?i)nofile|ulimit`)
+	setsLimit = lazy.Compile(`(?i)nofile|ulimit`)
 )
 
 // Variables reads the answer to Environment; there are none if it can't be read.
@@ -172,7 +172,7 @@ func (d *liveDaemon) read(p steps.ProcessFact) {
 	}
 }
 
-var variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+var variableName = lazy.Compile(`^[A-Za-z_]\w*$`)
 
 // endpoint asks the daemon itself, as a principal that it accepts.
 func (d *liveDaemon) endpoint(s *providers.Survey, path string) steps.HTTP {

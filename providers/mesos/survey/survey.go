@@ -12,7 +12,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/process"
@@ -111,7 +111,7 @@ func find(s *providers.Survey) (out []providers.Found) {
 func withoutLogin(address string) string { return address[strings.LastIndex(address, "@")+1:] }
 
 // label matches names that a block can have as its label.
-var label = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
+var label = lazy.Compile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
 // block makes the mesos block of a cluster. Flags for which there are arguments become these; the
 // rest stays in flags.

@@ -3,12 +3,12 @@ package services
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -277,7 +277,7 @@ func (o outlook) shadowed(before, after resident, mentions func(resident) map[st
 	return effects
 }
 
-var hostWord = regexp.MustCompile(`[\w.-]+`)
+var hostWord = lazy.Compile(`[\w.-]+`)
 
 // mentions returns the words that may be host names in the variables, commands and configs of a service.
 // Docker also resolves tasks.NAME and NAME.NETWORK.

@@ -2,12 +2,12 @@ package services
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -179,7 +179,7 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 }
 
 // valueOfFile matches what identifies the present value of a secret or a config in a reference to it.
-var valueOfFile = regexp.MustCompile(`("(?:Secret|Config)Name":"[^"]*)-\d+"|"(?:Secret|Config)ID":"[^"]*"`)
+var valueOfFile = lazy.Compile(`("(?:Secret|Config)Name":"[^"]*)-\d+"|"(?:Secret|Config)ID":"[^"]*"`)
 
 // onlyRotated reports whether two lists have the same secrets or configs, apart from their values.
 func onlyRotated(have, want any) bool {

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -51,7 +51,7 @@ var composeFields = map[string]string{
 	"UpdateConfig.FailureAction":           "deploy.update_config.failure_action",
 }
 
-var composeDuration = regexp.MustCompile(`(period|interval|timeout|delay|monitor)$`)
+var composeDuration = lazy.Compile(`(period|interval|timeout|delay|monitor)$`)
 
 // writeCompose writes the spec of a service as an entry of a stack file.
 func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exported, diag.List) {

@@ -2,11 +2,11 @@ package services
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/swarm"
 )
@@ -16,14 +16,14 @@ type labelProxy struct {
 	name string
 	// route matches the labels that ask for a route. protection matches those that may restrict it, and its group is
 	// the kind of protection.
-	route, protection *regexp.Regexp
+	route, protection *lazy.Regexp
 }
 
 var labelProxies = []labelProxy{
-	{"Caddy", regexp.MustCompile(`^caddy(_\d+)?(\.address)?$`),
-		regexp.MustCompile(`^caddy(?:_\d+)?\..*?(auth|remote_ip|client_ip|import)`)},
-	{"Docker Flow Proxy", regexp.MustCompile(`^com\.df\.(servicePath|serviceDomain|port)`),
-		regexp.MustCompile(`^com\.df\.(users|verifyClientSsl|allowedMethods|deniedMethods)(?:Secret)?(?:\.\d+)?$`)},
+	{"Caddy", lazy.Compile(`^caddy(_\d+)?(\.address)?$`),
+		lazy.Compile(`^caddy(?:_\d+)?\..*?(auth|remote_ip|client_ip|import)`)},
+	{"Docker Flow Proxy", lazy.Compile(`^com\.df\.(servicePath|serviceDomain|port)`),
+		lazy.Compile(`^com\.df\.(users|verifyClientSsl|allowedMethods|deniedMethods)(?:Secret)?(?:\.\d+)?$`)},
 }
 
 // read returns whether the proxy serves a spec, and the labels that restrict access, by kind.
@@ -71,7 +71,7 @@ func labelsBeyond(protections, others map[string][]string) string {
 }
 
 // traefikProtection matches the labels of Traefik that ask for a login or limit the clients, or may do so.
-var traefikProtection = regexp.MustCompile(`\.middlewares$|auth|whitelist|allowlist`)
+var traefikProtection = lazy.Compile(`\.middlewares$|auth|whitelist|allowlist`)
 
 // refuseOpenRoutes reports the route blocks that would bypass the protections of these proxies. Our own proxy reads the
 // labels of services for Traefik, but not those of containers.

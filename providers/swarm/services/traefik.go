@@ -2,11 +2,11 @@ package services
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -16,11 +16,11 @@ import (
 
 var (
 	// traefikScope matches the part of a label that names a router or a middleware of Traefik 2.
-	traefikScope = regexp.MustCompile(`^traefik\.(http|tcp|udp)\.(routers|middlewares|services)\.[^.]+\.`)
+	traefikScope = lazy.Compile(`^traefik\.(http|tcp|udp)\.(routers|middlewares|services)\.[^.]+\.`)
 	// With further items, the lists of protections admit fewer clients, and those of entrances more.
-	protectionList = regexp.MustCompile(`\.middlewares$`)
-	entranceList   = regexp.MustCompile(`\.(entrypoints|sourcerange|whitelistsourcerange|tags)$`)
-	clientRule     = regexp.MustCompile(`\b(ClientIP|Headers?(Regexp)?)\([^)]*\)`)
+	protectionList = lazy.Compile(`\.middlewares$`)
+	entranceList   = lazy.Compile(`\.(entrypoints|sourcerange|whitelistsourcerange|tags)$`)
+	clientRule     = lazy.Compile(`\b(ClientIP|Headers?(Regexp)?)\([^)]*\)`)
 )
 
 func traefikLabels(spec object) map[string]string {

@@ -2,12 +2,13 @@ package apt
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"pault.ag/go/debian/version"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Package is a package that a repository has, or one in a file.
@@ -58,7 +59,7 @@ type Catalog struct {
 }
 
 // relationName matches the names in a field such as Depends.
-var relationName = regexp.MustCompile(`(?:^|[,|])\s*([^\s,|(:]+)`)
+var relationName = lazy.Compile(`(?:^|[,|])\s*([^\s,|(:]+)`)
 
 func names(field string) (out []string) {
 	for _, m := range relationName.FindAllStringSubmatch(field, -1) {

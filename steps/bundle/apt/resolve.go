@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // State is what apt's choices on a host depend on, besides its repositories.
@@ -111,8 +113,8 @@ ask() {
 
 var (
 	answerEnd = regexp.MustCompile(`(?m)^=== (\d+)$`)
-	download  = regexp.MustCompile(`(?m)^'[^']*/(\d+)\.deb' `)
-	complaint = regexp.MustCompile(`(?m)^(E: .*| +\S* *:? *(Pre)?(Depends|Breaks|Conflicts): .*)$`)
+	download  = lazy.Compile(`(?m)^'[^']*/(\d+)\.deb' `)
+	complaint = lazy.Compile(`(?m)^(E: .*| +\S* *:? *(Pre)?(Depends|Breaks|Conflicts): .*)$`)
 )
 
 // reason returns the lines of apt's output that say why it failed.
