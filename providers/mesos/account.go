@@ -29,14 +29,15 @@ type account struct {
 	bypassed, ownUnit bool
 }
 
-var (
-	// usual are the defaults of the block. Those of the packages are the same.
-	usual = setting.List{setting.Flag("work_dir", "/var/lib/mesos"), setting.Flag("log_dir", "/var/log/mesos"),
+// usual returns the defaults of the block. Those of the packages are the same.
+func usual() setting.List {
+	return setting.List{setting.Flag("work_dir", "/var/lib/mesos"), setting.Flag("log_dir", "/var/log/mesos"),
 		setting.Flag("port", "5050"), setting.Variable("ULIMIT", "-n 8192")}
-	// ownProgram matches the start wrappers, and the commands that start a daemon.
-	ownProgram = regexp.MustCompile(`(^|[/\s])mesos-(master|agent|slave|init-wrapper)(\.sh)?(\s|$)|docker run|` +
-		regexp.QuoteMeta(process.StartPath))
-)
+}
+
+// ownProgram matches the start wrappers, and the commands that start a daemon.
+var ownProgram = regexp.MustCompile(`(^|[/\s])mesos-(master|agent|slave|init-wrapper)(\.sh)?(\s|$)|docker run|` +
+	regexp.QuoteMeta(process.StartPath))
 
 // account accounts for the settings of a daemon whose resources are complete.
 func (c *deployment) account(ro role, running process.Daemon, flags process.FlagDir, service *plan.Resource) {
@@ -107,7 +108,7 @@ func (m account) declared(inFiles setting.List) setting.List {
 	if m.flags.Values.Has("?no-logger") {
 		all = append(all, setting.Flag("logger", "false"))
 	}
-	defaults := slices.Concat(usual, m.flagList(map[string]string{"hostname": m.Want["ip"], "cluster": m.label,
+	defaults := slices.Concat(usual(), m.flagList(map[string]string{"hostname": m.Want["ip"], "cluster": m.label,
 		"executor_registration_timeout": "5mins"}))
 	return all.Imply(defaults.Contains)
 }
@@ -121,7 +122,7 @@ func (m account) stock(s setting.Setting) bool {
 	}
 	_, declared := m.Want[name]
 	switch {
-	case usual.Contains(s), s.Raw == "User=root", s.Raw == "Group=root", name == "quorum": // rollouts guard the quorum
+	case usual().Contains(s), s.Raw == "User=root", s.Raw == "Group=root", name == "quorum": // rollouts guard the quorum
 		return true
 	case name == "zk":
 		return s.AnyValue || s.Raw == "--zk=zk://localhost:2181/mesos"

@@ -28,9 +28,12 @@ var (
 		`^-Dcom\.sun\.management\.jmxremote(\.local\.only=\w*)?$|^-XX:OnOutOfMemoryError=kill -9 %p$`)
 	// ownProgram matches the packages' start scripts, and the commands that start a server.
 	ownProgram = regexp.MustCompile(`/etc/init\.d/zookeeper|zkServer\.sh|QuorumPeerMain|ZOOMAIN`)
-	// shipped are the lines of the packages' zoo.cfg that differ from the defaults of the block.
-	shipped = setting.List{setting.Key("dataDir", "/tmp/zookeeper"), setting.Key("peerType", "participant")}
 )
+
+// shipped returns the lines of the packages' zoo.cfg that differ from the defaults of the block.
+func shipped() setting.List {
+	return setting.List{setting.Key("dataDir", "/tmp/zookeeper"), setting.Key("peerType", "participant")}
+}
 
 func isScripted(s setting.Setting) bool { return scripted.MatchString(s.Raw) }
 
@@ -46,7 +49,7 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 			}
 			return slices.Concat(e.startedWith(s, declared), e.defaultsInUse(s, me, f))
 		},
-		Stock:       shipped.Contains,
+		Stock:       shipped().Contains,
 		Attribute:   attributeOf,
 		ReadOwn:     withHeap,
 		Protections: protections,
