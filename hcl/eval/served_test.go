@@ -24,6 +24,9 @@ func served(t *testing.T, dir string) func(fetch.Source) (fetch.Tree, diag.List)
 	t.Helper()
 	repositories, _ := filepath.Glob(filepath.Join(dir, "served", "*.git"))
 	for _, repo := range repositories {
+		if _, err := exec.LookPath("git"); err != nil {
+			t.Skip("git is not installed")
+		}
 		for _, e := range []string{
 			"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@b", "GIT_AUTHOR_DATE=2020-01-01T00:00:00Z",
 			"GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@b", "GIT_COMMITTER_DATE=2020-01-01T00:00:00Z",
