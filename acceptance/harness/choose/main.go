@@ -65,7 +65,7 @@ func run() error {
 		all = append(all, suites...)
 	}
 	chosen := table.Where(all.Has)
-	fmt.Printf("Chosen, for about %.0f minutes with empty caches:\n", chosen.Estimate().Minutes())
+	fmt.Printf("Chosen, for about %.0f minutes with empty caches; some run side by side:\n", chosen.Estimate().Minutes())
 	show(chosen)
 	if *out == "" {
 		return nil
@@ -100,7 +100,7 @@ func due(table shards.Table, base string) (shards.Table, error) {
 	} else if change, err = checkout.Since(base); err != nil {
 		return nil, err
 	} else {
-		fmt.Printf("%d files changed since %.12s.\n", len(change.Changed), base)
+		fmt.Printf("Files changed since %.12s: %d\n", base, len(change.Changed))
 	}
 	chosen, leftOut := table.Due(change)
 	if len(leftOut) > 0 {

@@ -67,6 +67,17 @@ func TestChangeOfTheBackupRunsItsSuite(t *testing.T) {
 	}
 }
 
+func TestSharedFileCoversTheSuitesOfItsPackage(t *testing.T) {
+	table := sample(t)
+	table.CoverOwnFiles([]Test{{"images", "", "images/main_test.go"}, {"images", "Push", "images/push_test.go"}})
+	for file, want := range map[string]string{"images/main_test.go": "Build Push", "images/push_test.go": "Push"} {
+		got := table.Where(func(s Suite) bool { return slices.Contains(s.Paths, file) }).Names()
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s is covered by %v", file, got)
+		}
+	}
+}
+
 func TestEverySuiteFitsIntoCI(t *testing.T) {
 	table, err := Load(root)
 	if err != nil {
@@ -93,6 +104,9 @@ func TestShardsAndBatches(t *testing.T) {
 }
 
 func TestLanding(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
 	dir := t.TempDir()
 	git := func(hour int, args ...string) {
 		t.Helper()

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// A Test is a test function in the source.
+// A Test is a test function in the source. One without a Name stands for a file that has only helpers.
 type Test struct{ Package, Name, File string }
 
 // Tests finds the test functions below root that are only built with the tag acceptance.
@@ -44,10 +44,14 @@ func Tests(root string) ([]Test, error) {
 		}
 		rel, err := filepath.Rel(root, file)
 		rel = filepath.ToSlash(rel)
+		before := len(tests)
 		for _, d := range syntax.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && isTest(f.Name.Name) {
 				tests = append(tests, Test{path.Dir(rel), f.Name.Name, rel})
 			}
+		}
+		if len(tests) == before {
+			tests = append(tests, Test{Package: path.Dir(rel), File: rel})
 		}
 		return err
 	})
@@ -59,11 +63,13 @@ func isTest(name string) bool {
 	return name != "TestMain" && slices.ContainsFunc([]string{"Test", "Fuzz", "Example"}, begins)
 }
 
-// CoverOwnFiles adds the file of each test to the paths of its row.
+// CoverOwnFiles adds the file of each test to the paths of its row, and a file of helpers to all rows of its package.
 func (t Table) CoverOwnFiles(tests []Test) {
 	for _, test := range tests {
-		if s := t.Find(test.Package, test.Name); s != nil {
-			s.Paths = append(slices.Clip(s.Paths), test.File)
+		for i, s := range t {
+			if s.Package == test.Package && (test.Name == "" || test.Name == s.Name) {
+				t[i].Paths = append(slices.Clip(s.Paths), test.File)
+			}
 		}
 	}
 }

@@ -21,7 +21,7 @@ func TestEverySuiteHasARow(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range tests {
-		if table.Find(test.Package, test.Name) == nil {
+		if test.Name != "" && table.Find(test.Package, test.Name) == nil {
 			t.Errorf("%s: %s has no row. Add one to %s, below \"in %s\".",
 				test.File, test.Name, File, test.Package)
 		}
