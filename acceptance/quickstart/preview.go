@@ -54,11 +54,11 @@ func (q *quickstart) preview(ctx context.Context, obstacles diag.List) error {
 	}
 
 	q.say("Nothing was applied: these hosts don't exist.")
+	for _, d := range obstacles {
+		fmt.Printf("%s. %s\n\n", d.Summary, strings.TrimSuffix(d.Detail, " "+lab.Instead))
+	}
 	fmt.Println("The full run needs root on Debian or Ubuntu; a virtual machine is enough. There, run:")
 	fmt.Println(`    sudo env "PATH=$PATH" go run ./acceptance/quickstart`)
-	for _, d := range obstacles {
-		fmt.Printf("\n%s. %s\n", d.Summary, strings.TrimSuffix(d.Detail, " "+lab.Instead))
-	}
 	return nil
 }
 

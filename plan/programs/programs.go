@@ -76,8 +76,8 @@ func (p *Program) Bytes(ctx context.Context, say func(string)) (content []byte, 
 	if content = p.unpack(built); FileOf(content) != p.File {
 		if content, err = p.cachedOrBuilt(ctx, say); err != nil {
 			return nil, fmt.Errorf("clusterform was installed without its %s, and can't build it: %w.\n\n"+
-				"Use a release, or run \"go generate ./cmd/clusterform\" before \"go install\", on a machine with %s",
-				p, err, p.lock.Toolchain)
+				"That needs %s in PATH, and its modules or a network. Otherwise use a release, or run "+
+				"\"go generate ./cmd/clusterform\" before \"go install\"", p, err, p.lock.Toolchain)
 		}
 	}
 	p.source.found.Store(p.Digest, content)
