@@ -12,6 +12,8 @@ type Desired struct {
 	Resources []*Resource
 	Groups    []*Group
 	Instances []Instance
+	// Reporters are no part of a plan: status only asks them about things that no block declares.
+	Reporters []*Resource
 	// Origin says where the files come from. It may take some time, and is nil for commands that
 	// don't apply the configuration.
 	Origin func() Origin

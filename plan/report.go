@@ -10,16 +10,34 @@ type Report struct {
 	// All things of one kind have them in the same order.
 	Facts    []ReportField
 	Findings []Finding
+	// Notes are worth knowing, but change no exit code and stop no run.
+	Notes []Finding
 	// Unknown: its host can't be read, which is a finding about the host.
 	Unknown bool
 	// Peers are the other hosts whose change could make it ill: those of an app's tasks, or the far end of a connection.
 	Peers []string `json:"-"`
 	// Of is the resource that reports, if one does.
 	Of Addr `json:"-"`
+	// Service is what it provides together with its peers, usually the address of their block. Serves says that it
+	// alone proves that the service works.
+	Service string `json:"-"`
+	Serves  bool   `json:"-"`
+	// Wants are further queries that may explain a finding, such as a log. The report is made again with their answers.
+	Wants []Query `json:"-"`
 }
 
 // Well reports whether nobody has to act.
 func (r Report) Well() bool { return len(r.Findings) == 0 && !r.Unknown }
+
+// Fact returns the fact with a name, the zero value if there is none.
+func (r Report) Fact(name string) ReportField {
+	for _, f := range r.Facts {
+		if f.Name == name {
+			return f
+		}
+	}
+	return ReportField{}
+}
 
 // ReportField is a fact with a name for programs and a text for people.
 type ReportField struct {
@@ -28,11 +46,16 @@ type ReportField struct {
 	Text  string // "" shows nothing
 }
 
-// Finding is something that needs a person. Neither text may contain a secret.
+// Finding is something that needs a person. The view hides whole secrets, so its texts must not be cut.
 type Finding struct {
 	Problem string // what is wrong
 	Remedy  string // how to fix it, with the command where there is one
-	// OutOfService: a run has left it out of service. That is no problem on a drained host.
+	Quote   string // the line of a log, or the platform's own words
+	// Lacks are the services whose failure would explain it; see Report.Service.
+	Lacks []string `json:"-"`
+	// The diagnosis sets Cause, which names the thing whose finding explains this one, and that finding's Impact.
+	Cause, Impact string
+	// OutOfService: it was taken out of service. That is no problem on a drained host.
 	OutOfService bool    `json:"-"`
 	Symptom      Symptom `json:"-"`
 }

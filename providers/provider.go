@@ -209,6 +209,8 @@ type SSH struct {
 type Expansion struct {
 	Resources []*plan.Resource
 	Groups    []*plan.Group
+	// Reporters become plan.Desired.Reporters.
+	Reporters []*plan.Resource
 	// Sequence, when not nil, says which passes come before the declared state
 	// in a running system.
 	Sequence *plan.Sequence

@@ -127,8 +127,14 @@ func (o ServiceDo) script() (string, error) {
 }
 
 // Logs asks for the last log lines of a service, for errors.
-func Logs(service string) Output {
+func Logs(service string) Output { return LogsSince(service, time.Time{}) }
+
+// LogsSince is like Logs, without the older lines of the journal.
+func LogsSince(service string, since time.Time) Output {
 	call := "cf_logs " + word(unit(service))
+	if since.Unix() > 0 {
+		call += fmt.Sprint(" ", since.Unix())
+	}
 	return Output{Script: Library(call) + call, Timeout: 10 * time.Second}
 }
 

@@ -123,7 +123,7 @@ func TestAcceptanceKubeadm(t *testing.T) {
 	suite.Want(t, suite.On(t, l.S, "w1", "containerd config dump"), `runtimes\.other\]`)
 	l.WantNodes(kubetest.Newer, "k1", "w1", "w2")
 	suite.Want(t, l.Kubectl("k1", "get nodes -l disk=ssd -o name"), "^node/w1\n$")
-	suite.Want(t, l.Run(0, "status"), `Kubernetes nodes 3 of 3`, `Certificates 2 of 2`)
+	suite.Want(t, l.Run(0, "status"), `Kubernetes nodes +3/3`, `Certificates +2/2`)
 	l.Ask()
 
 	t.Log("the output reaches the cluster, and pods reach Services by name")

@@ -333,7 +333,7 @@ func TestAcceptanceClassicSwarm(t *testing.T) {
 	)
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
-	suite.Want(t, suite.Must(t, d, 0, "status").Stdout, "Certificates 5 of 5 well")
+	suite.Want(t, suite.Must(t, d, 0, "status").Stdout, "Certificates +5/5")
 
 	client := suite.Must(t, d, 0, "output", "-raw", "environment").Stdout
 	suite.Want(

@@ -251,9 +251,9 @@ func moveWithNames(t *testing.T, l *kubetest.Cluster, next string) {
 	}
 	l.Apply()
 	c.await(t, "new", "/old", "/new")
-	status := l.Dir.Run(t.Context(), "status").Stdout
+	status := l.Dir.Run(t.Context(), "status", "-all").Stdout
 	t.Log(status)
-	suite.Want(t, status, `db-shop.marathon.mesos on edge +to \S+ on `+next+` +by .*m1`, `10101 on edge .* by .*w1`)
+	suite.Want(t, status, `db-shop.marathon.mesos +\S+ on `+next+` [^\n]*m1`, `\n10101 [^\n]*w1`)
 
 	t.Log("the blocks are rewritten, and Mesos goes")
 	l.Run(0, "app", "rewrite")

@@ -154,7 +154,7 @@ func TestAcceptanceSwarm(t *testing.T) {
 	if now := suite.On(t, s, "s1", tasks); now != before {
 		t.Errorf("growing replaced tasks: %q, then %q", before, now)
 	}
-	suite.Want(t, l.run(0, "status"), `s1 +leader +ready +active`, `three managers`)
+	suite.Want(t, l.run(0, "status"), `s1 +leader, ready, active`, `three managers`)
 	suite.Want(t, l.run(0, "doctor"), `(?i)connection`)
 
 	t.Log("the engines restart, and the first run is killed while a manager is locked")

@@ -107,7 +107,7 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 	suite.Must(t, c.dir, 0, "apply", "-auto-approve")
 	c.leader()
 	old := settled()
-	suite.Want(t, suite.Must(t, c.dir, 0, "status").Stdout, "Certificates 4 of 4 well", "39 days left")
+	suite.Want(t, suite.Must(t, c.dir, 0, "status").Stdout, "Certificates +4/4", "39 days left")
 
 	t.Log("the authority is due; the run is killed before the last server has read its new ca_path")
 	declare(`renew_before = "1200h"`, `validity = "2400h"`)
@@ -152,7 +152,7 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 		t.Fatal(err)
 	}
 	conn.Close()
-	report := suite.Must(t, c.dir, 2, "status", "-prometheus=zk.prom").Stdout
+	report := suite.Must(t, c.dir, 2, "status", "-all", "-prometheus=zk.prom").Stdout
 	t.Log(report)
 	suite.Want(
 		t,
@@ -160,8 +160,8 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 		`given-shop.pem: expires in 9 days`,
 		`z2: /srv/small is 9\d% full`,
 		`its 24 MB fill 25% of the heap`,
-		`swarm-node.crt on z1 +(89|90) days left`,
-		`swarm-root-ca.crt on z1 +7\d\d\d days left`,
+		`swarm-node.crt: (89|90) days left`,
+		`swarm-root-ca.crt: 7\d\d\d days left`,
 	)
 
 	metrics, err := os.ReadFile(filepath.Join(c.dir.Path, "zk.prom"))

@@ -280,6 +280,7 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 		}
 	}
 	r.groups = append(r.groups, x.Groups...)
+	r.reporters = append(r.reporters, x.Reporters...)
 	for name, aliases := range x.Aliases {
 		if h := r.hosts[name]; h != nil {
 			h.Aliases = append(h.Aliases, aliases...)

@@ -27,6 +27,7 @@ func (r *run) desired() *plan.Desired {
 		Digest:     r.digest(),
 		Resources:  r.resources,
 		Groups:     r.groups,
+		Reporters:  r.reporters,
 		Instances:  r.expanded,
 		Sequences:  r.sequences,
 		Members:    make(map[string]plan.MemberRef, len(r.hosts)),

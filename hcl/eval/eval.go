@@ -204,6 +204,7 @@ type run struct {
 	resources   []*plan.Resource
 	expanded    []plan.Instance
 	groups      []*plan.Group
+	reporters   []*plan.Resource
 	sequences   []*plan.Sequence
 	gone        []func(string, plan.MemberRef) []*plan.Resource
 	outputs     []Output

@@ -108,7 +108,9 @@ func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
 		if len(hosts) == 0 {
 			continue
 		}
-		isNew := func(f plan.Finding) bool { return !slices.Contains(old, f) }
+		isNew := func(f plan.Finding) bool {
+			return !slices.ContainsFunc(old, func(o plan.Finding) bool { return o.Problem == f.Problem })
+		}
 		f := now[max(0, slices.IndexFunc(now, isNew))]
 		if f.Symptom == plan.Unreachable && told[r.Host+f.Problem] {
 			continue // one address has several names
@@ -132,5 +134,9 @@ func describe(r plan.Report, f plan.Finding) string {
 	if r.Host != "" && r.Host != r.Name {
 		name = fmt.Sprintf("on %s, %s", r.Host, name)
 	}
-	return name + ": " + strings.TrimSuffix(f.Problem, ".")
+	text := name + ": " + strings.TrimSuffix(f.Problem, ".")
+	if f.Quote != "" {
+		text += " (" + f.Quote + ")"
+	}
+	return text
 }

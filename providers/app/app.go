@@ -277,11 +277,15 @@ func (d *Declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 // ok is false if the platform doesn't tell.
 func URLs(a App, f plan.Facts) (list []string, ok bool) {
 	endpoints, err := a.Endpoints((&Replay{Facts: f}).Ask)
+	return urlsOf(endpoints), err == nil
+}
+
+func urlsOf(endpoints []Endpoint) (list []string) {
 	for _, e := range slices.CompactFunc(endpoints, func(x, y Endpoint) bool { return x.Task == y.Task }) {
 		list = append(list, "http://"+e.Address)
 	}
 	slices.Sort(list)
-	return list, err == nil
+	return list
 }
 
 // WrittenOf returns the block of an app or a job, nil for other resources.

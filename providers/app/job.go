@@ -138,11 +138,17 @@ func (r JobResource) StatusQueries() []plan.Query { return r.Queries() }
 func (r JobResource) Status(in plan.Input) []plan.Report {
 	s, name := stateOf(r.Job, in), r.Job.Name()
 	out := plan.Report{Kind: Jobs, Name: name, Facts: []plan.ReportField{
-		{Name: "active_runs", Value: s.Running, Text: fmt.Sprintf("%d running", s.Running)},
-		{Name: "succeeded", Value: s.History.Succeeded, Text: fmt.Sprintf("%d succeeded", s.History.Succeeded)},
-		{Name: "failed", Value: s.History.Failed, Text: fmt.Sprintf("%d failed", s.History.Failed)},
+		{Name: "active_runs", Value: s.Running, Text: fmt.Sprint(s.Running)},
+		{Name: "succeeded", Value: s.History.Succeeded, Text: fmt.Sprint(s.History.Succeeded)},
+		{Name: "failed", Value: s.History.Failed, Text: fmt.Sprint(s.History.Failed)},
 	}}
 	switch {
+	case s.Unread != "" && r.Written != nil:
+		for i := range out.Facts {
+			out.Facts[i].Text = "?"
+		}
+		out.Findings = []plan.Finding{{Problem: s.Problem(), Lacks: []string{r.Written.Address},
+			Remedy: "Look at its platform: clusterform doctor"}}
 	case s.Problem() != "":
 		out.Findings = []plan.Finding{{Problem: s.Problem(), Remedy: "clusterform apply"}}
 	case s.History.Failing:

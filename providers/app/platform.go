@@ -146,6 +146,9 @@ type App interface {
 	// Endpoints lists the ports of the running tasks. It asks once, and Compare knows the health
 	// of single tasks if the answers are among its facts.
 	Endpoints(Ask) ([]Endpoint, error)
+	// Observe says how the tasks have fared. Its first question has all that Compare needs for the health of single
+	// tasks. It asks more only about an app that may be ill, and makes do without these answers.
+	Observe(Observer) (Observation, error)
 	// Outlines reads from the answers to Queries how the app is now, and returns how it is declared. Each is zero if
 	// there is none, and has no Instances.
 	Outlines(plan.Facts) (present, declared Outline)
@@ -208,6 +211,8 @@ type Instance struct {
 	Container string // "" in an app without container blocks
 	Run       string // of a job
 	State     InstanceState
+	// Failure is why it has Failed, in the platform's words; "" if that isn't known.
+	Failure string
 	// Outdated says that it belongs to an earlier version of its app.
 	Outdated bool
 }

@@ -107,23 +107,33 @@ func LastLines(w Workload, ask Ask, run string) string {
 
 // tail returns the last lines of a stream, indented.
 func tail(w Workload, ask Ask, task Instance, stream string) (string, error) {
-	next, err := w.Logs(ask, []Instance{task}, stream, shownBytes)
-	if err != nil {
-		return "", err
-	}
-	chunks, err := next()
-	var text []byte
-	for _, c := range chunks {
-		text = append(text, c.Text...)
-	}
+	text, err := lastBytes(w, ask, task, stream)
 	return lastLinesOf(text), err
 }
 
-func lastLinesOf(text []byte) (out string) {
+func lastBytes(w Workload, ask Ask, task Instance, stream string) (text []byte, _ error) {
+	next, err := w.Logs(ask, []Instance{task}, stream, shownBytes)
+	if err != nil {
+		return nil, err
+	}
+	chunks, err := next()
+	for _, c := range chunks {
+		text = append(text, c.Text...)
+	}
+	return text, err
+}
+
+// wholeLines splits the result of lastBytes.
+func wholeLines(text []byte) []string {
 	lines := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
 	if len(text) >= shownBytes && len(lines) > 1 {
-		lines = lines[1:] // it is cut, and so may be a secret in it, which then wouldn't be redacted
+		return lines[1:] // it is cut, and so may be a secret in it, which then wouldn't be redacted
 	}
+	return lines
+}
+
+func lastLinesOf(text []byte) (out string) {
+	lines := wholeLines(text)
 	for _, line := range lines[max(0, len(lines)-shownLines):] {
 		out += "  " + line + "\n"
 	}

@@ -57,7 +57,7 @@ func TestScriptsOfHosts(t *testing.T) {
 	}
 }
 
-func TestUnwell(t *testing.T) {
+func TestDiagnose(t *testing.T) {
 	for _, c := range []struct {
 		unit steps.ServiceFact
 		want string
@@ -69,7 +69,9 @@ func TestUnwell(t *testing.T) {
 		{steps.ServiceFact{Error: "no D-Bus"}, "it doesn't answer"},
 	} {
 		f := plan.Facts{steps.Service{Name: "x"}.Key(): c.unit}
-		if got := Unwell(f, "x", "it doesn't answer"); len(got) != 1 || got[0].Problem != c.want || got[0].Remedy == "" {
+		var r plan.Report
+		Daemon{Unit: "x"}.Diagnose(&r, f, "it doesn't answer")
+		if got := r.Findings; len(got) != 1 || got[0].Problem != c.want || got[0].Remedy == "" {
 			t.Errorf("%+v: %+v", c.unit, got)
 		}
 	}

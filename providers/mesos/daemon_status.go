@@ -3,6 +3,7 @@ package mesos
 import (
 	"encoding/json"
 	"net"
+	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/docker"
@@ -25,7 +26,10 @@ type watch struct {
 	engine    *docker.Engine // may be nil
 	ports     reach.Ports
 	host      *process.Preflight
-	whitelist whitelist // of masters
+	whitelist whitelist          // of masters
+	view      *agent.MastersView // may be nil
+	// cluster and ensemble are the addresses of the blocks.
+	cluster, ensemble string
 }
 
 var (
@@ -35,6 +39,7 @@ var (
 
 func (c *deployment) watched(ro role, host *process.Preflight) watch {
 	return watch{host: host, of: ro.Of, agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
+		view: c.view, cluster: string(c.in.Addr), ensemble: c.block.ZooKeeper.V.ID,
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
 
@@ -83,25 +88,45 @@ func (w watch) absent(in plan.Input) string {
 	return ""
 }
 
+// loggedErrors are from src/slave/slave.cpp, src/master/master.cpp and stout's parser of flags.
+var loggedErrors = []linux.LoggedError{
+	{Pattern: `Incompatible (agent|slave) info|Configuration change not permitted`,
+		Remedy: "Its resources or attributes differ from those that it registered with. " +
+			"Give it the declared ones: clusterform apply"},
+	{Pattern: `Failed to load (unknown )?flag`, Remedy: "Give it the declared flags: clusterform apply"},
+	{Pattern: `refused authentication`, Remedy: "Give it and the masters the declared secret: clusterform apply"},
+	{Pattern: "Machine is `DOWN`", Remedy: "End the maintenance of its machine: clusterform undrain HOST"},
+	{Pattern: `committing suicide|Failed to recover registrar`, Follows: true},
+}
+
 // Status reports one daemon. The masters tell what an agent offers; see agent.MastersView.
 func (g gate) Status(in plan.Input) []plan.Report {
 	well, last := g.wait.Until(in.Facts)
-	r := plan.Report{Kind: string(g.watch.of)}
+	r := plan.Report{Kind: string(g.watch.of), Service: g.watch.cluster}
+	d := linux.Daemon{Unit: g.wait.Logs, Needs: []string{g.watch.ensemble, g.watch.cluster}, Errors: loggedErrors}
 	if !well {
-		r.Findings = linux.Unwell(in.Facts, g.wait.Logs, last)
+		d.Diagnose(&r, in.Facts, last)
 	}
+	h := operator.HealthOf(in.Facts, g.own)
 	if g.watch.of != release.Master {
+		r.Service = agent.ServiceOf(g.watch.cluster)
 		if why := g.watch.absent(in); well && why != "" {
-			r.Findings = []plan.Finding{{Problem: "it runs, but " + why,
-				Remedy: "Check that it and the masters reach each other: clusterform doctor. " +
-					"Then read its log: journalctl -u " + g.wait.Logs}}
+			d.Diagnose(&r, in.Facts, "it runs, but "+why)
+		}
+		if h.Metrics != nil {
+			r.Facts = []plan.ReportField{{Name: "tasks", Value: h.Tasks(), Text: strconv.Itoa(h.Tasks())}}
 		}
 		r.Findings = append(r.Findings, strays(g.watch.engine, in.Facts)...)
 		return []plan.Report{r}
 	}
+	r.Serves = h.Leads() && h.HasRegistry()
+	if well && !r.Serves && g.watch.view.Leaderless(in.Lanes) {
+		d.Diagnose(&r, in.Facts, "it runs, but no master leads")
+		r.Findings[0].Symptom = plan.Advisory // the report of the cluster stops a run
+	}
 	r.Findings = append(r.Findings, g.watch.whitelist.findings(in)...)
 	role := "down"
-	switch h := operator.HealthOf(in.Facts, g.own); {
+	switch {
 	case h.Leads():
 		role = "leads"
 	case h.Closed:
@@ -115,7 +140,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role},
 		{Name: "version", Value: build.Version, Text: build.Version}}
 	if well {
-		r.Facts = append(r.Facts, plan.ReportField{Name: "log_recovered", Value: true, Text: "log recovered"})
+		r.Facts = append(r.Facts, plan.ReportField{Name: "log_recovered", Value: true})
 	}
 	return []plan.Report{r}
 }

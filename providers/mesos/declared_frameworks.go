@@ -46,6 +46,16 @@ type RemovedFramework interface{ FrameworkName() string }
 // Declare adds a framework to the clients of the masters.
 func (h *Handle) Declare(f Framework) { *h.declared = append(*h.declared, f) }
 
+// blockOf implements agent.MastersView.BlockOf.
+func (c *deployment) blockOf(name string, lanes map[string]plan.Facts) string {
+	for _, f := range c.declared {
+		if s := f.State(lanes); s.Name == name {
+			return s.Addr
+		}
+	}
+	return ""
+}
+
 // OldSecret returns the host of a master that has another secret for a principal than the declared one,
 // "" for none. wants are the queries that this takes, by host.
 func (h *Handle) OldSecret(principal string, lanes map[string]plan.Facts) (host string, wants map[string][]plan.Query) {

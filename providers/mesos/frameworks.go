@@ -12,6 +12,8 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -53,6 +55,20 @@ func (h *Handle) Summary() steps.Ask { return h.cluster.RunningLeader().Ask("/ma
 
 // Agents asks the leading master for its agents, with all that each has.
 func (h *Handle) Agents() steps.Ask { return h.cluster.RunningLeader().Ask("/slaves") }
+
+// AskFrameworks is the query for Removed.
+func (h *Handle) AskFrameworks() steps.Ask { return agent.AskFrameworks(h.cluster.RunningLeader()) }
+
+// Removed returns the frameworks that the masters have removed, unless another one has registered with the same name.
+func (h *Handle) Removed(f plan.Facts) []message.Registered {
+	var answer message.Frameworks
+	if why, _ := operator.Read(f, h.AskFrameworks(), &answer); why != "" || answer.Get == nil {
+		return nil
+	}
+	return slices.DeleteFunc(answer.Get.Completed, func(gone message.Registered) bool {
+		return slices.ContainsFunc(answer.Get.Frameworks, func(r message.Registered) bool { return r.Name == gone.Name })
+	})
+}
 
 // TLS are the variables with which a framework speaks TLS with the cluster, and the files
 // that they name. These lie in a directory of the framework's and belong to its user.

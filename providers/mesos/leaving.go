@@ -33,7 +33,8 @@ func (c *deployment) mastersView() *agent.MastersView {
 		return nil
 	}
 	o := &agent.MastersView{Lanes: c.masterHosts(), Masters: c.RunningLeader(), Marker: agent.MarkerOf(c.in.World.Name),
-		Agents: map[string]string{}, Latest: map[string]steps.File{}}
+		Agents: map[string]string{}, Latest: map[string]steps.File{},
+		Cluster: string(c.in.Addr), Ensemble: c.block.ZooKeeper.V.ID, BlockOf: c.blockOf}
 	for _, g := range c.Groups {
 		for _, n := range g.Nodes {
 			o.Agents[net.JoinHostPort(n.Reached(g.Flags))] = n.Host.Name

@@ -210,8 +210,8 @@ func (s names) report(address string, use table.Use) plan.Report {
 		return cmp.Or(s.proxy.dns.hostNames[ip], ip)
 	})
 	return plan.Report{Kind: kind, Name: address, Facts: []plan.ReportField{
-		{Name: "target", Value: use.Target, Text: "to " + cmp.Or(use.Target, "nothing")},
-		{Name: "clients", Value: use.Clients, Text: "by " + diag.Listed(clients, 6)},
-		{Name: "last", Value: use.Last(), Text: "last " + use.Last().UTC().Format("2006-01-02 15:04 MST")},
+		{Name: "target", Value: use.Target, Text: cmp.Or(use.Target, "nothing")},
+		{Name: "clients", Value: use.Clients, Text: diag.Listed(clients, 6)},
+		{Name: "last", Value: use.Last(), Text: use.Last().UTC().Format("2006-01-02 15:04 MST")},
 	}}
 }

@@ -99,7 +99,7 @@ func (s routes) Diff(in plan.Input) plan.Change {
 		c.Ops = append(c.Ops, s.wait(s.digest()))
 	}
 	if running {
-		for _, f := range findings(status) {
+		for _, f := range s.findings(status) {
 			c.Notes = append(c.Notes, f.Problem)
 		}
 	}
@@ -279,9 +279,10 @@ func (s routes) Status(in plan.Input) []plan.Report {
 	if !running {
 		return nil
 	}
-	servers, all := 0, findings(status)
+	servers, down, all := 0, 0, s.findings(status)
 	for _, r := range status.Routes {
 		servers += r.Servers
+		down += r.Down
 	}
 	if _, why := inForce(s.digest(), in.Facts); len(status.Waiting) > 0 {
 		all = append(all, plan.Finding{Problem: "a changed route isn't in force: " + why,
@@ -290,6 +291,7 @@ func (s routes) Status(in plan.Input) []plan.Report {
 	return []plan.Report{{Kind: "proxy", Name: string(s.addr), Findings: all, Facts: []plan.ReportField{
 		{Name: "routes", Value: len(status.Routes), Text: providers.Count(len(status.Routes), "route")},
 		{Name: "servers", Value: servers, Text: providers.Count(servers, "server")},
+		{Name: "servers_up", Value: servers - down},
 	}}}
 }
 
@@ -324,42 +326,56 @@ func (s routes) Advertised(in plan.Input) (servers []reach.Server) {
 	return servers
 }
 
-func findings(s table.Status) (out []plan.Finding) {
-	for _, p := range s.Platforms {
+func (s routes) findings(status table.Status) (out []plan.Finding) {
+	for _, p := range status.Platforms {
 		since := "has never answered"
 		if !p.Read.IsZero() {
 			since = "doesn't answer, so the proxy keeps its servers of " + p.Read.UTC().Format("2006-01-02 15:04:05 MST")
 		}
 		if p.Error != "" {
 			out = append(out, plan.Finding{Problem: fmt.Sprintf("%s %s: %s", p.Name, since, p.Error),
-				Remedy: "Check the platform, and that this host can connect to it."})
+				Remedy: "Check the platform, and that this host can connect to it.", Lacks: []string{p.Name}})
 		}
 	}
-	if s.Drained {
+	if status.Drained {
 		out = append(out, plan.Finding{Problem: "the proxy is drained, so it fails its health check",
 			Remedy: "Finish the maintenance of its host, or run clusterform undrain for it."})
 	}
-	var empty, down []string
-	for _, r := range s.Routes {
+	var empty, down, failing []string
+	for _, r := range status.Routes {
 		if r.Servers == 0 && r.Wanted > 0 {
 			empty = append(empty, r.Name)
 		} else if r.Down > 0 {
 			down = append(down, fmt.Sprintf("%s (%d of %d)", r.Name, r.Down, r.Servers))
+			failing = append(failing, r.Name)
 		}
 	}
 	if len(empty) > 0 {
 		out = append(out, plan.Finding{Problem: "no task is ready for " + diag.Listed(empty, 12),
-			Remedy: "Look at their apps: clusterform app list", Symptom: plan.TasksMissing})
+			Remedy: "Look at their apps: clusterform app list", Symptom: plan.TasksMissing, Lacks: s.appsOf(empty)})
 	}
 	if len(down) > 0 {
 		out = append(out, plan.Finding{Problem: "ready tasks fail the proxy's check: " + diag.Listed(down, 12),
-			Symptom: plan.RouteDown,
+			Symptom: plan.RouteDown, Lacks: s.appsOf(failing),
 			Remedy: "Check the firewalls between this host and those of the tasks, and your own lines for HAProxy. " +
 				"It logs the reason: journalctl -u " + haproxyService})
 	}
-	for _, text := range s.Problems {
+	for _, text := range status.Problems {
 		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; see docs/reference/routes.md.",
 			Symptom: plan.Advisory})
 	}
 	return out
+}
+
+// appsOf returns the apps behind some routes, or none if one of them isn't declared.
+func (s routes) appsOf(names []string) (apps []string) {
+	for _, name := range names {
+		if len(s.blocks[name].Resources) == 0 {
+			return nil
+		}
+		for _, backend := range s.blocks[name].Resources {
+			apps = append(apps, string(backend.Addr))
+		}
+	}
+	return apps
 }

@@ -87,6 +87,7 @@ type ensemble struct {
 	settings
 	place
 	name    string
+	addr    string   // of the block
 	servers []member // by number
 	pkg     string   // "" for servers that somebody else has installed
 	layout  layout
@@ -198,6 +199,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	ds = append(ds, ids_...)
 	e := &ensemble{
 		clients: &rolling.Clients{Group: string(in.Addr)},
+		addr:    string(in.Addr),
 		name:    in.Label, pkg: b.Package.Or(pkg), heap: b.Heap.Or(512 << 20),
 		start: b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
 		settings: settings{

@@ -1,10 +1,13 @@
 package zookeeper
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strconv"
 	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/reach"
@@ -56,10 +59,11 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		{Name: "mode", Value: string(mode), Text: string(mode)},
 		{Name: "version", Value: release(have.Answer), Text: release(have.Answer)},
 	}}
+	r.Service, r.Serves = g.ensemble.addr, mode != ""
 	switch mode {
 	case "":
 		r.Facts[0].Text = "down"
-		r.Findings = linux.Unwell(in.Facts, g.ensemble.service, "it doesn't serve: "+lastSeen(have))
+		g.ensemble.daemon().Diagnose(&r, in.Facts, "it doesn't serve: "+lastSeen(have))
 	case Follower, Observer:
 		if n, known := g.ensemble.lag(have.Answer, in.Lanes); known {
 			r.Facts = append(r.Facts, plan.ReportField{Name: "transactions_behind", Value: n})
@@ -73,6 +77,20 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		out = append(out, s.Status(in)...)
 	}
 	return out
+}
+
+// daemon has messages of FileTxnSnapLog.java and QuorumPeer.java. A server needs its peers for a quorum.
+func (e *ensemble) daemon() linux.Daemon {
+	dirs := shellescape.QuoteCommand(versionDirs(e.dataDir, e.dataLogDir))
+	return linux.Daemon{Unit: e.service, Needs: []string{e.addr}, Errors: []linux.LoggedError{
+		{Pattern: `Cannot write to (data|snap) directory|version-2.*Permission denied`,
+			Remedy: fmt.Sprintf("Give its data back to its user, on the host: sudo chown -R %s: %s\n"+
+				"Then start it: clusterform apply", cmp.Or(e.user, "zookeeper"), dirs)},
+		{Pattern: `CRC check failed|No (valid )?snapshots? found|Unable to load database|invalid magic number`,
+			Remedy: "Its data is damaged. If the other servers have a quorum, move its version-2 directories away, " +
+				"and it copies theirs. Otherwise: clusterform restore"},
+		{Pattern: `OutOfMemoryError`, Remedy: "Raise heap of " + e.addr},
+	}}
 }
 
 // lag is how many transactions a server is behind the leader. Both were asked at nearly the

@@ -121,7 +121,7 @@ cf_said() {
   }'
 }
 
-# cf_logs UNIT: the last of its log.
+# cf_logs UNIT [SINCE]: the last of its log. Only the journal knows SINCE, in seconds from 1970.
 cf_logs() {
   # With the flag quiet, Mesos writes the reason why it ends only to its log directory.
   if [ -e "$cf_root/etc/${1%.service}/quiet" ] || [ -e "$cf_root/etc/${1%.service}/?quiet" ]; then
@@ -131,7 +131,7 @@ cf_logs() {
     journalctl --sync 2>/dev/null
     # Old versions of systemd can't tell the unit of a process that has ended at once.
     cf_d=${1%.service}
-    if journalctl --no-pager -q -n 2000 -o cat "_SYSTEMD_UNIT=$cf_d.service" + "UNIT=$cf_d.service" + \
+    if journalctl --no-pager -q -n 2000 -o cat ${2:+"--since=@$2"} "_SYSTEMD_UNIT=$cf_d.service" + "UNIT=$cf_d.service" + \
       "SYSLOG_IDENTIFIER=$cf_d" 2>/dev/null | cf_said | grep ''; then
       # The daemon of an init script has a log of its own.
       [ -e "$cf_root/run/systemd/generator.late/$cf_d.service" ] || return 0

@@ -31,12 +31,17 @@ func (a *app) appList() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "list", Short: "Shows the health and the URLs of the apps",
 		Args:    argsBetween(0, 0, "no arguments"),
-		Long:    "Shows for every app how many of its tasks run, whether they are healthy, and the\nURLs of the tasks.",
+		Long:    "Shows for every app its ready tasks, their age, recent failures and URLs,\nand why it is ill.",
 		Example: "  clusterform app list\n  clusterform app list -json"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		f.reads = true
-		return list(ctx, a, f, ".", nil, func(s *session) ([]view.App, diag.List) { return s.Apps(s.ctx) })
+		asJSON := f.objects()
+		return a.with(ctx, f, ".", "", func(s *session) int {
+			list, ds := s.Apps(s.ctx)
+			view.Apps(a.out, list, asJSON)
+			return s.report(ds)
+		})
 	})
 	return c
 }

@@ -10,18 +10,20 @@ import (
 
 func (a *app) doctorCommand() *cobra.Command {
 	var f hostFlags
+	var shown view.ReportOptions
 	c := &cobra.Command{Use: "doctor [DIR]", Short: "Finds out why the configuration can't work", Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Checks what apply and the platform depend on: the connection from this machine to every
 host (name, port, host key, login, sudo), free space, clocks, package sources, kernels,
 and whether the hosts reach each other on the ports they need. Run it before the first
-apply, and when something doesn't work. It changes nothing.
+apply. Later, it also shows all problems of status. It changes nothing.
 
 Each finding comes with its remedy. The exit code is 2 if there is one.`,
 		Example: `  clusterform doctor
   clusterform doctor -json       one object per line: check`}
 	f.register(c.Flags())
+	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and the problems that follow from others")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		asJSON := f.objects()
+		shown.JSON = f.objects()
 		f.anyway = true
 		s, code := a.open(ctx, f, dirOf(args), "")
 		if s == nil {
@@ -29,7 +31,7 @@ Each finding comes with its remedy. The exit code is 2 if there is one.`,
 		}
 		defer s.close()
 		list, ds := s.Doctor(s.ctx)
-		findings := view.Reports(a.out, "check", list, asJSON)
+		findings := view.Reports(a.out, "check", list, shown)
 		s.view.Diagnostics(ds)
 		switch {
 		case ds.HasErrors():

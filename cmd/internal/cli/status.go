@@ -17,25 +17,26 @@ func (a *app) statusCommand() *cobra.Command {
 	var f hostFlags
 	var watch time.Duration
 	var metrics string
+	var shown view.ReportOptions
 	c := &cobra.Command{Use: "status [DIR]", Short: "Shows how the platform is doing, problems first", Args: argsBetween(0, 1, "at most one directory"),
-		Long: `Shows the problems that need attention, each with its remedy, and then the state
-of hosts, ZooKeeper, masters, agents with their free resources, frameworks,
-certificates, apps, and the last change. It asks every host once and changes nothing.
+		Long: `Shows a verdict, then each problem with its cause and its remedy, then tables of
+hosts, daemons, agents and apps. Logs are read only for what is ill. It changes nothing.
 
-The exit code is 2 if there is a problem. To find out why something can't work,
-use clusterform doctor.`,
+The exit code is 2 if there is a problem. Notes, such as those about undeclared apps,
+don't change it.`,
 		Example: `  clusterform status
   clusterform status -watch=10s
   clusterform status -json       one object per line: status
   clusterform status -prometheus=/var/lib/prometheus/node-exporter/clusterform.prom`}
 	f.register(c.Flags())
+	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and the problems that follow from others")
 	c.Flags().DurationVar(&watch, "watch", 0, "show it again every `DURATION`, until ^C")
 	bound(c.Flags(), "watch", true)
 	c.Flags().StringVar(&metrics, "prometheus", "",
 		"also write metrics in the text format of Prometheus to `FILE`; - prints only them")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		asJSON := f.objects()
-		if asJSON && metrics == "-" {
+		shown.JSON = f.objects()
+		if shown.JSON && metrics == "-" {
 			return a.fail(problem("Wrong command line",
 				"-json and -prometheus=- both write to standard output. Give -prometheus a file."))
 		}
@@ -43,10 +44,10 @@ use clusterform doctor.`,
 			for {
 				rows, ds := s.Status(s.ctx)
 				if metrics != "-" {
-					if watch > 0 && !asJSON {
+					if watch > 0 && !shown.JSON {
 						a.out.Page(time.Now().Format(time.TimeOnly))
 					}
-					view.Reports(a.out, "status", rows, asJSON)
+					view.Reports(a.out, "status", rows, shown)
 				}
 				if metrics != "" && !ds.HasErrors() {
 					ds = append(ds, a.writeMetrics(metrics, s.Config().Desired.Name, rows)...)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/mesos/scheduler"
 )
 
@@ -48,7 +47,15 @@ Agents that are drained or in maintenance accept no tasks, and are reported.`,
 			}
 		}
 		t.Hosts = args
-		return list(ctx, a, f, ".", args, func(s *session) ([]view.Verified, diag.List) { return s.Verify(s.ctx, t) })
+		asJSON := f.objects()
+		return a.with(ctx, f, ".", "", func(s *session) int {
+			if ds := s.Unknown(args); ds != nil {
+				return a.fail(ds)
+			}
+			list, ds := s.Verify(s.ctx, t)
+			view.Verifications(a.out, list, ds, asJSON)
+			return s.report(ds)
+		})
 	})
 	return c
 }

@@ -16,63 +16,24 @@ import (
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
-// Apps tells how the apps are.
-func (s *Session) Apps(ctx context.Context) ([]view.App, diag.List) {
+// Apps returns the reports of status about the declared apps whose platforms can be reached.
+func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	asked := map[string][]plan.Query{}
-	list := s.reached(ctx, apps(s.config)...)
-	askApps(list, asked)
-	facts, errs := s.read(ctx, asked)
-	return s.appsIn(list, facts), Ended(ctx, HostProblems(errs))
-}
-
-func askApps(list []*plan.Resource, asked map[string][]plan.Query) {
-	for _, r := range list {
-		asked[r.Lane] = append(asked[r.Lane], statusQueries(r)...)
+	var list []*plan.Resource
+	names := map[plan.Addr]string{}
+	for _, r := range s.reached(ctx, apps(s.config)...) {
+		one := *r
+		one.Via = nil // its lane is the first that answers
+		list, names[r.Addr] = append(list, &one), workload(r).Name()
 	}
-}
-
-// appsIn are the apps whose hosts have answered.
-func (o *opened) appsIn(list []*plan.Resource, facts map[string]plan.Facts) (out []view.App) {
-	for _, r := range list {
-		if facts[r.Lane] == nil {
-			continue
+	found := s.diagnose(ctx, list)
+	for _, r := range found.reports {
+		if r.Kind == app.Apps && !r.Unknown {
+			out = append(out, view.App{Report: r, OnPlatform: names[r.Of]})
 		}
-		a := r.Spec.(app.Resource).App
-		st := a.Compare(plan.Input{Facts: facts[r.Lane], Owned: &plan.Claim{}})
-		row := view.App{Address: string(r.Addr), Name: a.Name(), Running: st.Running, Wanted: st.Wanted}
-		row.State, row.Remedy = health(r.Addr, st)
-		if row.Symptom = plan.TasksMissing; st.Unread != "" || st.Deployment.ID != "" {
-			row.Symptom = plan.Advisory // its platform has a report of its own, and others may deploy at any time
-		}
-		if st.Exists && o.config.Differs(st.Deltas) {
-			row.State += ", differs from the configuration"
-		}
-		row.URLs, _ = app.URLs(a, facts[r.Lane])
-		out = append(out, row)
 	}
-	return out
-}
-
-// health says how an app is, and what to do unless it is well.
-func health(addr plan.Addr, st app.State) (state, remedy string) {
-	logs := "Read the logs of its tasks: clusterform app logs " + strings.TrimPrefix(string(addr), "app.")
-	switch {
-	case st.Unread != "":
-		return st.Problem(), "Look at its platform first"
-	case !st.Exists:
-		return st.Problem(), "Run clusterform plan. If its platform has lost its state, restore a backup first"
-	case st.Unconfirmed > 0:
-		return plan.CountTasks(st.Unconfirmed) + " on unregistered agents",
-			"If the agents are down, bring them back. If they have new ids, wait: by default, the masters give " +
-				"the old ones up after ten minutes"
-	case st.Deployment.ID != "":
-		return "changing: deployment " + st.Deployment.ID, logs
-	case st.Unhealthy != "":
-		return st.Unhealthy, logs
-	}
-	return "healthy", ""
+	return out, Ended(ctx, HostProblems(found.errs))
 }
 
 // Export writes the apps and jobs with these addresses, or all, in the format of another tool.
@@ -243,6 +204,10 @@ func readLogs(ctx context.Context, block string, w app.Workload, ask app.Ask, o 
 	}
 	if block == app.Jobs || o.Failed {
 		ds = nil // as expected
+	}
+	if err == nil && block == app.Apps && tasks[0].Failure != "" {
+		reason, _, _ := strings.Cut(tasks[0].Failure, "\n")
+		ds = append(ds, diag.Warnf(diag.Range{}, "Task has failed", "On %s: %s", tasks[0].Host, reason)...)
 	}
 	empty := true
 	for err == nil {

@@ -106,8 +106,9 @@ type clients struct {
 	agents map[string]bool
 }
 
-func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *clients {
-	c := &clients{hosts: map[string]string{}, taskHosts: map[plan.Addr][]string{}, agents: map[string]bool{}}
+func (e *examiner) clients(rs []*plan.Resource, d *diagnosis) *clients {
+	facts := d.facts
+	c := &clients{hosts: d.hosts, taskHosts: map[plan.Addr][]string{}, agents: map[string]bool{}}
 	var proxies, platforms []string
 	for _, r := range rs {
 		if _, routes := r.Spec.(app.Router); routes {
@@ -121,9 +122,6 @@ func (e *examiner) clients(rs []*plan.Resource, facts map[string]plan.Facts) *cl
 		return facts[lane] == nil
 	})
 	for _, host := range members {
-		for _, name := range e.config.Hosts[host].Names() {
-			c.hosts[name] = host
-		}
 		for _, port := range e.foreign[host] {
 			address := net.JoinHostPort(e.config.Hosts[host].Address, fmt.Sprint(port))
 			c.add(connection{Server: reach.Server{Address: address, Host: host, What: "the task at " + address}})
@@ -169,9 +167,9 @@ func hostPart(address string) string {
 // addTasks adds the ports of an app's ready tasks. A new task has nothing to be compared with, and may not listen yet.
 // So the way to each port is also compared with those to the app's earlier tasks, on whichever host.
 func (c *clients) addTasks(addr plan.Addr, a app.App, f plan.Facts) {
-	endpoints, _ := a.Endpoints((&app.Replay{Facts: f}).Ask) // the app's own report tells of an error
-	ports := map[string]int{}                                // by task
-	for _, e := range endpoints {
+	seen, _ := a.Observe(app.Observer{Ask: (&app.Replay{Facts: f}).Ask}) // the app's own report tells of an error
+	ports := map[string]int{}                                            // by task
+	for _, e := range seen.Endpoints {
 		host := c.hosts[hostPart(e.Address)]
 		if host == "" || !e.Ready {
 			continue

@@ -2,18 +2,20 @@ package run
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
 // Doctor looks for problems that prevent the configuration from being applied or from working: in
 // the connections to hosts, on the hosts, in the connections between them, and in everything that
-// a plan would reject. It makes a plan, which reads everything at once and changes nothing. If the
+// a plan would reject. It makes a plan, which changes nothing, and adds the problems of Status. If the
 // configuration has errors, it checks only the hosts that could be read from it.
 func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 	s.mu.Lock()
@@ -30,16 +32,52 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 		rs = append(rs, withChecks(r))
 	}
 	desired.Resources = rs
-	began := time.Now()
 	p, ds := planner.Make(ctx, &desired, s.lanes, plan.Options{AllowUnreachable: true, Events: s.view.Event})
-	took := time.Since(began)
 	if ctx.Err() != nil {
 		return nil, Ended(ctx, ds)
 	}
 	facts, errs := p.Facts()
-	out := checked(rs, facts, errs)
-	out = append(out, resources(p.Items, ds)...)
-	return merge(append(append(out, clocks(facts, began, took)...), s.undeclared(lost(errs))...)), Ended(ctx, nil)
+	found := s.diagnose(ctx, s.allReporters())
+	for lane, f := range found.facts { // so that both find the same about a host
+		if facts[lane] != nil {
+			maps.Copy(facts[lane], f)
+		}
+	}
+	out := slices.Concat(checked(rs, facts, errs), resources(p.Items, ds), found.applied(), s.undeclared(lost(errs)))
+	return withCauses(merge(out)), Ended(ctx, nil)
+}
+
+// applied leaves out the reports of blocks that wait for their first apply, and names these blocks in a note.
+func (s survey) applied() (out []plan.Report) {
+	type place struct {
+		block plan.Addr
+		host  string // "" for any
+	}
+	owned := map[place]bool{}
+	for lane, l := range s.ledgers {
+		for addr := range l.Owned {
+			block := plan.Addr(addr).Instance()
+			owned[place{block, lane}], owned[place{block, ""}] = true, true
+		}
+	}
+	var pending []string
+	for _, r := range s.reports {
+		at := place{r.Of.Instance(), r.Host}
+		if s.ledgers[r.Host] == nil {
+			at.host = ""
+		}
+		if len(r.Findings) == 0 || r.Of == "" || r.Kind == "host" || owned[at] {
+			out = append(out, r)
+		} else {
+			pending = append(pending, r.Of.Block())
+		}
+	}
+	if pending == nil {
+		return out
+	}
+	return append(out, plan.Report{Kind: "resource", Notes: []plan.Finding{{
+		Problem: "These don't work, and haven't been applied yet: " + diag.Listed(providers.SortedSet(pending), 8),
+		Remedy:  "To see their problems: clusterform status"}}})
 }
 
 // resources has a report for each resource of a plan, and for each error. Hosts have reports of

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -60,10 +61,11 @@ func (e *examiner) examine(read plan.Reader, hosts []string) (out []plan.Report)
 			e.foreign[lane] = linux.TaskPorts(facts[lane])
 		}
 	}
-	clients := e.clients(rs, facts)
+	d := e.diagnosis(facts, time.Now())
+	clients := e.clients(rs, d)
 	for _, r := range rs {
 		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
-		reports := e.reports(r, in)
+		reports := d.of(r)
 		if c := checkerOf(r); c != nil && in.Facts != nil {
 			reports = append(reports, placed(r, c.Check(in), false)...)
 		}

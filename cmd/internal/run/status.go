@@ -17,40 +17,48 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
-// Status reports the health of hosts and of everything that is declared on them, as their
-// providers see it: see plan.StatusReporter. It queries each host once, and can be called
-// repeatedly.
+// Status reports the health of hosts and of everything that is declared on them, as their providers see it: see
+// plan.StatusReporter. It queries the hosts of a healthy platform once, and can be called repeatedly.
 func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost {
 		s.reconnect()
 	}
+	found := s.diagnose(ctx, s.allReporters())
+	s.lost = len(found.errs) > 0
+	return withCauses(found.reports), Ended(ctx, nil)
+}
+
+func (o *opened) allReporters() []*plan.Resource {
+	return append(o.reporters(o.config.Desired), o.config.Desired.Reporters...)
+}
+
+// survey is a whole diagnosis.
+type survey struct {
+	*diagnosis
+	reports []plan.Report
+	errs    map[string]error // of the lanes that don't answer
+}
+
+// diagnose reads what some reporters need, and then whatever explains their findings.
+func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource) (s survey) {
 	var ledgers map[string]*ledger.Ledger
-	var errs map[string]error
 	var took time.Duration
 	began := time.Now()
 	read := func(asked map[string][]plan.Query) map[string]plan.Facts {
-		got, failed := s.readings(ctx, asked)
+		got, failed := o.readings(ctx, asked)
 		if ledgers == nil {
-			ledgers, errs, took = ledgersOf(got), failed, time.Since(began)
+			ledgers, s.errs, took = ledgersOf(got), failed, time.Since(began)
 		}
 		return factsOf(got)
 	}
-	rs, facts := readReachable(s.reporters(s.config.Desired), statusQueries, read)
-	s.lost = len(errs) > 0
-	var out []plan.Report
-	for _, r := range rs {
-		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
-		if l := ledgers[r.Lane]; l != nil && r.NotAHost {
-			if entry, known := l.Owned[string(r.Addr)]; known {
-				entry.Fill(&in)
-			}
-		}
-		out = append(out, s.reports(r, in)...)
-	}
-	out = append(append(out, clocks(facts, began, took)...), lastChange(ledgers, len(facts))...)
-	return withDrains(merge(append(out, lost(errs)...)), ledgers), Ended(ctx, nil)
+	rs, facts := readReachable(rs, statusQueries, read)
+	s.diagnosis = o.diagnosis(facts, began)
+	s.ledgers = ledgers
+	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took), lastChange(ledgers, len(facts)), lost(s.errs))
+	s.reports = withDrains(merge(all), ledgers)
+	return s
 }
 
 // reporters are the hosts, the resources that have a status to report, and the apps.
@@ -87,17 +95,6 @@ func readReachable(rs []*plan.Resource, queries func(*plan.Resource) []plan.Quer
 		maps.Copy(facts[lane], more)
 	}
 	return moved, facts
-}
-
-// reports returns the status of one of the reporters.
-func (o *opened) reports(r *plan.Resource, in plan.Input) (out []plan.Report) {
-	if _, isApp := r.Spec.(app.Resource); !isApp {
-		return placed(r, status(r, in), in.Facts == nil)
-	}
-	for _, a := range o.appsIn([]*plan.Resource{r}, in.Lanes) {
-		out = append(out, a.Report())
-	}
-	return out
 }
 
 // ledgersOf returns the readable ledgers of the lanes that have answered. A plan tells what is wrong with the others.
@@ -155,11 +152,8 @@ func watched(d *plan.Desired) []*plan.Resource {
 }
 
 func statusQueries(r *plan.Resource) []plan.Query {
-	if s, ok := r.Spec.(plan.StatusReporter); ok {
+	if s, ok := r.Spec.(interface{ StatusQueries() []plan.Query }); ok {
 		return s.StatusQueries()
-	}
-	if s, isApp := r.Spec.(app.Resource); isApp {
-		return slices.Concat(s.App.Queries(), app.QueriesOf(s.App.Endpoints))
 	}
 	if r.Gate {
 		return r.Spec.Queries()
@@ -192,7 +186,7 @@ func placed(r *plan.Resource, list []plan.Report, lost bool) []plan.Report {
 			x.Name = cmp.Or(x.Name, r.Lane)
 		}
 		if lost {
-			x.Facts, x.Findings, x.Unknown = nil, nil, true
+			x.Facts, x.Findings, x.Notes, x.Wants, x.Unknown = nil, nil, nil, nil, true
 		}
 	}
 	return list
@@ -212,6 +206,7 @@ func merge(list []plan.Report) []plan.Report {
 		}
 		out[i].Facts = union(out[i].Facts, r.Facts)
 		out[i].Findings = union(out[i].Findings, r.Findings)
+		out[i].Notes = union(out[i].Notes, r.Notes)
 		out[i].Unknown = out[i].Unknown || r.Unknown
 	}
 	return out

@@ -63,23 +63,6 @@ func (l Lock) cells() []string {
 	return []string{l.Host, oneLine(text)}
 }
 
-// App is how an app is on its platform.
-type App struct {
-	Address, Name, State string
-	Running, Wanted      int
-	URLs                 []string
-	Remedy               string // "" if it is well
-	Symptom              plan.Symptom
-}
-
-func (a App) object() map[string]any {
-	return map[string]any{"type": "app", "address": a.Address, "name": a.Name, "running": a.Running, "instances": a.Wanted, "state": a.State, "urls": append([]string{}, a.URLs...)}
-}
-
-func (a App) cells() []string {
-	return []string{a.Address, fmt.Sprintf("%d of %d", a.Running, a.Wanted), oneLine(a.State), strings.Join(a.URLs, " ")}
-}
-
 // AppLog is a line that a task wrote.
 type AppLog struct{ Task, Host, Container, File, Text string }
 
@@ -102,41 +85,6 @@ func (l LogLevel) object() map[string]any {
 }
 
 func (l LogLevel) cells() []string { return []string{l.Host, l.Service, oneLine(l.Level)} }
-
-// Verified is the result of a task on one agent. Facts are what it reported about its environment,
-// in the order in which they are shown.
-type Verified struct {
-	Host, State, Reason, Message string
-	Passed                       bool
-	Started, Took                time.Duration
-	Facts                        [][2]string
-	Output                       string // what it printed besides
-}
-
-func (v Verified) object() map[string]any {
-	facts := map[string]string{}
-	for _, f := range v.Facts {
-		facts[f[0]] = f[1]
-	}
-	return map[string]any{"type": "verified", "host": v.Host, "passed": v.Passed, "state": v.State, "reason": v.Reason, "message": v.Message,
-		"seconds_to_run": v.Started.Seconds(), "seconds": v.Took.Seconds(), "report": facts, "output": v.Output}
-}
-
-func (v Verified) cells() []string {
-	outcome := "did not pass"
-	if v.Passed {
-		outcome = "ran in " + seconds(v.Started)
-	}
-	var facts []string
-	for _, f := range v.Facts {
-		facts = append(facts, f[0]+" "+f[1])
-	}
-	text := oneLine(strings.Join(facts, ", "))
-	for line := range strings.Lines(v.Output) {
-		text += "\n  \t| " + oneLine(line)
-	}
-	return []string{v.Host, outcome, text}
-}
 
 // ExecOutput is a line that a command wrote on a host.
 type ExecOutput struct{ Host, Stream, Text string }

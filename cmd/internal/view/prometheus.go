@@ -26,6 +26,9 @@ var gauges = []struct {
 	{"ZooKeeper database", "files_bytes", "zookeeper_files_bytes", "Size of snapshots and logs.", 1},
 	{"ZooKeeper database", "disk_free_bytes", "zookeeper_disk_free_bytes", "Free space for snapshots and logs.", 1},
 	{"app", "running", "app_running_tasks", "Running tasks of the app.", 1},
+	{"app", "ready", "app_ready_tasks", "Running tasks of the app that pass their health checks.", 1},
+	{"app", "recent_failures", "app_recent_failures", "Tasks of the app that failed in the last hour.", 1},
+	{"app", "age_seconds", "app_youngest_task_age_seconds", "Age of the app's youngest task.", 1},
 }
 
 // exposition collects gauges. Prometheus rejects a text that has a series twice, or the series of
@@ -58,8 +61,9 @@ func (s *Stream) Metrics(configuration string, list []plan.Report, now time.Time
 		thing := own + "," + label("host", r.Host) + "," + label("name", r.Name)
 		kind := thing + "," + label("kind", r.Kind)
 		e.of("problems", "Problems that status shows.")[kind] += float64(len(r.Findings))
-		if r.Unknown {
-			e.of("unknown", "1 if its host can't be read.")[kind] = 1
+		if r.Unknown || isUnknown(r) {
+			e.of("unknown", "1 if its host or platform can't be read.")[kind] = 1
+			continue
 		}
 		for _, g := range gauges {
 			for _, f := range r.Facts {

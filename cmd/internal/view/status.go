@@ -1,45 +1,33 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-
-	"github.com/mattn/go-runewidth"
 
 	"github.com/clusterform/clusterform/plan"
 )
 
-// Report is how an app is.
-func (a App) Report() plan.Report {
-	r := plan.Report{Kind: "app", Name: strings.TrimPrefix(a.Address, "app."), Facts: []plan.ReportField{
-		{Name: "running", Value: a.Running, Text: fmt.Sprintf("%d of %d running", a.Running, a.Wanted)},
-		{Name: "state", Value: a.State, Text: a.State},
-	}}
-	if a.Remedy != "" {
-		r.Findings = []plan.Finding{{Problem: a.State, Remedy: a.Remedy, Symptom: a.Symptom}}
-	}
-	return r
+// ReportOptions say how to show reports.
+type ReportOptions struct {
+	JSON bool
+	// All shows every row, and the findings that another one explains.
+	All bool
 }
 
-// Reports shows the problems that need attention, each with its remedy, and then an overview of
-// each kind. findings says whether there are any problems. typ is the type of the JSON objects.
-func Reports(s *Stream, typ string, list []plan.Report, asJSON bool) (findings bool) {
-	for _, r := range list {
-		findings = findings || len(r.Findings) > 0
-		if asJSON {
+// Reports shows a verdict, the problems with their remedies, and tables. It reports whether there are problems.
+// typ is the type of the JSON objects.
+func Reports(s *Stream, typ string, list []plan.Report, o ReportOptions) bool {
+	if o.JSON {
+		for _, r := range list {
 			s.object(reportObject(typ, r))
 		}
+	} else {
+		s.Print(joined("\n", s.verdict(list), s.problems(list, o.All), s.tables(list, o.All)))
 	}
-	if asJSON {
-		return findings
-	}
-	text := s.findings(list)
-	if text != "" {
-		text += "\n"
-	}
-	s.Print(text + s.overview(list))
-	return findings
+	return slices.ContainsFunc(list, func(r plan.Report) bool { return len(r.Findings) > 0 })
 }
 
 // Page begins a page with its title: on a terminal at the top of the screen.
@@ -52,55 +40,123 @@ func (s *Stream) Page(title string) {
 }
 
 func reportObject(typ string, r plan.Report) map[string]any {
-	facts, findings := map[string]any{}, []map[string]string{}
+	facts := map[string]any{}
 	for _, f := range r.Facts {
 		facts[f.Name] = f.Value
 	}
-	for _, f := range r.Findings {
-		findings = append(findings, map[string]string{"problem": f.Problem, "remedy": f.Remedy})
-	}
-	return map[string]any{"type": typ, "kind": r.Kind, "name": r.Name, "host": r.Host, "well": r.Well(), "facts": facts, "findings": findings}
+	return map[string]any{"type": typ, "kind": r.Kind, "name": r.Name, "host": r.Host, "well": r.Well(), "facts": facts,
+		"findings": findingObjects(r.Findings), "notes": findingObjects(r.Notes)}
 }
 
-// findings are one paragraph each. Equal ones of several hosts are one.
-func (s *Stream) findings(list []plan.Report) string {
-	type found struct {
-		about string
-		plan.Finding
+func findingObjects(list []plan.Finding) []map[string]string {
+	out := []map[string]string{}
+	for _, f := range list {
+		o := map[string]string{"quote": f.Quote, "cause": f.Cause, "impact": f.Impact}
+		maps.DeleteFunc(o, func(_, text string) bool { return text == "" })
+		o["problem"], o["remedy"] = f.Problem, f.Remedy
+		out = append(out, o)
 	}
-	var all []found
-	on := map[found][]string{}
+	return out
+}
+
+// problem is a finding that one thing has on several hosts.
+type problem struct {
+	plan.Finding
+	about string
+	hosts []string
+}
+
+// problemsOf returns the findings or the notes of reports. Causes of others come first.
+func problemsOf(list []plan.Report, of func(plan.Report) []plan.Finding) (out []*problem) {
+	known := map[[4]string]*problem{}
 	for _, r := range list {
-		for _, f := range r.Findings {
-			x := found{subject(r), f}
-			if on[x] == nil {
-				all = append(all, x)
+		for _, f := range of(r) {
+			key := [4]string{subject(r), f.Problem, f.Quote, f.Remedy}
+			p := known[key]
+			if p == nil {
+				p = &problem{Finding: f, about: subject(r)}
+				known[key], out = p, append(out, p)
 			}
-			if !slices.Contains(on[x], r.Host) {
-				on[x] = append(on[x], r.Host)
+			p.Impact = cmp.Or(p.Impact, f.Impact)
+			if !slices.Contains(p.hosts, r.Host) {
+				p.hosts = append(p.hosts, r.Host)
 			}
 		}
 	}
+	slices.SortStableFunc(out, func(a, b *problem) int { return min(len(b.Impact), 1) - min(len(a.Impact), 1) })
+	return out
+}
+
+// causesOf leaves out the findings that another one explains.
+func causesOf(r plan.Report) []plan.Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f plan.Finding) bool { return f.Cause != "" })
+}
+
+func findingsOf(r plan.Report) []plan.Finding { return r.Findings }
+func notesOf(r plan.Report) []plan.Finding    { return r.Notes }
+
+func (s *Stream) verdict(list []plan.Report) string {
+	text := s.paint(green, "No problems")
+	if n := len(problemsOf(list, causesOf)); n > 0 {
+		text = s.paint(red, plural(n, "problem"))
+	}
+	if n := len(problemsOf(list, notesOf)); n > 0 {
+		text += ", " + plural(n, "note")
+	}
+	return text + ".\n"
+}
+
+// mostNotes keeps notes from pushing the problems off the screen, and longestQuote a line of a log.
+const (
+	mostNotes    = 5
+	longestQuote = 300
+)
+
+// problems shows a paragraph for each finding, and then the notes.
+func (s *Stream) problems(list []plan.Report, all bool) string {
 	var b strings.Builder
-	for _, x := range all {
-		about := someOf(on[x], 8)
-		if x.about != "" {
-			about = strings.TrimPrefix(about+": "+x.about, ": ")
+	shown := causesOf
+	if all {
+		shown = findingsOf
+	}
+	for _, p := range problemsOf(list, shown) {
+		b.WriteString(s.problem(s.paint(red, "!"), p))
+	}
+	notes := problemsOf(list, notesOf)
+	// Those with a remedy are about the present.
+	slices.SortStableFunc(notes, func(a, b *problem) int { return min(len(b.Remedy), 1) - min(len(a.Remedy), 1) })
+	for i, p := range notes {
+		if i == mostNotes && !all {
+			b.WriteString("  " + omitted(len(notes)-i))
+			break
 		}
-		if about != "" {
-			about += ": "
-		}
-		b.WriteString("  " + s.paint(red, "!") + strings.TrimPrefix(s.paragraph(about+x.Problem, "    "), "   "))
-		if x.Remedy != "" {
-			b.WriteString(s.paragraph(x.Remedy, "      "))
-		}
+		b.WriteString(s.problem(s.paint(yellow, "-"), p))
 	}
 	return b.String()
 }
 
+func omitted(n int) string { return fmt.Sprintf("… %d more: -all shows them\n", n) }
+
+func (s *Stream) problem(mark string, p *problem) string {
+	heading := joined(": ", someOf(p.hosts, 8), p.about, p.Problem)
+	text := "  " + mark + strings.TrimPrefix(s.paragraph(heading, "    "), "   ")
+	if p.Quote != "" {
+		text += s.paragraph(s.clipped(p.Quote, longestQuote), "      > ")
+	}
+	if more := joined("\n", p.Impact, p.Remedy); more != "" {
+		text += s.paragraph(more, "      ")
+	}
+	return text
+}
+
+// joined leaves out the parts that are empty.
+func joined(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), separator)
+}
+
 // paragraph is text in the width of the stream, safe to print.
 func (s *Stream) paragraph(text, prefix string) string {
-	return wrap(oneLineEach(text, "\n"), s.width(), prefix)
+	return wrap(oneLineEach(s.Secrets.Redact(text), "\n"), s.width(), prefix)
 }
 
 // subject names a thing beside its host.
@@ -108,113 +164,65 @@ func subject(r plan.Report) string {
 	switch {
 	case r.Kind == "host", r.Kind == "service", r.Kind == "resource": // the findings name it
 		return ""
-	case r.Name == r.Host:
+	case r.Name == r.Host, r.Name == "":
 		return r.Kind
+	case strings.HasPrefix(r.Name, r.Kind+"."): // the address of its block
+		return r.Name
 	}
 	return r.Kind + " " + r.Name
 }
 
-// mostRows limits the rows of each kind, so that the output fits on one page.
-const mostRows = 20
+// Subject names a thing with its host: "master on m1".
+func Subject(r plan.Report) string { return joined(" on ", subject(r), r.Host) }
 
-// overview shows each kind with how many are well, and a row for those that have facts.
-func (s *Stream) overview(list []plan.Report) string {
-	var kinds []string
-	by := map[string][]plan.Report{}
-	for _, r := range list {
-		if by[r.Kind] == nil {
-			kinds = append(kinds, r.Kind)
+// Enumerate names things by their kinds: "master m1; apps web, api".
+func Enumerate(list []plan.Report) string {
+	var parts []string
+	for _, same := range byKind(list) {
+		var names []string
+		for _, r := range same {
+			names = append(names, r.Name)
 		}
-		by[r.Kind] = append(by[r.Kind], r)
-	}
-	var b strings.Builder
-	for _, kind := range kinds {
-		rows := table(by[kind])
-		if kind == "this machine" { // there is only one, and its findings are shown above
-			continue
-		}
-		if len(by[kind]) == 1 && len(rows) == 1 {
-			b.WriteString(s.paint(bold, upperFirst(kind)) + " " + strings.TrimRight(rows[0], " ") + "\n")
-			continue
-		}
-		b.WriteString(s.paint(bold, upperFirst(pluralOf(kind))) + " " + tally(by[kind]) + "\n")
-		for i, row := range rows {
-			if i == mostRows {
-				fmt.Fprintf(&b, "  … %d more: -json lists all\n", len(rows)-i)
-				break
-			}
-			b.WriteString(strings.TrimRight("  "+row, " ") + "\n")
+		names = slices.Compact(names)
+		switch kind := same[0].Kind; {
+		case kind == "cluster", kind == "check": // they repeat their members
+		case len(names) == 1 && names[0] == same[0].Host:
+			parts = append(parts, Subject(same[0]))
+		case len(names) == 1:
+			parts = append(parts, cmp.Or(subject(same[0]), names[0]))
+		default:
+			parts = append(parts, pluralOf(kind)+" "+someOf(names, 6))
 		}
 	}
-	return b.String()
+	return cmp.Or(strings.Join(parts, "; "), "the cluster")
 }
 
-// leadsNowhere reports whether a fact is the empty target of an address. Nobody has to act, but it doesn't work.
-func leadsNowhere(f plan.ReportField) bool { return f.Name == "target" && f.Value == "" }
-
-// tally says how many things are well, how many are on hosts that can't be read, and how many lead to nothing.
-func tally(list []plan.Report) string {
-	well, unknown, nowhere := 0, 0, 0
-	for _, r := range list {
-		if slices.ContainsFunc(r.Facts, leadsNowhere) {
-			nowhere++
-		} else if r.Well() {
-			well++
-		}
-		if r.Unknown && r.Kind != "host" {
-			unknown++
-		}
-	}
-	text := fmt.Sprintf("%d of %d well", well, len(list))
-	if unknown > 0 {
-		text += fmt.Sprintf(", %d unknown", unknown)
-	}
-	if nowhere > 0 {
-		text += fmt.Sprintf(", %d to nothing", nowhere)
-	}
-	return text
+// byKind groups reports, in the order of the first of each kind.
+func byKind(list []plan.Report) [][]plan.Report {
+	return groupedBy(list, func(r plan.Report) string { return r.Kind })
 }
 
-// table shows facts in columns. Hosts with the same facts share a row.
-func table(list []plan.Report) []string {
-	var rows [][]string
-	names := map[string][]string{}
+func groupedBy(list []plan.Report, key func(plan.Report) string) (groups [][]plan.Report) {
+	at := map[string]int{}
 	for _, r := range list {
-		cells, name := []string{""}, oneLine(r.Name)
-		if r.Host != "" && r.Name != r.Host {
-			cells[0], name = name+" on ", oneLine(r.Host)
+		k := key(r)
+		if _, known := at[k]; !known {
+			at[k], groups = len(groups), append(groups, nil)
 		}
-		for _, f := range r.Facts {
-			cells = append(cells, oneLine(f.Text))
-		}
-		key := strings.Join(cells, "\t")
-		if strings.Trim(key[len(cells[0]):], "\t") == "" {
-			continue
-		}
-		if names[key] == nil {
-			rows = append(rows, cells)
-		}
-		names[key] = append(names[key], name)
+		groups[at[k]] = append(groups[at[k]], r)
 	}
-	var widths []int
-	for _, cells := range rows {
-		cells[0] += someOf(names[strings.Join(cells, "\t")], 8)
-		for i, c := range cells {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[i] = max(widths[i], runewidth.StringWidth(c))
+	return groups
+}
+
+// Total adds up a fact of the reports of one kind.
+func Total(list []plan.Report, kind, fact string) (sum float64) {
+	for _, r := range list {
+		if r.Kind == kind {
+			n, _ := gaugeValue(r.Fact(fact).Value) // an unknown one adds nothing
+			sum += n
 		}
 	}
-	out := make([]string, len(rows))
-	for i, cells := range rows {
-		for n, c := range cells {
-			if widths[n] > 0 {
-				out[i] += pad(c, widths[n]+2)
-			}
-		}
-	}
-	return out
+	return sum
 }
 
 func upperFirst(s string) string {

@@ -163,7 +163,7 @@ func (s Service) StatusQueries() []plan.Query {
 func (s Service) Status(in plan.Input) []plan.Report {
 	reports := s.Service.Status(in)
 	if ok, why := s.Check.Passes(in.Facts); !ok && len(reports) > 0 {
-		reports[0].Findings = linux.Unwell(in.Facts, s.Name, "it fails its health check: "+why)
+		linux.Daemon{Unit: s.Name}.Diagnose(&reports[0], in.Facts, "it fails its health check: "+why)
 	}
 	return reports
 }

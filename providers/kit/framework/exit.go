@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -21,13 +21,16 @@ type cause struct {
 	status int
 	logged string
 	says   string
-	remedy string // ZKPATH stands for the framework's path in ZooKeeper
+	remedy string // ZKPATH stands for the framework's path in ZooKeeper, and UNIT for its service
 	// passes: the next start may succeed without any change.
 	passes bool
 }
 
-const newFrameworkID = "Stop all instances, delete state/framework-id and state/instance below ZKPATH in ZooKeeper, " +
-	"and apply again: all definitions stay, and their tasks start again"
+const newFrameworkID = `Give it a new id. All definitions stay, and their tasks start again, with new persistent volumes:
+  on all its hosts:       sudo systemctl stop UNIT
+  in ZooKeeper, zkCli.sh: deleteall ZKPATH/state/framework-id
+                          deleteall ZKPATH/state/instance
+  then:                   clusterform apply`
 
 // causes has the statuses of core/base/CrashStrategy.scala, and messages of Mesos (src/sched/sched.cpp),
 // the JVM and the parser of flags. The first row that matches counts. Marathon before 1.7 and Metronome
@@ -117,15 +120,13 @@ func (f *Framework) explain(e exit) plan.Finding {
 	if c.says != "" {
 		text += ", because " + c.says
 	}
-	if line != "" {
-		text += fmt.Sprintf(" (%.300s)", logPrefix.ReplaceAllString(line, ""))
-	}
-	remedy := cmp.Or(c.remedy, "Read its log: sudo journalctl -u "+f.Name)
-	return plan.Finding{Problem: text, Remedy: strings.ReplaceAll(remedy, "ZKPATH", f.Path())}
+	return plan.Finding{Problem: text, Quote: linux.LastLogged([]string{line}, ""), Remedy: f.remedy(c)}
 }
 
-// logPrefix is the time and the level of a line in the log.
-var logPrefix = lazy.Compile(`^\[[0-9 :,.-]+\] +[A-Z]+ +`)
+func (f *Framework) remedy(c cause) string {
+	names := strings.NewReplacer("ZKPATH", f.Path(), "UNIT", f.Name)
+	return names.Replace(cmp.Or(c.remedy, "Read its log: sudo journalctl -u UNIT"))
+}
 
 // loopRestarts is how many restarts during one wait make a loop of exits whose cause may pass.
 const loopRestarts = 2
@@ -138,5 +139,8 @@ func (f *Framework) fails(first, now plan.Facts) string {
 		return ""
 	}
 	finding := f.explain(e)
+	if finding.Quote != "" {
+		finding.Problem += fmt.Sprintf(" (%.300s)", finding.Quote)
+	}
 	return finding.Problem + ". " + finding.Remedy
 }

@@ -70,6 +70,7 @@ type Framework struct {
 	principal  string
 	secret     bool             // it authenticates
 	needs      []reach.Server   // whom it connects to
+	services   []string         // the blocks of these servers
 	clients    *rolling.Clients // of its ensemble, nil if that isn't declared here
 	password   secret.Text
 	port       int
@@ -150,6 +151,7 @@ func (f *Framework) find(in *providers.Instance, b *Block) diag.List {
 	case b.Credential.Set:
 		return diag.Errorf(b.Credential.At, "Credential without a mesos block", "credential names a credential block of the mesos block, and there is none. Refer to it with mesos = mesos.NAME.")
 	}
+	f.services = []string{cmp.Or(b.ZooKeeper.V.ID, b.Mesos.V.Refers("zookeeper")), b.Mesos.V.ID}
 	path := b.ZKPath.Or("/" + f.Name)
 	if !strings.HasPrefix(path, "/") || strings.HasSuffix(path, "/") || strings.ContainsAny(path, " \t\n,") || strings.Contains(path, "//") {
 		return diag.Errorf(b.ZKPath.At, "Not a path in ZooKeeper", "zk_path must be an absolute path such as /%s, without a slash at its end; this is %q.", f.Name, path)

@@ -2,6 +2,7 @@ package framework
 
 import (
 	"net/url"
+	"regexp"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -43,21 +44,61 @@ func (g gate) StatusQueries() []plan.Query {
 
 // Status reports one instance. The leader is well only if the masters count the framework.
 func (g gate) Status(in plan.Input) []plan.Report {
-	r := plan.Report{Kind: g.f.Title}
+	r := plan.Report{Kind: g.f.Title, Service: g.f.Addr}
 	role := "standby"
 	_, why := g.f.answer(g.i, in.Facts, g.f.leader(g.i))
 	switch exit := g.f.lastExit(in.Facts); {
 	case exit.down:
-		role, r.Findings = "down", []plan.Finding{g.f.explain(exit)}
+		role = "down"
+		g.f.diagnoseExit(&r, in.Facts, exit)
 	case why != "":
-		role, r.Findings = "down", linux.Unwell(in.Facts, g.f.Name, why)
+		role = "down"
+		g.f.daemon().Diagnose(&r, in.Facts, why)
 	case g.f.leads(g.i.Host.Name, in.Facts):
 		role = "leads"
-		if ok, why := g.f.works(g.i, in.Facts); !ok {
-			r.Findings = linux.Unwell(in.Facts, g.f.Name, why)
+		if r.Serves, why = g.f.works(g.i, in.Facts); !r.Serves {
+			g.f.daemon().Diagnose(&r, in.Facts, why)
 		}
+	}
+	if len(r.Findings) > 0 && g.f.Mesos != nil {
+		g.f.diagnoseRemoval(&r, g.i, in.Facts)
 	}
 	v := linux.UpstreamVersion(g.f.runs(in.Facts))
 	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role}, {Name: "version", Value: v, Text: v}}
 	return []plan.Report{r}
+}
+
+// daemon knows the causes of exits. An instance that starts again has them in its log.
+func (f *Framework) daemon() linux.Daemon {
+	d := linux.Daemon{Unit: f.Name, Needs: append(slices.Clip(f.services), f.Addr)}
+	for _, c := range causes {
+		if c.logged != "" {
+			d.Errors = append(d.Errors, linux.LoggedError{Pattern: regexp.QuoteMeta(c.logged), Remedy: f.remedy(c)})
+		}
+	}
+	d.Errors = append(d.Errors, linux.LoggedError{Pattern: `abdicateLeadership|ConnectionLoss`, Follows: true})
+	return d
+}
+
+// diagnoseExit explains the end of the last process. Its status may name only a consequence of a logged error.
+func (f *Framework) diagnoseExit(r *plan.Report, facts plan.Facts, e exit) {
+	e.errors = append(e.errors, f.daemon().Log(r, facts)...)
+	found := f.explain(e)
+	if c, _ := e.cause(); c.passes && c.remedy == "" {
+		found.Lacks = f.services
+	}
+	r.Findings = []plan.Finding{found}
+}
+
+// diagnoseRemoval takes the word of the masters. A leader that they have removed keeps answering, and only its
+// successor logs why it can't register.
+func (f *Framework) diagnoseRemoval(r *plan.Report, i Instance, facts plan.Facts) {
+	r.Wants = append(r.Wants, f.Mesos.AskFrameworks())
+	said, _ := f.answer(i, facts, f.info(i))
+	for _, gone := range f.Mesos.Removed(facts) {
+		if gone.ID.Value == said.FrameworkID || said.FrameworkID == "" && gone.Name == f.frameworkName() {
+			r.Findings = []plan.Finding{{Remedy: f.remedy(cause{remedy: newFrameworkID}),
+				Problem: "Mesos has removed the framework and ended its tasks, after a teardown or its failover_timeout"}}
+		}
+	}
 }

@@ -137,6 +137,35 @@ func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 	return out, err
 }
 
+// Observe implements app.App. Kubernetes remembers only the last end of each container.
+func (a App) Observe(o app.Observer) (seen app.Observation, err error) {
+	if seen.Endpoints, err = a.Endpoints(o.Ask); err != nil {
+		return seen, err
+	}
+	f, err := o.Ask(a.all(podKind))
+	for _, pod := range a.among(f, a.all(podKind)) {
+		if pod.Deleting() {
+			continue
+		}
+		task, started := app.Instance{ID: pod.Name(), Host: pod.Text("spec.nodeName")}, ""
+		for _, c := range statuses(pod) {
+			started = max(started, c.Text("state.running.startedAt"))
+			if end := c.Part("lastState.terminated"); o.IsRecent(timeOf(end.Text("finishedAt"))) {
+				seen.Incomplete = seen.Incomplete || c.Int("restartCount") > 1
+				seen.Failures = append(seen.Failures, app.Failure{Task: task,
+					Started: timeOf(end.Text("startedAt")), Ended: timeOf(end.Text("finishedAt")),
+					Reason: app.Reason{Text: fmt.Sprintf("%s, status %d", end.Text("reason"), end.Int("exitCode"))}})
+			}
+		}
+		if started != "" {
+			seen.AddRunning(task.Host, timeOf(started), pod.Condition("Ready")["status"] == "True")
+		}
+		cause, _ := a.cause(f, pod)
+		seen.Progress.Text = cmp.Or(seen.Progress.Text, cause)
+	}
+	return seen, err
+}
+
 // previous ends the id of a container that has been restarted since.
 const previous = " (previous)"
 

@@ -43,8 +43,8 @@ type Marathons struct {
 	// needs has the dependencies of each declared app, by the address of its marathon block.
 	needs map[string]map[string][]string
 	lists map[string]overview // the last answers about all apps, by question
-	// agents is the last answer of the masters.
-	agents roster
+	// answers has the last decoded form of other answers; see decoded.
+	answers sync.Map
 }
 
 // Of returns the provider of the marathon block, changed so that m remembers the declared
@@ -58,6 +58,7 @@ func (m *Marathons) Of(p providers.Provider) providers.Provider {
 			if h, ok := x.Handle.(*marathon.Handle); ok {
 				m.remember(h)
 				m.on(h).guardVariables(x.Resources)
+				x.Reporters = m.on(h).reporters(in)
 				if h.Scheduler != nil {
 					serving{m.on(h)}.complete(h.Scheduler)
 				}

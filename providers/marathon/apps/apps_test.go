@@ -412,9 +412,10 @@ func TestDeclined(t *testing.T) {
 		`[]`: "",
 		`[{"app": {"id": "/b"}, "count": 1, "processedOffersSummary": {"rejectSummaryLastOffers": [{"reason": "InsufficientCpus", "declined": 2}]}}]`: "",
 		`[{"app": {"id": "/a"}, "count": 1, "processedOffersSummary": {"rejectSummaryLastOffers": [{"reason": "InsufficientCpus", "declined": 2},
-			{"reason": "InsufficientMemory", "declined": 0}, {"reason": "TooNew", "declined": 1}]}}]`: "no agent runs the next task: two agents without enough free cpus, one agent (TooNew)",
+			{"reason": "InsufficientMemory", "declined": 0}, {"reason": "TooNew", "declined": 1}]}}]`: "two agents without enough free cpus (a task needs 2 CPUs), one agent (TooNew)",
 	} {
-		if got := a.declined(plan.Facts{a.queue().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"queue": ` + queue + `}`)}}); got != want {
+		f := plan.Facts{a.queue().Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"queue": ` + queue + `}`)}}
+		if got := a.declined(f, object{"cpus": 2.0}).Text; got != want {
 			t.Errorf("%q, want %q, from %s", got, want, queue)
 		}
 	}

@@ -91,6 +91,9 @@ func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
 		s, err = a.parsePod(raw, f)
 	}
 	if raw, there := l.apps[a.id]; err == nil && there && !isPod(a.def) {
+		if detailed, there := a.overview(f, a.observed()).apps[a.id]; there {
+			raw = detailed
+		}
 		s, err = parse(raw)
 		if _, asked := a.one().In(f); asked { // see Endpoints
 			if exact, why := a.now(f); why == "" && exact.def != nil {
@@ -241,7 +244,8 @@ func (a App) Compare(in plan.Input) app.State {
 	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version
-	if _, exact := a.one().In(in.Facts); exact {
+	_, observed := a.observed().In(in.Facts)
+	if _, exact := a.one().In(in.Facts); exact || observed {
 		out.Healthy = s.lastHealthy(in.Interrupted)
 		out.Unconfirmed = a.unconfirmed(in.Facts, s)
 		out.Running -= out.Unconfirmed

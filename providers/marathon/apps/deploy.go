@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/steps"
@@ -316,8 +315,11 @@ func (a App) settled(now shown, f plan.Facts) (bool, string) {
 	if m := now.Failure; m.Message != "" && m.Version == now.Version {
 		parts = append(parts, fmt.Sprintf("the last task failed on %s: %s", m.Host, m.Message))
 	}
-	if why := a.declined(f); why != "" && !now.launched() { // Marathon keeps tasks in its queue until they run
-		parts = append(parts, why)
+	if why := a.declined(f, now.def).Text; why != "" && !now.launched() {
+		parts = append(parts, "no agent runs the next task: "+why)
+		if role := a.topRole(a.def); len(a.Tenant.Limits(f, role)) > 0 {
+			parts = append(parts, "offers also shrink when the role "+role+" nears the limit of its quota")
+		}
 	}
 	return false, strings.Join(parts, "; ")
 }
@@ -326,60 +328,4 @@ func (a App) settled(now shown, f plan.Facts) (bool, string) {
 func (a App) shared(now shown, f plan.Facts) bool {
 	all, _ := a.underWay(f) // none where that isn't known
 	return slices.ContainsFunc(all, func(d deployment) bool { return d.ID == now.Deployments[0].ID && len(d.Apps) > 1 })
-}
-
-// declines are the reasons for which an agent's offer isn't used, as /v2/queue names them.
-var declines = map[string]string{
-	"UnfulfilledRole":                 "without resources for its role",
-	"UnfulfilledConstraint":           "excluded by its constraints",
-	"NoCorrespondingReservationFound": "without the reservation of its volume",
-	"AgentMaintenance":                "under maintenance",
-	"InsufficientCpus":                "without enough free cpus",
-	"InsufficientMemory":              "without enough free memory",
-	"InsufficientDisk":                "without enough free disk",
-	"InsufficientGpus":                "without enough free gpus",
-	"InsufficientPorts":               "without its ports free",
-	"DeclinedScarceResources":         "with gpus, kept for apps that need them",
-}
-
-// waiting is an app with tasks that have yet to start, as /v2/queue lists it.
-type waiting struct {
-	App, Pod struct{ ID string }
-	Count    int
-	Since    string
-	Summary  struct {
-		Last []struct {
-			Reason   string
-			Declined int // agents
-		} `json:"rejectSummaryLastOffers"`
-	} `json:"processedOffersSummary"`
-}
-
-// queued returns the queue's entry for the app; Count is 0 where there is none.
-func (a App) queued(f plan.Facts) waiting {
-	answer, _ := a.queue().In(f)
-	var q struct{ Queue []waiting }
-	if problem(answer) != "" || json.Unmarshal(answer.Body, &q) != nil {
-		return waiting{}
-	}
-	w, _ := providers.First(q.Queue, func(w waiting) bool { return cmp.Or(w.App.ID, w.Pod.ID) == a.id })
-	return w
-}
-
-// declined says why no agent runs the next task of the app, "" where nothing is known.
-func (a App) declined(f plan.Facts) string {
-	var out []string
-	for _, r := range a.queued(f).Summary.Last {
-		if r.Declined > 0 {
-			out = append(out, providers.Count(r.Declined, "agent")+" "+cmp.Or(declines[r.Reason], "("+r.Reason+")"))
-		}
-	}
-	if len(out) == 0 {
-		return ""
-	}
-	why := "no agent runs the next task: " + strings.Join(out, ", ")
-	if role := a.topRole(a.def); len(a.Tenant.Limits(f, role)) > 0 {
-		why += "; offers also shrink when the role " + role + " nears the limit of its quota"
-	}
-	return why
 }

@@ -95,3 +95,24 @@ func (o *overview) add(g group) {
 		o.add(below)
 	}
 }
+
+// decoded calls decode once for an answer that all apps share. Nobody may change the result.
+func decoded[T any](m *Marathons, f plan.Facts, q steps.Ask, decode func() T) T {
+	type key struct{ query string } // each T has its own types
+	type entry struct {
+		first *byte // of the answer's body
+		value T
+	}
+	answer, _ := q.In(f)
+	if len(answer.Body) == 0 {
+		return decode()
+	}
+	at := key{q.Key()}
+	stored, _ := m.answers.Load(at)
+	known, _ := stored.(entry)
+	if known.first != &answer.Body[0] {
+		known = entry{&answer.Body[0], decode()}
+		m.answers.Store(at, known)
+	}
+	return known.value
+}

@@ -21,6 +21,7 @@ type podInstance struct {
 	ID, Status    string
 	Host          string `json:"agentHostname"`
 	AgentID       string
+	StatusSince   string
 	SpecReference string
 	Containers    []struct {
 		Name, Status string
@@ -37,6 +38,7 @@ type podInstance struct {
 func (i podInstance) task() task {
 	_, version, _ := strings.Cut(i.SpecReference, "::versions/")
 	t := task{ID: i.ID, Version: inMilliseconds(version), State: "TASK_STAGING", Host: i.Host, SlaveID: i.AgentID}
+	t.StagedAt = i.StatusSince
 	runs, reported := i.Status == "STABLE" || i.Status == "DEGRADED", true
 	if runs {
 		t.State = "TASK_RUNNING"

@@ -23,7 +23,7 @@ type shown struct {
 	HealthChecks   []any
 	Tasks          []task // only in answers about one app
 	VersionInfo    struct{ LastConfigChangeAt string }
-	Failure        struct{ Message, Host, State, Version string } `json:"lastTaskFailure"`
+	Failure        taskFailure `json:"lastTaskFailure"`
 
 	def  object // as answered; nil when there is no such app
 	pod  object // def in the form of /v2/pods, nil for an app
@@ -32,8 +32,11 @@ type shown struct {
 	shared bool
 }
 
+type taskFailure struct{ Message, Host, State, Version, TaskID, SlaveID, Timestamp string }
+
 type task struct {
 	ID, Version, State, StartedAt string
+	StagedAt                      string
 	LocalVolumes                  []localVolume
 	Host, SlaveID, Role           string
 	Ports                         []int
@@ -46,8 +49,9 @@ type task struct {
 
 // result is that of one health check.
 type result struct {
-	Alive       bool
-	LastSuccess string
+	Alive            bool
+	LastSuccess      string
+	LastFailureCause string
 }
 
 func (t task) healthy() bool {

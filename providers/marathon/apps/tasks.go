@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"slices"
@@ -42,18 +43,22 @@ func portNames(def object) []string {
 }
 
 // Endpoints implements app.App.
-func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
+func (a App) Endpoints(ask app.Ask) ([]app.Endpoint, error) {
 	now, err := a.deployed(ask)
-	for _, t := range now.running() {
+	return now.endpoints(), err
+}
+
+func (s shown) endpoints() (out []app.Endpoint) {
+	for _, t := range s.running() {
 		for i, port := range t.Ports {
-			e := app.Endpoint{Task: t.ID, Address: net.JoinHostPort(t.Host, strconv.Itoa(port)), Ready: now.ready(t)}
+			e := app.Endpoint{Task: t.ID, Address: net.JoinHostPort(t.Host, strconv.Itoa(port)), Ready: s.ready(t)}
 			if i < len(t.portNames) {
 				e.Port = t.portNames[i]
 			}
 			out = append(out, e)
 		}
 	}
-	return out, err
+	return out
 }
 
 // taskID matches what follows the name of an app in the ids of its tasks. The group is the name of
@@ -79,24 +84,81 @@ func (a App) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
 	if err != nil || !ended {
 		return out, err
 	}
+	past, err := a.ended(ask, now)
+	for _, t := range past {
+		out = append(out, t.Instance)
+	}
+	return out, err
+}
+
+// taskIndex has the ended tasks of a cluster by the start of their ids, up to the first dot.
+type taskIndex struct {
+	tasks map[string][]sandbox.Task
+	err   error
+}
+
+func stem(id string) string {
+	first, _, _ := strings.Cut(id, ".")
+	return first
+}
+
+// ended returns the tasks of the app that the masters remember, in the order of their ends.
+func (a App) ended(ask app.Ask, now shown) (out []sandbox.Task, _ error) {
 	cluster, framework, err := a.cluster(ask)
 	if err != nil {
 		return nil, err
 	}
-	all, err := cluster.Tasks(ask)
-	// Versions are times. Of a pod, only the time of its last change of any kind is known.
-	since, _ := time.Parse(time.RFC3339, now.Version)
-	if changed, err := time.Parse(time.RFC3339, now.VersionInfo.LastConfigChangeAt); err == nil {
-		since = changed
+	f, err := ask(cluster.AskTasks(), cluster.AskAgents())
+	if err != nil {
+		return nil, err
 	}
-	for _, t := range all {
+	index := func() taskIndex {
+		all, err := cluster.Tasks((&app.Replay{Facts: f}).Ask)
+		byStem := map[string][]sandbox.Task{}
+		for _, t := range all {
+			if t.Ended() {
+				byStem[stem(t.ID)] = append(byStem[stem(t.ID)], t)
+			}
+		}
+		return taskIndex{byStem, err}
+	}
+	all := decoded(a.seen, f, cluster.AskTasks(), index)
+	for _, t := range all.tasks[stem(taskPrefix(a.id))] {
 		rest, ours := strings.CutPrefix(t.ID, taskPrefix(a.id))
-		if m := taskID.FindStringSubmatch(rest); ours && m != nil && t.Ended() && t.Framework == framework {
-			t.Container, t.Outdated = m[1], t.Started.Before(since)
-			out = append(out, t.Instance)
+		if m := taskID.FindStringSubmatch(rest); ours && m != nil && t.Framework == framework {
+			t.Container, t.Outdated = m[1], t.Started.Before(now.changed())
+			if t.Failure = cmp.Or(t.Failure, now.failureOf(t)); t.Failure != "" {
+				t.State = app.Failed
+			}
+			out = append(out, t)
 		}
 	}
-	return out, err
+	return out, all.err
+}
+
+// changed returns when the app got its definition. Of a pod, only the last change of any kind is known.
+func (s shown) changed() time.Time {
+	return cmp.Or(timeOf(s.VersionInfo.LastConfigChangeAt), timeOf(s.Version))
+}
+
+// timeOf returns the zero time for a missing one.
+func timeOf(text string) time.Time {
+	t, _ := time.Parse(time.RFC3339, text)
+	return t
+}
+
+// failureOf explains an end that Mesos takes for a normal one; "" if it is.
+func (s shown) failureOf(t sandbox.Task) string {
+	// Marathon kills for its own health checks without telling Mesos why, and remembers only the last time.
+	last := s.Failure
+	checked := last.State == "TASK_KILLED" && t.Started.Before(timeOf(last.Timestamp)) && !t.Outdated && t.Reason == ""
+	switch {
+	case t.Finished && s.pod == nil:
+		return "its command exits with status 0, but must keep running"
+	case checked && t.Changed.After(timeOf(s.Version).Add(time.Minute)), t.ID == last.TaskID:
+		return last.Message
+	}
+	return ""
 }
 
 // cluster returns the Mesos cluster of the app, and the id that Marathon has there.

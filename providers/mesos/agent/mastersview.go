@@ -24,6 +24,10 @@ type MastersView struct {
 	Agents  map[string]string // hosts by ip:port
 	// Latest are the files that name the agents of the hosts.
 	Latest map[string]steps.File `json:"-"`
+	// Cluster and Ensemble are the addresses of the blocks.
+	Cluster, Ensemble string `json:"-"`
+	// BlockOf returns the block of the framework with a name, "" for none. It may be nil.
+	BlockOf func(name string, lanes map[string]plan.Facts) string `json:"-"`
 
 	// The list is parsed once: it has all agents, and the diff of each agent uses it.
 	mu   sync.Mutex
@@ -109,6 +113,16 @@ func (o *MastersView) parse(f plan.Facts, q steps.Ask) map[string]View {
 		o.list, _ = ReadAgents(f, q)
 	}
 	return o.list
+}
+
+// Leaderless reports whether the masters were asked, and no leader answered; o may be nil.
+func (o *MastersView) Leaderless(lanes map[string]plan.Facts) bool {
+	if o == nil {
+		return false
+	}
+	q := AskAgents(o.Masters, "")
+	answer, _ := q.In(o.Facts(lanes, q))
+	return answer.Error != ""
 }
 
 // Electing reports whether most agents have yet to register with the leading master.

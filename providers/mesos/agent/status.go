@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/mesos/message"
@@ -18,13 +20,17 @@ var _ plan.StatusReporter = (*MastersView)(nil)
 
 func (o *MastersView) StatusQueries() []plan.Query { return o.Queries() }
 
+// ServiceOf returns the plan.Report.Service of the agents of a mesos block.
+func ServiceOf(cluster string) string { return cluster + " agents" }
+
 // Status reports the agents and the frameworks as the leading master has them.
 func (o *MastersView) Status(in plan.Input) []plan.Report {
 	q := AskAgents(o.Masters, "")
 	var answer message.Agents
 	if why, _ := operator.Read(in.Facts, q, &answer); why != "" {
-		return []plan.Report{{Kind: "cluster", Findings: []plan.Finding{{Problem: "agents and frameworks are unknown: " + why,
-			Remedy: "Without a leading master, agents accept no new tasks. Look at the masters and at ZooKeeper first"}}}}
+		return []plan.Report{{Kind: "cluster", Service: o.Cluster, Findings: []plan.Finding{{
+			Problem: "agents and frameworks are unknown: " + why, Lacks: []string{o.Ensemble, o.Cluster},
+			Remedy: "Check the connections between the masters and ZooKeeper: clusterform doctor"}}}}
 	}
 	known, mode := o.parse(in.Facts, q), readMachines(in.Facts, askMachines(o.Masters))
 	hosts := o.hostsByID(known, in.Lanes)
@@ -40,10 +46,7 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 			a.Used = a.Resources // it offers nothing
 		}
 		r := plan.Report{Kind: "agent", Name: cmp.Or(host, v.Machine.Hostname), Host: cmp.Or(host, v.Machine.Hostname),
-			Facts: []plan.ReportField{
-				free("cpus", "CPUs", "%g", a.Used.CPUs, a.Resources.CPUs, 1), free("mem", "GB memory", "%.1f", a.Used.Mem, a.Resources.Mem, 1024),
-				free("disk", "GB disk", "%.0f", a.Used.Disk, a.Resources.Disk, 1024), free("gpus", "GPUs", "%g", a.Used.GPUs, a.Resources.GPUs, 1),
-			}}
+			Service: ServiceOf(o.Cluster), Facts: resources(a)}
 		state := "in service"
 		switch m := mode(v.Machine); {
 		case v.Deactivated:
@@ -62,6 +65,14 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 				Remedy:       "If no run is at work (clusterform lock status), return it to service: clusterform apply"}}
 		case state != "in service" && state != "disconnected":
 			state += " by somebody else"
+			found := plan.Finding{Problem: "it is " + state, OutOfService: true, Symptom: plan.Advisory,
+				Remedy: "When their work is done, return it to service: clusterform undrain " + host}
+			if v.Deactivated {
+				found.Problem += ", so it gets no tasks"
+				r.Findings = []plan.Finding{found}
+			} else { // the window may lie in the future
+				r.Notes = []plan.Finding{found}
+			}
 		}
 		if disconnected && !declared { // the gate of a declared one reports that
 			r.Findings = []plan.Finding{{Problem: v.Absent(), Symptom: plan.Advisory,
@@ -72,7 +83,7 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 		out = append(out, r)
 	}
 	slices.SortFunc(out, func(a, b plan.Report) int { return strings.Compare(a.Name, b.Name) })
-	return append(out, ofFrameworks(ReadRegistered(in.Facts, AskFrameworks(o.Masters)))...)
+	return append(out, o.ofFrameworks(in)...)
 }
 
 // Advertised implements reach.Advertiser: frameworks send clients to an agent's registered name. The last port that it
@@ -110,20 +121,29 @@ func (o *MastersView) hostsByID(listed map[string]View, lanes map[string]plan.Fa
 	return hosts
 }
 
-// free is how much of a resource an agent still offers, in units that have size of those of
-// the masters. A resource that it doesn't have is not shown.
-func free(name, what, format string, used, total, size float64) plan.ReportField {
-	left := math.Round((total-used)*1000) / 1000 // Mesos keeps three decimals
-	k := plan.ReportField{Name: name + "_free", Value: left}
-	if total > 0 {
-		k.Text = fmt.Sprintf(format+" of "+format+" %s free", left/size, total/size, what)
+// resources says what the tasks of an agent leave free, and how many of these CPUs frameworks hold as offers.
+func resources(a message.Agent) []plan.ReportField {
+	// size is that of the format's unit in those of the masters.
+	free := func(name, format string, size float64) plan.ReportField {
+		total := a.Resources.Of(name)
+		left := math.Round((total-a.Used.Of(name))*1000) / 1000 // Mesos keeps three decimals
+		field := plan.ReportField{Name: name + "_free", Value: left}
+		if total > 0 {
+			field.Text = fmt.Sprintf(format, left/size, total/size)
+		}
+		return field
 	}
-	return k
+	cpus := free("cpus", "%g/%g", 1)
+	if a.Offered.CPUs > 0 {
+		cpus.Text += fmt.Sprintf(", %g offered", a.Offered.CPUs)
+	}
+	return []plan.ReportField{cpus, free("mem", "%.1f/%.1f GB", 1024), free("disk", "%.0f/%.0f GB", 1024),
+		free("gpus", "%g/%g", 1), {Name: "cpus_offered", Value: a.Offered.CPUs}}
 }
 
-func ofFrameworks(list []message.Registered) []plan.Report {
+func (o *MastersView) ofFrameworks(in plan.Input) []plan.Report {
 	var out []plan.Report
-	for _, f := range list {
+	for _, f := range ReadRegistered(in.Facts, AskFrameworks(o.Masters)) {
 		state := "connected"
 		r := plan.Report{Kind: "framework", Name: f.Name}
 		if !f.Connected {
@@ -131,12 +151,26 @@ func ofFrameworks(list []message.Registered) []plan.Report {
 			r.Findings = []plan.Finding{{
 				Symptom: plan.Advisory, // a declared framework has reports of its own
 				Problem: "isn't connected to the masters, which end its tasks after its failover_timeout",
-				Remedy: "Start its scheduler again. Only if it will never return, end all its tasks: POST frameworkId=" +
-					f.ID.Value + " to /master/teardown"}}
+				Remedy:  "Start its scheduler again. Only if it will never return, end all its tasks:\n  " + o.teardown(f)}}
+			if o.BlockOf != nil {
+				r.Findings[0].Lacks = []string{o.BlockOf(f.Name, in.Lanes)}
+			}
 		}
 		r.Facts = []plan.ReportField{{Name: "state", Value: state, Text: state}, {Name: "principal", Value: f.Principal,
 			Text: "principal " + cmp.Or(f.Principal, "none")}, {Name: "id", Value: f.ID.Value}}
 		out = append(out, r)
 	}
 	return out
+}
+
+// teardown returns the command that removes a framework.
+func (o *MastersView) teardown(f message.Registered) string {
+	words := []string{"curl", "--location-trusted", "-d", "frameworkId=" + f.ID.Value}
+	if o.Masters.API.Authorization.IsSet() {
+		words = append(words, "-u", "OPERATOR")
+	}
+	if servers := o.Masters.API.Servers; len(servers) > 0 {
+		words = append(words, servers[0].URL+"/master/teardown")
+	}
+	return shellescape.QuoteCommand(words)
 }

@@ -21,7 +21,7 @@ func TestStatusOfAgents(t *testing.T) {
 	}{
 		{"agents", "machines-up", steps.FileFact{}, "in service", ""},
 		{"agents", "machines-down", steps.FileFact{}, "in maintenance by somebody else", ""},
-		{"agents-drained", "machines-up", steps.FileFact{}, "drained by somebody else", ""},
+		{"agents-drained", "machines-up", steps.FileFact{}, "drained by somebody else", "gets no tasks"},
 		{"agents-drained", "machines-up", ours, "drained", "a run took it out of service"},
 	} {
 		list := answer(t, c.agents)
@@ -42,7 +42,7 @@ func TestStatusOfAgents(t *testing.T) {
 		for _, f := range got[0].Findings {
 			problem += f.Problem
 		}
-		if got[0].Name != "a1" || !strings.HasPrefix(texts, "1.2 of 4 CPUs free; 1.5 of 2.0 GB memory free; 10 of 10 GB disk free; ") || !strings.Contains(texts, "; "+c.state+"; ") || !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
+		if got[0].Name != "a1" || !strings.HasPrefix(texts, "1.2/4; 1.5/2.0 GB; 10/10 GB; ") || !strings.Contains(texts, "; "+c.state+"; ") || !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
 			t.Errorf("%s, %s: %+v", c.agents, c.machines, got[0])
 		}
 	}
@@ -58,7 +58,7 @@ func TestStatusOfADisconnectedAgent(t *testing.T) {
 	list := answer(t, "agents")
 	list.Body = bytes.Replace(list.Body, []byte(`"active":true`), []byte(`"resources":{"cpus":4},"active":false`), 1)
 	got := o.Status(plan.Input{Facts: plan.Facts{AskAgents(m, "").Key(): list}})[0]
-	if got.Facts[0].Text != "0 of 4 CPUs free" || got.Facts[4].Text != "disconnected" {
+	if got.Facts[0].Text != "0/4" || got.Fact("state").Text != "disconnected" {
 		t.Errorf("%+v", got)
 	}
 }

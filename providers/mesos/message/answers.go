@@ -183,12 +183,34 @@ type Task struct {
 	Agent     ID `json:"agent_id"`
 	Executor  ID `json:"executor_id"` // only in pods, and with an executor of the framework
 	State     string
-	Statuses  []struct {
-		Reason, Message string
-		Timestamp       float64 // seconds since 1970
-	}
+	Statuses  []TaskStatus
 	Resources []Resource
 	Container Container
+}
+
+// TaskStatus is the last update of a task in one state.
+type TaskStatus struct {
+	Reason, Message string
+	Healthy         *bool
+	Timestamp       float64 // seconds since 1970
+}
+
+// Unhealthy is the Failure of a task that its health check has killed.
+const Unhealthy = "it failed its health check"
+
+// Failure returns a task's own message if it has failed, or Unhealthy; "" for any other state.
+func Failure(state string, statuses []TaskStatus) string {
+	var last TaskStatus
+	if n := len(statuses); n > 0 {
+		last = statuses[n-1]
+	}
+	switch {
+	case state == "TASK_FAILED":
+		return strings.TrimSuffix(cmp.Or(last.Message, last.Reason, state), ".")
+	case state == "TASK_KILLED" && last.Healthy != nil && !*last.Healthy:
+		return Unhealthy
+	}
+	return ""
 }
 
 // Container has the volumes of a task (ContainerInfo).

@@ -27,6 +27,9 @@ type Task struct {
 	Framework string
 	// Started and Changed are the times of its first and its last status.
 	Started, Changed time.Time
+	// Finished says that it ended with status 0. Reason is Mesos' code for its last status, if there is one.
+	Finished bool
+	Reason   string
 }
 
 // states has the states in which a task has a sandbox.
@@ -34,6 +37,12 @@ var states = map[string]app.InstanceState{
 	"TASK_RUNNING": app.Running, "TASK_KILLING": app.Running,
 	"TASK_FINISHED": app.Stopped, "TASK_KILLED": app.Stopped, "TASK_FAILED": app.Failed,
 }
+
+// AskAgents is the first request of Tasks.
+func (c Cluster) AskAgents() steps.Ask { return operator.Masters{API: c.Masters}.Ask("/slaves") }
+
+// AskTasks is the second one.
+func (c Cluster) AskTasks() steps.Ask { return operator.Masters{API: c.Masters}.Get("GET_TASKS") }
 
 // Tasks lists the tasks that run and those that ended, in the order of their last status. The masters
 // remember 1,000 ended tasks of each framework (max_completed_tasks_per_framework).
@@ -43,7 +52,7 @@ func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
 		return nil, err
 	}
 	var view message.Tasks
-	if err := read(ask, post(c.Masters, `{"type":"GET_TASKS"}`), &view); err != nil || view.Get == nil {
+	if err := read(ask, c.AskTasks(), &view); err != nil || view.Get == nil {
 		return nil, err
 	}
 	for _, t := range slices.Concat(view.Get.Completed, view.Get.Tasks) {
@@ -52,9 +61,15 @@ func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
 		if !hasSandbox || !listed || len(t.Statuses) == 0 {
 			continue
 		}
+		failure := message.Failure(t.State, t.Statuses)
+		if failure != "" {
+			state = app.Failed
+		}
 		at := func(i int) time.Time { return time.UnixMicro(int64(t.Statuses[i].Timestamp * 1e6)) }
-		out = append(out, Task{app.Instance{ID: t.ID.Value, Host: agent.Hostname, Node: agent.ID, State: state},
-			t.Framework.Value, at(0), at(len(t.Statuses) - 1)})
+		last := len(t.Statuses) - 1
+		out = append(out, Task{Framework: t.Framework.Value, Started: at(0), Changed: at(last),
+			Instance: app.Instance{ID: t.ID.Value, Host: agent.Hostname, Node: agent.ID, State: state, Failure: failure},
+			Finished: t.State == "TASK_FINISHED", Reason: t.Statuses[last].Reason})
 	}
 	slices.SortStableFunc(out, func(a, b Task) int { return a.Changed.Compare(b.Changed) })
 	return out, nil
@@ -63,7 +78,7 @@ func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
 // agents returns the registered agents by id.
 func (c Cluster) agents(ask app.Ask) (map[string]message.Agent, error) {
 	var view message.Agents
-	err := read(ask, steps.Ask{API: c.Masters, Path: "/slaves"}, &view)
+	err := read(ask, c.AskAgents(), &view)
 	out := map[string]message.Agent{}
 	for _, a := range view.Slaves {
 		out[a.ID] = a

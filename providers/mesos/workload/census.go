@@ -43,12 +43,7 @@ type mesosTask struct {
 	Check     *struct{ Type string } `json:"health_check"`
 	Container message.Container
 	Resources []message.Resource
-	Statuses  []taskStatus
-}
-
-type taskStatus struct {
-	Healthy         *bool
-	Reason, Message string
+	Statuses  []message.TaskStatus
 }
 
 // health reads the task's own statuses, so it can't be the result of an earlier task.

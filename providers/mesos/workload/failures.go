@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -132,17 +132,4 @@ func (n *census) lastFailure(a App, since *census) string {
 	return fmt.Sprintf(" (one failed on %s: %s)", cmp.Or(n.agent(t.Agent.Value).Hostname, t.Agent.Value), t.failure())
 }
 
-// failure returns the task's own message if it has failed, or was killed by its health check.
-func (t mesosTask) failure() string {
-	var last taskStatus
-	if n := len(t.Statuses); n > 0 {
-		last = t.Statuses[n-1]
-	}
-	switch {
-	case t.State == "TASK_FAILED":
-		return strings.TrimSuffix(cmp.Or(last.Message, last.Reason, t.State), ".")
-	case t.State == "TASK_KILLED" && last.Healthy != nil && !*last.Healthy:
-		return "it failed its health check"
-	}
-	return ""
-}
+func (t mesosTask) failure() string { return message.Failure(t.State, t.Statuses) }

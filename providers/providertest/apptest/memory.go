@@ -305,6 +305,15 @@ func (w workload) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 	return out, err
 }
 
+func (w workload) Observe(o app.Observer) (seen app.Observation, err error) {
+	seen.Endpoints, err = w.Endpoints(o.Ask)
+	r, _ := w.read(o.Ask) // Endpoints has the error
+	for range r.running() {
+		seen.AddRunning("m1", o.Now, true)
+	}
+	return seen, err
+}
+
 func (w workload) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
 	r, err := w.read(ask)
 	for _, t := range r.tasks {

@@ -2,6 +2,7 @@ package services
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -46,6 +47,24 @@ func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 		}
 	}
 	return out, err
+}
+
+// Observe implements app.App. Compare has Swarm's words for a task that waits.
+func (a App) Observe(o app.Observer) (seen app.Observation, err error) {
+	if seen.Endpoints, err = a.Endpoints(o.Ask); err != nil {
+		return seen, err
+	}
+	v, err := a.fetch(o.Ask)
+	for _, t := range v.tasks {
+		switch state := t.Status.State; {
+		case t.Runs():
+			seen.AddRunning(v.host(t), t.CreatedAt, t.Serves())
+		case (state == "failed" || state == "rejected") && !v.outdated[t.ID]:
+			seen.Failures = append(seen.Failures, app.Failure{Task: app.Instance{ID: t.ID, Host: v.host(t)},
+				Started: t.CreatedAt, Ended: t.Status.Timestamp, Reason: app.Reason{Text: cmp.Or(t.Status.Err, state)}})
+		}
+	}
+	return seen, err
 }
 
 // containers returns the queries for the containers of all nodes, if Docker picks a port of the app. The

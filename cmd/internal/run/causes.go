@@ -1,0 +1,135 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan"
+)
+
+// origin is a finding in its report.
+type origin struct {
+	report  *plan.Report
+	finding *plan.Finding
+}
+
+// causes follows what findings lack, from routes down to hosts.
+type causes struct {
+	members map[string][]*plan.Report // by service
+	// cut has, by host, the finding that it can't be read, or else one about a connection from it or to it.
+	cut map[string]origin
+	// outages has the origins of the services that were looked at; zero for one that works, or is being looked at.
+	outages map[string]origin
+}
+
+// withCauses sets the Cause of each finding that another one explains, and the Impact of that one. A finding that
+// names nothing it lacks is its own cause.
+func withCauses(list []plan.Report) []plan.Report {
+	c := causesIn(list)
+	affected := map[origin][]plan.Report{}
+	for i := range list {
+		r := &list[i]
+		if lost, is := c.cut[r.Host]; is && r.Unknown && r != lost.report {
+			affected[lost] = append(affected[lost], *r)
+		}
+		for n := range r.Findings {
+			own := origin{r, &r.Findings[n]}
+			if root := c.root(own); root != own {
+				own.finding.Cause = view.Subject(*root.report)
+				affected[root] = append(affected[root], *r)
+			}
+		}
+	}
+	serving := stillServing(list)
+	for root, others := range affected {
+		root.finding.Cause = "" // it must be shown, even in a cycle
+		root.finding.Impact = "Affected: " + view.Enumerate(others) + "." + serving
+	}
+	return list
+}
+
+func causesIn(list []plan.Report) causes {
+	c := causes{map[string][]*plan.Report{}, map[string]origin{}, map[string]origin{}}
+	for i := range list {
+		r := &list[i]
+		if r.Service != "" {
+			c.members[r.Service] = append(c.members[r.Service], r)
+		}
+		if len(r.Findings) == 0 {
+			continue
+		}
+		last := origin{r, &r.Findings[len(r.Findings)-1]}
+		if r.Kind == "host" && r.Unknown {
+			c.cut[r.Host] = last
+		} else if r.Kind == "connection" {
+			for _, host := range append([]string{r.Host}, r.Peers...) {
+				if _, known := c.cut[host]; !known && host != "" {
+					c.cut[host] = last
+				}
+			}
+		}
+	}
+	return c
+}
+
+// root returns the finding that explains another one, or that one itself.
+func (c causes) root(of origin) origin {
+	// A proxy has one finding for several routes, so an app that serves leaves a part of it unexplained.
+	if of.report.Kind == "proxy" && slices.ContainsFunc(of.finding.Lacks, c.serves) {
+		return of
+	}
+	for _, service := range of.finding.Lacks {
+		if outage := c.outage(service); outage.report != nil && outage != of {
+			return outage
+		}
+	}
+	if cut, is := c.cut[of.report.Host]; is && of.report.Service != "" && len(of.finding.Lacks) > 0 {
+		return cut
+	}
+	return of
+}
+
+func (c causes) serves(service string) bool {
+	return slices.ContainsFunc(c.members[service], func(r *plan.Report) bool { return r.Serves })
+}
+
+// outage returns the finding that explains why no member of a service serves.
+func (c causes) outage(service string) (found origin) {
+	found, seen := c.outages[service]
+	if seen || c.serves(service) {
+		return found
+	}
+	c.outages[service] = origin{}
+	for _, r := range c.members[service] {
+		var own origin
+		if r.Unknown {
+			own = c.cut[r.Host]
+		} else if len(r.Findings) > 0 {
+			own = c.root(origin{r, &r.Findings[0]})
+		}
+		// A member that only lacks its peers explains least.
+		if found.report == nil || own.report != nil && len(own.finding.Lacks) == 0 && len(found.finding.Lacks) > 0 {
+			found = own
+		}
+	}
+	c.outages[service] = found
+	return found
+}
+
+// stillServing says what agents and proxies see themselves, which needs no master.
+func stillServing(list []plan.Report) string {
+	var parts []string
+	if tasks := view.Total(list, "agent", "tasks"); tasks > 0 {
+		parts = append(parts, "agents run "+plan.CountTasks(int(tasks)))
+	}
+	if all := view.Total(list, "proxy", "servers"); all > 0 {
+		up := view.Total(list, "proxy", "servers_up")
+		parts = append(parts, fmt.Sprintf("%g of %g servers passed the proxy's last check", up, all))
+	}
+	if parts == nil {
+		return ""
+	}
+	return "\nMeanwhile, " + strings.Join(parts, ", and ") + "."
+}

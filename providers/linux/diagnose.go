@@ -1,0 +1,140 @@
+package linux
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// Daemon is what a diagnosis knows about the program of a service.
+type Daemon struct {
+	Unit string
+	// Needs are the services without which it runs, but doesn't work; see plan.Report.Service.
+	Needs []string
+	// Errors are those that its provider knows. The first row that the log matches counts.
+	Errors []LoggedError
+}
+
+// LoggedError is a known line in the log of a daemon.
+type LoggedError struct {
+	Pattern string // a regular expression
+	Remedy  string
+	// Follows says that the daemon logs this when one of its Needs fails.
+	Follows bool
+}
+
+// commonErrors are those of the kernel, the C library and systemd.
+var commonErrors = []LoggedError{
+	{Pattern: `No space left on device`, Remedy: "Free space on its disk. To find the full one: df -h; df -i"},
+	{Pattern: `Address already in use`, Remedy: "Stop the program that has its port. To find it: sudo ss -ltnp"},
+	{Pattern: `killed by the OOM killer`, Remedy: "Give it more memory. To see the limit that it met: sudo dmesg | tail"},
+}
+
+// Diagnose sets the finding of a daemon that doesn't work. why says what was observed, "" for nothing. If its service
+// doesn't run, the finding says that instead.
+func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
+	s, asked := steps.Service{Name: d.Unit}.In(f)
+	known, service := asked && s.Error == "", "the service "+d.Unit
+	journal := "sudo journalctl -u " + d.Unit + " -n 50"
+	var found plan.Finding
+	switch {
+	case known && !s.Loaded:
+		r.Findings = []plan.Finding{{Problem: service + " isn't installed", Remedy: "Install it: clusterform apply"}}
+		return
+	case s.Sub == "auto-restart", s.Active == "activating" && s.Restarts > 0:
+		found = plan.Finding{Problem: service + " ends soon after each start",
+			Remedy: "If clusterform drift shows a change by hand, undo it: clusterform apply\nIts whole log: " + journal}
+	case known && !s.Running():
+		found = plan.Finding{Problem: fmt.Sprintf("%s isn't running (%s)", service, s.Active),
+			Remedy: "Start it: clusterform apply"}
+	case why != "":
+		found = plan.Finding{Problem: why, Remedy: "Read its log: " + journal, Lacks: d.Needs}
+	default:
+		return
+	}
+	if s.Active != "inactive" { // the errors of a daemon that somebody stopped explain nothing
+		d.quote(&found, d.Log(r, f), !s.Running())
+	}
+	r.Findings = []plan.Finding{found}
+}
+
+// The log of an earlier process explains the first minute of a daemon. Later, only its own last minutes do.
+const startup, lastMinutes = time.Minute, 10 * time.Minute
+
+// Log returns the lines that may explain the present state of the daemon, once the report's Wants are read.
+func (d Daemon) Log(r *plan.Report, f plan.Facts) []string {
+	s, _ := steps.Service{Name: d.Unit}.In(f)
+	clock, _ := steps.Clock{}.In(f)
+	since := clock.Now.Add(-startup)
+	if uptime := clock.Now.Sub(s.StartedAt); s.Running() && uptime > startup {
+		since = clock.Now.Add(-min(uptime, lastMinutes))
+	} else if s.Running() {
+		since = s.StartedAt.Add(-startup)
+	} else if s.Active == "failed" {
+		since = time.Time{}
+	}
+	q := steps.LogsSince(d.Unit, since)
+	r.Wants = append(r.Wants, q)
+	log, _ := q.In(f)
+	return strings.Split(log.String(), "\n")
+}
+
+// gravest match the lines of a log, the most telling kind first: in the formats of glog, Java, HAProxy and Go.
+var gravest = []string{
+	`EXIT with status|^F\d{4}|FATAL|EMERG|ALERT|level=fatal|^panic: |Failed at step|Failed to load (unknown )?flag`,
+	`(Exception|Error): `,
+	`^E\d{4}|ERROR|level=error`,
+}
+
+// quote adds the line of a log that tells most, and what is known about it.
+func (d Daemon) quote(found *plan.Finding, log []string, ended bool) {
+	for _, e := range slices.Concat(commonErrors, d.Errors) {
+		if found.Quote = LastLogged(log, e.Pattern); found.Quote == "" {
+			continue
+		}
+		found.Remedy, found.Lacks = cmp.Or(e.Remedy, found.Remedy), nil
+		if e.Follows {
+			found.Lacks = d.Needs
+		}
+		return
+	}
+	for _, pattern := range gravest {
+		found.Quote = cmp.Or(found.Quote, LastLogged(log, pattern))
+	}
+	if ended {
+		own := slices.DeleteFunc(slices.Clone(log), ofSystemd.MatchString)
+		found.Quote = cmp.Or(found.Quote, LastLogged(log, `code=(killed|dumped)`), LastLogged(own, `\S`))
+	}
+}
+
+var (
+	ofSystemd = lazy.Compile(`^(Start|Stopp)(ed|ing) |^Failed to start |^\S+\.service:? `)
+	// logPrefix is the time, the level and the origin of a line: from glog, Marathon or ZooKeeper.
+	logPrefix = lazy.Compile(`^[IWEF]\d{4,8} [^\]]+\] (EXIT with status \d+: )?|^\[[0-9 :,.-]+\] +[A-Z]+ +|` +
+		`^\d{4}-\d\d-\d\d .*?\d\] - `)
+)
+
+// LastLogged returns the last line of a log that matches a regular expression, without its time; "" for none. If the
+// expression has a group named quote, it returns only that.
+func LastLogged(log []string, pattern string) string {
+	re := regexp.MustCompile(pattern)
+	for _, line := range slices.Backward(log) {
+		line = strings.TrimSpace(line)
+		match := re.FindStringSubmatch(line)
+		if match == nil {
+			continue
+		}
+		if at := re.SubexpIndex("quote"); at > 0 {
+			return match[at]
+		}
+		return logPrefix.ReplaceAllString(line, "")
+	}
+	return ""
+}
