@@ -28,7 +28,8 @@ func TestAdvertisedAddress(t *testing.T) {
 	}
 	in := &providers.Instance{Addr: "mesos.prod", World: &providers.World{Name: "x"}}
 	g := &cluster.Group{Daemons: cluster.Daemons{Flags: flags("1.2.3.21", "6051"), Nodes: []cluster.Node{{Host: &providers.Host{Name: "a1"}, IP: "10.0.0.21", Port: 5051}}}}
-	c := &deployment{in: in, Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion("1.11.0")), Groups: []*cluster.Group{g},
+	c := &deployment{in: in, block: &cluster.Block{}, Cluster: &cluster.Cluster{
+		Version: version.Must(version.NewVersion("1.11.0")), Groups: []*cluster.Group{g},
 		Masters: cluster.Masters{Daemons: cluster.Daemons{Flags: flags("1.2.3.11", ""), Nodes: []cluster.Node{{Host: &providers.Host{Name: "m1"}, IP: "10.0.0.11", Hostname: "m1.example", Port: 5050}}}}}}
 	const known = "1.2.3.21:6051"
 	if got := newCanary(c.Cluster).Agents[0]; got.address != known || got.URL != "http://10.0.0.21:5051" {

@@ -156,11 +156,13 @@ var bulk = regexp.MustCompile(`^(Header|flags|container_status|discovery|limitat
 	`webui_url|allocation_info|` +
 	`(allocator|system|frameworks|containerizer|gc)/.*|master/([^e]|ev).*|slave/[^rt].*|registrar/state.*)$`)
 
-// withoutBulk leaves a text as it is unless it is a JSON object.
+// histograms are most of what ZooKeeper answers to mntr.
+var histograms = regexp.MustCompile(`(?m)^zk_(avg|min|max|cnt|sum|p\d+)_.*\n`)
+
 func withoutBulk(text []byte) []byte {
 	var object map[string]any
 	if json.Unmarshal(text, &object) != nil {
-		return text
+		return histograms.ReplaceAll(text, nil)
 	}
 	dropBulk(object)
 	text, _ = json.Marshal(object) // it was JSON before
