@@ -45,7 +45,8 @@ func TestLog(t *testing.T) {
 	play(r, says("TestA", "    lab.go:1: phases: booting 2s"), at(65, "pass", "TestA"))
 	r.tellRunning(start.Add(95 * time.Second))
 	play(r, at(96, "cont", "TestB"), says("TestB", "=== CONT  TestB"), says("TestB/good", "hidden"),
-		at(96, "pass", "TestB/good"), says("TestB/bad", "the reason"), at(96, "fail", "TestB/bad"), at(97, "fail", "TestB"),
+		at(96, "pass", "TestB/good"), says("TestB/bad", "the reason"), at(96, "fail", "TestB/bad"),
+		at(97, "fail", "TestB"),
 		at(98, "run", "TestHangs"), says("TestHangs", "panic: test timed out"), says("", "FAIL"), at(99, "fail", ""))
 	if err := r.end(1, false); !strings.Contains(fmt.Sprint(err), "tests failed in "+pkg) {
 		t.Errorf("the run ends with %v", err)
@@ -66,12 +67,29 @@ FAIL
 	}
 }
 
+func TestQueuedSuiteDoesNotRun(t *testing.T) {
+	queue := func(second int, test, state string) event {
+		e := at(second, "attr", test)
+		e.Key, e.Value = "queue", state
+		return e
+	}
+	var out strings.Builder
+	r := newRun(&out, start)
+	play(r, at(1, "run", "TestA"), queue(1, "TestA", "waiting"), at(1, "run", "TestB"), queue(1, "TestB", "waiting"),
+		queue(30, "TestA", "running"))
+	r.tellRunning(start.Add(40 * time.Second))
+	if want := "    40s  0 tests  acceptance.TestA for 10s\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	began, good, passed := at(1, "run", "TestA"), at(1, "pass", "TestA"), at(1, "pass", "")
 	skipped := func(reason string) []event {
-		return []event{began, says("TestA/dash", "    a_test.go:1: "+reason), says("TestA/dash", "--- SKIP: TestA/dash"),
-			at(1, "skip", "TestA/dash"), good, says("", "PASS"), passed}
+		return []event{began, says("TestA/dash", "    a_test.go:1: "+reason),
+			says("TestA/dash", "--- SKIP: TestA/dash"), at(1, "skip", "TestA/dash"), good, says("", "PASS"), passed}
 	}
+	withoutDash := skipped("dash is not installed")
 	const unfinished = "exited without passing"
 	for name, c := range map[string]struct {
 		events []event
@@ -79,16 +97,16 @@ func TestVerdict(t *testing.T) {
 		inCI   bool
 		want   string
 	}{
-		"success":                      {[]event{began, good, says("", "PASS"), passed}, 1, true, "<nil>"},
-		"a missing test":               {[]event{began, good, says("", "PASS"), passed}, 2, true, "only 1 of 2"},
-		"a missing tool":               {skipped("dash is not installed"), 1, false, "<nil>"},
-		"a missing tool in CI":         {skipped("dash is not installed"), 1, true, "must not skip acceptance.TestA/dash"},
-		"an excuse":                    {skipped("no tmpfs can be mounted"), 1, true, "<nil>"},
-		"no test files":                {[]event{at(1, "skip", "")}, 0, true, "<nil>"},
-		"no test files, with coverage": {[]event{says("", "\t"+pkg+"\t\tcoverage: 0.0%"), passed}, 0, true, "<nil>"},
-		"exit during a test":           {[]event{began, good}, 0, true, unfinished},
-		"TestMain runs nothing":        {[]event{says("", "ok  \t"+pkg+"\tcoverage: 0.0%"), passed}, 0, true, unfinished},
-		"TestMain drops the result":    {[]event{began, at(1, "fail", "TestA"), passed}, 0, true, unfinished},
+		"success":                   {[]event{began, good, says("", "PASS"), passed}, 1, true, "<nil>"},
+		"a missing test":            {[]event{began, good, says("", "PASS"), passed}, 2, true, "only 1 of 2"},
+		"a missing tool":            {withoutDash, 1, false, "<nil>"},
+		"a missing tool in CI":      {withoutDash, 1, true, "must not skip acceptance.TestA/dash"},
+		"an excuse":                 {skipped("no tmpfs can be mounted"), 1, true, "<nil>"},
+		"no test files":             {[]event{at(1, "skip", "")}, 0, true, "<nil>"},
+		"only coverage":             {[]event{says("", "\t"+pkg+"\t\tcoverage: 0.0%"), passed}, 0, true, "<nil>"},
+		"exit during a test":        {[]event{began, good}, 0, true, unfinished},
+		"TestMain runs nothing":     {[]event{says("", "ok  \t"+pkg+"\tcoverage: 0.0%"), passed}, 0, true, unfinished},
+		"TestMain drops the result": {[]event{began, at(1, "fail", "TestA"), passed}, 0, true, unfinished},
 	} {
 		r := newRun(new(strings.Builder), start)
 		play(r, c.events...)

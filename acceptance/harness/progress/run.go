@@ -22,6 +22,18 @@ const (
 type event struct {
 	Time                          time.Time
 	Action, Package, Test, Output string
+	Key, Value                    string // of an attribute
+}
+
+// action counts the wait of a suite in its queue as a pause; see suite.InTurn.
+func (e event) action() string {
+	switch {
+	case e.Key != "queue":
+		return e.Action
+	case e.Value == "waiting":
+		return "pause"
+	}
+	return "cont"
 }
 
 // test is a test function that hasn't ended.
@@ -111,7 +123,7 @@ func (r *run) seeTest(p *process, e event) {
 		p.tests[function] = t
 	}
 	name := path.Base(e.Package) + "." + e.Test
-	switch e.Action {
+	switch e.action() {
 	case "output":
 		if !strings.HasPrefix(e.Output, "=== ") {
 			t.output = append(t.output, e)
@@ -183,7 +195,8 @@ func (r *run) tellRunning(now time.Time) {
 
 func (r *run) say(now time.Time, what string) {
 	r.said = now
-	fmt.Fprintf(r.out, "%7s  %d tests  %s\n", now.Sub(r.began).Round(time.Second), r.ended["pass"]+r.ended["fail"], what)
+	ended := r.ended["pass"] + r.ended["fail"]
+	fmt.Fprintf(r.out, "%7s  %d tests  %s\n", now.Sub(r.began).Round(time.Second), ended, what)
 }
 
 // end prints the summary, and returns the reasons for which the run has failed.
@@ -197,7 +210,8 @@ func (r *run) end(needed int, inCI bool) error {
 	for _, s := range r.skips {
 		fmt.Fprintf(r.out, "skipped %s: %s\n", s.test, s.reason)
 		if inCI && !excuses.MatchString(s.reason) {
-			errs = append(errs, fmt.Errorf("CI must not skip %s; add a missing tool to .ci/stage or the suite's row", s.test))
+			const remedy = "add a missing tool to .ci/stage or the suite's row"
+			errs = append(errs, fmt.Errorf("CI must not skip %s; %s", s.test, remedy))
 		}
 	}
 	passed, failed, skipped := r.ended["pass"], r.ended["fail"], r.ended["skip"]

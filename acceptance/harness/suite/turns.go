@@ -48,10 +48,12 @@ func InTurn(t *testing.T) {
 		takes = table[i].Takes
 	}
 	defer spend(t, queued, time.Now())
+	t.Attr("queue", "waiting") // for the program progress
 	leave, err := queue.Wait(t.Context(), takes)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Attr("queue", "running")
 	t.Cleanup(leave)
 }
 
