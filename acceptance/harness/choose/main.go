@@ -65,7 +65,8 @@ func run() error {
 		all = append(all, suites...)
 	}
 	chosen := table.Where(all.Has)
-	fmt.Printf("Chosen, for about %.0f minutes with empty caches; some run side by side:\n", chosen.Estimate().Minutes())
+	minutes := chosen.Estimate().Minutes()
+	fmt.Printf("Chosen, for about %.0f minutes with empty caches; some run side by side:\n", minutes)
 	show(chosen)
 	if *out == "" {
 		return nil

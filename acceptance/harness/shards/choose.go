@@ -8,8 +8,12 @@ import (
 	"time"
 )
 
-// Limit is the time of a shard, and that of the suites in a run of CI.
-const Limit = 12 * time.Minute
+const (
+	// Limit is the time of a shard, and so the most that one suite may take.
+	Limit = 12 * time.Minute
+	// Budget is the time for the suites in a run of CI.
+	Budget = 7 * time.Minute
+)
 
 // overlap is how many parallel suites finish in the time of one: they mostly wait.
 const overlap = 2
@@ -52,12 +56,14 @@ func (t Table) Estimate() (sum time.Duration) {
 }
 
 // fits reports whether there is time for one more suite.
-func (t Table) fits(s Suite) bool { return append(slices.Clip(t), s).Estimate() <= Limit }
+func (t Table) fits(s Suite, limit time.Duration) bool {
+	return append(slices.Clip(t), s).Estimate() <= limit
+}
 
 // Shards cuts the table into parts that each take at most Limit.
 func (t Table) Shards() (shards []Table) {
 	for _, s := range t {
-		if last := len(shards) - 1; last >= 0 && shards[last].fits(s) {
+		if last := len(shards) - 1; last >= 0 && shards[last].fits(s, Limit) {
 			shards[last] = append(shards[last], s)
 		} else {
 			shards = append(shards, Table{s})
@@ -73,35 +79,44 @@ type Change struct {
 	Turn int
 }
 
-// Due fills the time of CI. First come the suites that always run. Then come those that cover the change, the
-// narrowest paths first, and then the others in turn. leftOut are those that cover it, and don't fit.
+// Due fills the Budget. First come the suites that always run, then those that cover the change, and then the others
+// in turn. The one that covers it best runs even if it takes longer. leftOut are those that cover it, and don't fit.
 func (t Table) Due(c Change) (chosen, leftOut Table) {
+	chosen = t.Where(func(s Suite) bool { return s.Always })
+	for i, s := range t.covering(c) {
+		if i == 0 || chosen.fits(s, Budget) {
+			chosen = append(chosen, s)
+		} else {
+			leftOut = append(leftOut, s)
+		}
+	}
 	shards := t.Shards()
 	first := c.Turn % len(shards)
-	candidates := slices.Concat(slices.Concat(shards[first:], shards[:first])...)
+	for _, s := range slices.Concat(slices.Concat(shards[first:], shards[:first])...) {
+		if !chosen.Has(s) && chosen.fits(s, Budget) {
+			chosen = append(chosen, s)
+		}
+	}
+	return chosen, leftOut
+}
+
+// covering returns the suites that a change adds to a run: the narrowest paths first, and of those the shortest.
+func (t Table) covering(c Change) Table {
 	widths := map[string]int{}
 	for _, s := range t {
 		widths[s.Name] = c.narrowestPath(s)
 	}
-	slices.SortStableFunc(candidates, func(a, b Suite) int { return cmp.Compare(widths[a.Name], widths[b.Name]) })
-	for _, s := range candidates {
-		switch {
-		case s.Always || chosen.fits(s):
-			chosen = append(chosen, s)
-		case widths[s.Name] != uncovered:
-			leftOut = append(leftOut, s)
-		}
-	}
-	return chosen, leftOut
+	suites := t.Where(func(s Suite) bool { return !s.Always && widths[s.Name] != uncovered })
+	slices.SortStableFunc(suites, func(a, b Suite) int {
+		return cmp.Or(cmp.Compare(widths[a.Name], widths[b.Name]), cmp.Compare(a.Setup+a.Takes, b.Setup+b.Takes))
+	})
+	return suites
 }
 
 const uncovered = math.MaxInt
 
 // narrowestPath counts the files in the smallest of a suite's paths that has a changed one.
 func (c Change) narrowestPath(s Suite) int {
-	if s.Always {
-		return 0
-	}
 	width := uncovered
 	for _, p := range s.Paths {
 		if filesIn(p, c.Changed) > 0 {

@@ -17,10 +17,10 @@ func sample(t *testing.T) Table {
 	table, err := parse(`
 in hosts 1 parallel
 2  Start  always start
-8  Walk   plan
-8  Kill   plan
-8  Apps   apps hosts/apps_test.go deb:curl
-8  Store  plan/store.go conda:syft deb:curl
+6  Walk   plan
+5  Kill   plan
+10 Apps   apps hosts/apps_test.go deb:curl
+5  Store  plan/store.go conda:syft deb:curl
 4  Jobs   jobs
 in images 2
 1  Build  images
@@ -39,12 +39,12 @@ func TestDue(t *testing.T) {
 		turn            int
 		chosen, leftOut string
 	}{
-		{"plan/make.go", 0, "Start Walk Kill Jobs", ""},
-		{"plan/store.go", 0, "Start Store Walk Jobs", "Kill"},
-		{"hosts/apps_test.go", 0, "Start Apps Walk Jobs", ""},
-		{"images/a.go", 0, "Start Build Push Jobs", ""},
-		{"plan/make_test.go planner/make.go", 1, "Start Apps Store Jobs", ""},
-		{"README.md", 2, "Start Build Push Jobs", ""},
+		{"plan/make.go", 0, "Start Kill Store", "Walk"},
+		{"plan/store.go", 0, "Start Store Kill", "Walk"},
+		{"hosts/apps_test.go", 0, "Start Apps", ""},
+		{"images/a.go", 0, "Start Build Push", ""},
+		{"plan/make_test.go planner/make.go", 1, "Start Store Jobs", ""},
+		{"README.md", 2, "Start Build Push", ""},
 	} {
 		chosen, leftOut := sample(t).Due(Change{strings.Fields(c.changed), all, c.turn})
 		if strings.Join(chosen.Names(), " ") != c.chosen || strings.Join(leftOut.Names(), " ") != c.leftOut {
@@ -67,6 +67,20 @@ func TestChangeOfTheBackupRunsItsSuite(t *testing.T) {
 	}
 }
 
+func TestTurnDoesNotChooseAmongCoveringSuites(t *testing.T) {
+	table, err := Load(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := []string{"plan/plan.go"}
+	_, want := table.Due(Change{files, files, 0})
+	for turn := range table.Shards() {
+		if _, got := table.Due(Change{files, files, turn}); len(got) == 0 || !slices.Equal(got.Names(), want.Names()) {
+			t.Fatalf("turn %d leaves out %v, and turn 0 %v", turn, got.Names(), want.Names())
+		}
+	}
+}
+
 func TestSharedFileCoversTheSuitesOfItsPackage(t *testing.T) {
 	table := sample(t)
 	table.CoverOwnFiles([]Test{{"images", "", "images/main_test.go"}, {"images", "Push", "images/push_test.go"}})
@@ -85,7 +99,7 @@ func TestEverySuiteFitsIntoCI(t *testing.T) {
 	}
 	always := table.Where(func(s Suite) bool { return s.Always })
 	for _, s := range table {
-		if !s.Always && !always.fits(s) {
+		if !s.Always && !always.fits(s, Limit) {
 			t.Errorf("CI has no time for %s: split it, or put cases behind sample.Long", s.Name)
 		}
 	}
