@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclwrite"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // adoption is the first step of a history whose cluster was made by hand.
@@ -28,7 +30,7 @@ var handMadeMaster = handMade{
 	services: []string{"zookeeper", "mesos-master", "marathon"},
 	unwanted: "mesos-slave",
 	files: map[string]string{
-		zooCfg: "# tuned in 2017\ntickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=/var/lib/zookeeper\n" +
+		world.ZooCfg: "# tuned in 2017\ntickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=/var/lib/zookeeper\n" +
 			"clientPort=2181\nmaxClientCnxns=60\npreAllocSize=1024\nadmin.enableServer=false\nbackupOwner=storage",
 		"/etc/zookeeper/conf/myid": "1",
 		"/etc/default/zookeeper":   `JAVA_OPTS="-Xmx128m -Djute.maxbuffer=4194304 -XX:+UseSerialGC"`,
@@ -73,18 +75,18 @@ var handMadeAgent = handMade{
 	},
 }
 
-func (m handMade) setUp(w world, host string) {
-	at := w.site().addresses
+func (m handMade) setUp(w world.World, host string) {
+	at := w.Site().Addresses
 	fill := strings.NewReplacer("SELF", at[host], "ZK_URL", "zk://"+at["m1"]+":2181")
 	files := map[string]string{}
 	for path, text := range m.files {
 		files[path] = fill.Replace(text)
 	}
-	w.install(host, m.packages)
-	w.write(host, files)
-	w.systemctl(host, "disable", m.unwanted)
+	w.Install(host, m.packages)
+	w.Write(host, files)
+	w.Systemctl(host, "disable", m.unwanted)
 	for _, service := range m.services {
-		w.systemctl(host, "restart", service)
+		w.Systemctl(host, "restart", service)
 	}
 }
 
@@ -103,18 +105,18 @@ func (t *trial) adopt() {
 	t.putForeignApps()
 	t.demandOddSettings()
 
-	s := t.w.site()
+	s := t.w.Site()
 	limit := "-limit=m1," + strings.Join(t.declared.agents, ",")
-	for _, args := range [][]string{{"adopt", "-from=" + s.inventory, limit}, {"apply", "-auto-approve"}} {
-		o := t.run(command{name: "test", args: append(args, "-json")}, cut{})
+	for _, args := range [][]string{{"adopt", "-from=" + s.Inventory, limit}, {"apply", "-auto-approve"}} {
+		o := t.run(world.Command{Name: "test", Args: append(args, "-json")}, cut{})
 		o.exits = []int{0}
 		t.judge(o)
 	}
 	t.onlyMain = false
 
-	text, err := os.ReadFile(filepath.Join(s.configurations, "test", "main.cf.hcl"))
+	text, err := os.ReadFile(filepath.Join(s.Configurations, "test", "main.cf.hcl"))
 	if err == nil {
-		err = os.Remove(filepath.Join(s.configurations, "test", "hosts.cf.hcl")) // steps declare the hosts
+		err = os.Remove(filepath.Join(s.Configurations, "test", "hosts.cf.hcl")) // steps declare the hosts
 	}
 	if err != nil {
 		panic(violation{"adopt writes a configuration", err.Error()})
@@ -207,6 +209,6 @@ func (t *trial) leave(n int) {
 	}
 	n %= len(firstConfig().agents)
 	t.change(changeNamed("host"), n, cut{})
-	t.w.reboot(agents[n])
+	t.w.Reboot(agents[n])
 	t.rebooted()
 }

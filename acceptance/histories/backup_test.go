@@ -13,12 +13,12 @@ import (
 func (t *trial) backUp(at cut) (opens []string) {
 	t.settle()
 	key, err := age.GenerateX25519Identity()
-	keyFile := filepath.Join(t.w.site().backups, "key")
+	keyFile := filepath.Join(t.w.Site().Backups, "key")
 	if err != nil || os.WriteFile(keyFile, []byte(key.String()), 0o600) != nil {
 		panic("the key of the backup can't be made")
 	}
 	for ; ; at = (cut{}) {
-		file := filepath.Join(t.w.site().backups, t.fresh()+".backup")
+		file := filepath.Join(t.w.Site().Backups, t.fresh()+".backup")
 		c := t.command("backup", "-lock-timeout=2m", "-recipient="+key.Recipient().String(), "-out="+file)
 		if t.finishes(t.run(c, at), at) {
 			return []string{"-identity=" + keyFile, file}
@@ -48,7 +48,7 @@ func (t *trial) restore(n int, at cut) {
 
 	t.declared = declared
 	c := t.command("restore", "-auto-approve", "-lock-timeout=2m")
-	c.args = append(c.args, opens...)
+	c.Args = append(c.Args, opens...)
 	for killed := ""; ; at = (cut{}) {
 		o := t.run(c, at)
 		o.restores = true
@@ -63,7 +63,7 @@ func (t *trial) restore(n int, at cut) {
 			break
 		}
 		killed = o.said.json() + "\n"
-		c.args = slices.Insert(c.args, 1, "-allow=access") // a stopped Marathon doesn't show its present labels
+		c.Args = slices.Insert(c.Args, 1, "-allow=access") // a stopped Marathon doesn't show its present labels
 	}
 	t.finishes(t.run(t.command("apply"), cut{}), cut{}) // the manual asks for it, and it must change nothing
 	t.fetchVolumes()

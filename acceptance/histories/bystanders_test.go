@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/acceptance/harness/observer"
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // Bystanders are made without clusterform. No step declares them, though adopt may.
@@ -31,16 +32,12 @@ var oddSettings = map[string][]string{
 // oddKeys are in the zoo.cfg that was written by hand.
 var oddKeys = []string{"preAllocSize", "backupOwner"}
 
-const (
-	user, password = "ann", "sesame"
-	passwordHash   = "$5$history$2ug/HS/NYKcEH3j7c2uTXdXpu3bbJ4bkBivzPMhdABA" // openssl passwd -5
-	servicePort    = 10101
-)
+const servicePort = 10101
 
 // putForeignApps deploys two apps with labels for marathon-lb. One belongs to another team.
 func (t *trial) putForeignApps() {
 	t.putApp("admin", servicePort, map[string]string{"HAPROXY_GROUP": "external", "cost-centre": "4711",
-		"HAPROXY_0_VHOST": "admin.example.com", "HAPROXY_0_AUTH": "staff:" + user + ":" + passwordHash})
+		"HAPROXY_0_VHOST": "admin.example.com", "HAPROXY_0_AUTH": "staff:" + world.User + ":" + world.PasswordHash})
 	t.putApp("legacy", servicePort+1, map[string]string{"HAPROXY_GROUP": "internal", "clusterform": "billing",
 		"HAPROXY_0_VHOST": "legacy.example.com"})
 }
@@ -62,13 +59,13 @@ var doors = []door{
 
 func (d door) key() key { return key{accessOf, "m1", d.name} }
 
-func (d door) probe(w world) observer.Access {
-	r, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://%s:%d/", w.site().addresses["m1"], d.port), nil)
+func (d door) probe(w world.World) observer.Access {
+	r, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://%s:%d/", w.Site().Addresses["m1"], d.port), nil)
 	if err != nil {
 		panic(err)
 	}
 	r.Host = d.host
-	return observer.Probe(w.edgeClient(), r, user, password)
+	return observer.Probe(w.EdgeClient(), r, world.User, world.Password)
 }
 
 // doorsHold compares the proxy with marathon-lb. A plan that says "opens" doesn't excuse a lost login.
@@ -84,8 +81,8 @@ func doorsHold(t *trial, o *outcome) string {
 }
 
 // odd returns the oddSettings that a process has, one a line.
-func (p process) odd(service string) string {
-	all := strings.Join(slices.Concat(p.args, p.environ), " ")
+func oddSettingsOf(p world.Process, service string) string {
+	all := strings.Join(slices.Concat(p.Args, p.Environ), " ")
 	missing := func(setting string) bool { return !strings.Contains(all, setting) }
 	return strings.Join(slices.DeleteFunc(slices.Clone(oddSettings[service]), missing), "\n")
 }
@@ -135,7 +132,7 @@ func (o *outcome) bystanders(s snapshot) observer.Snapshot {
 	}
 	var lines []string
 	for _, name := range oddKeys {
-		if value := s[key{fileOf, "m1", zooCfg + " " + name}]; value != "" {
+		if value := s[key{fileOf, "m1", world.ZooCfg + " " + name}]; value != "" {
 			lines = append(lines, name+"="+value)
 		}
 	}
@@ -170,7 +167,7 @@ func (o *outcome) declaredThings(s snapshot) observer.Snapshot {
 // allNamed compares what a run has changed with its plan.
 func allNamed(t *trial, o *outcome) string {
 	before, after := o.bystanders(o.before), o.bystanders(o.after)
-	if o.exit == 0 && !t.unfinished && !o.released {
+	if o.exit == 0 && !t.unfinished && !o.Released {
 		maps.Copy(before, o.declaredThings(o.before))
 		maps.Copy(after, o.declaredThings(o.after))
 	}

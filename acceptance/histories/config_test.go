@@ -7,26 +7,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // The hosts. m1 runs ZooKeeper, the master and the Marathon "main". m2 runs the Marathon "spare",
 // Metronome and the proxy.
 var (
-	agents    = []string{"a1", "a2", "a3", "a4"}
-	hosts     = append([]string{"m1", "m2"}, agents...)
-	marathons = map[string]string{"main": "m1", "spare": "m2"}
+	agents = []string{"a1", "a2", "a3", "a4"}
+	hosts  = append([]string{"m1", "m2"}, agents...)
 )
 
-const (
-	// broken is the version of an app whose tasks never answer.
-	broken = "broken"
-	// With this value, an agent can't start if it has the first flag. With the second it runs, but starts no task.
-	brokenFlag, uselessFlag, brokenValue = "http_credentials", "launcher_dir", "/nonexistent"
-	// releases is the number of archives; each holds the one file release-N.
-	releases = 3
-	zooCfg   = "/etc/zookeeper/conf/zoo.cfg"
-	proxyCfg = "/etc/haproxy/haproxy.cfg"
-)
+// releases is the number of archives; each holds the one file release-N.
+const releases = 3
 
 // config holds what steps change in the configuration. The numbers select values.
 type config struct {
@@ -87,7 +80,7 @@ func (c config) clone() config {
 }
 
 // expected returns what a configuration decides. "" stands for something that must not exist.
-func (c config) expected(s site) snapshot {
+func (c config) expected(s world.Site) snapshot {
 	out := snapshot{}
 	setFlag := func(host, name, value string) {
 		k := key{flagOf, host, name}
@@ -102,13 +95,13 @@ func (c config) expected(s site) snapshot {
 		if isAgent(h) {
 			setFlag(h, "executor_registration_timeout", when(member, fmt.Sprint(5+c.timeout, "mins")))
 			setFlag(h, "attributes/rack", when(member, fmt.Sprint("r", c.rack)))
-			for _, flag := range []string{brokenFlag, uselessFlag} {
-				setFlag(h, flag, when(member && c.badFlag == flag, brokenValue))
+			for _, flag := range []string{world.BrokenFlag, world.UselessFlag} {
+				setFlag(h, flag, when(member && c.badFlag == flag, world.BrokenValue))
 			}
 		}
 	}
 	setFlag("m1", "max_completed_frameworks", strconv.Itoa(50+c.master))
-	out[key{fileOf, "m1", zooCfg + " maxClientCnxns"}] = strconv.Itoa(60 + c.zookeeper)
+	out[key{fileOf, "m1", world.ZooCfg + " maxClientCnxns"}] = strconv.Itoa(60 + c.zookeeper)
 	out[secretKey] = c.secretContent()
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
@@ -120,20 +113,20 @@ func (c config) expected(s site) snapshot {
 	var servers []string
 	for _, name := range appNames {
 		a := c.apps[name]
-		for platform := range marathons {
+		for platform := range world.Marathons {
 			for field, value := range map[string]string{"version": a.version, "instances": strconv.Itoa(a.instances),
-				"limits": when(!s.noLimits, "64"), "owner": "test"} {
+				"limits": when(!s.NoLimits, "64"), "owner": "test"} {
 				out[key{appOf, platform + "/" + name, field}] = when(a.runsAs(platform+"/"), value)
 			}
 		}
 		if a.route != "" {
 			out[key{routeOf, "m2", a.route}] = name
 			for _, h := range c.agents {
-				servers = append(servers, fmt.Sprint(s.addresses[h], ":", a.port))
+				servers = append(servers, fmt.Sprint(s.Addresses[h], ":", a.port))
 			}
 		}
 	}
-	out[key{fileOf, "m2", proxyCfg}] = set(servers)
+	out[key{fileOf, "m2", world.ProxyCfg}] = set(servers)
 	for _, name := range jobNames {
 		j, declared := c.jobs[name]
 		out[key{jobOf, "m2", name}] = when(declared, fmt.Sprintf("echo %d at %s", j.version, j.cron))
@@ -312,7 +305,7 @@ file "other" {
 
 var packageFiles = regexp.MustCompile(`source += package_source\.(mesos|marathon)`)
 
-func (c config) hcl(s site) string {
+func (c config) hcl(s world.Site) string {
 	var members, routes []string
 	for _, h := range c.agents {
 		members = append(members, "host."+h)
@@ -324,9 +317,9 @@ func (c config) hcl(s site) string {
 			port, over = fmt.Sprintf("\n    host = %d\n    route { host = %q }\n  ", a.port, a.route), 0
 			routes = append(routes, "app."+name+".routes")
 		}
-		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, a.attempt, s.startup.Seconds(), a.instances,
-			s.timeout(a.version == broken), port, s.interval.Seconds(), over,
-			when(!s.noLimits, "resourceLimits = { mem = 64 }"),
+		fmt.Fprintf(&blocks, appHCL, name, a.platform, task, a.version, a.attempt, s.Startup.Seconds(), a.instances,
+			s.Timeout(a.version == world.Broken), port, s.Interval.Seconds(), over,
+			when(!s.NoLimits, "resourceLimits = { mem = 64 }"),
 			when(a.moving, "move { to = marathon."+otherMarathon[a.platform]+" }"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.jobs)) {
@@ -334,24 +327,25 @@ func (c config) hcl(s site) string {
 	}
 	flag := ""
 	if c.badFlag != "" {
-		flag = fmt.Sprintf(", %s = %q", c.badFlag, brokenValue)
+		flag = fmt.Sprintf(", %s = %q", c.badFlag, world.BrokenValue)
 	}
 	cluster := strings.NewReplacer("AGENTS", strings.Join(members, ", "), "ZOOKEEPER", strconv.Itoa(60+c.zookeeper),
-		"MESOS", s.mesos, "MASTER", strconv.Itoa(50+c.master), "RACK", fmt.Sprint("r", c.rack),
-		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag, "LIMIT", s.timeout(c.badFlag == brokenFlag).String(),
-		"BANNER", strconv.Itoa(c.banner), "FILES", s.archives[c.files], "ROUTES", strings.Join(routes, ", "),
+		"MESOS", s.Mesos, "MASTER", strconv.Itoa(50+c.master), "RACK", fmt.Sprint("r", c.rack),
+		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag,
+		"LIMIT", s.Timeout(c.badFlag == world.BrokenFlag).String(),
+		"BANNER", strconv.Itoa(c.banner), "FILES", s.Archives[c.files], "ROUTES", strings.Join(routes, ", "),
 	).Replace(clusterHCL)
-	if !s.noJobs {
+	if !s.NoJobs {
 		cluster += metronomeHCL
 	}
-	if c.adopted != "" && s.repositories { // another source would reinstall the daemons, and end their baseline
+	if c.adopted != "" && s.Repositories { // another source would reinstall the daemons, and end their baseline
 		cluster = packageFiles.ReplaceAllString(cluster, "")
 	}
 	if c.adopted != "" {
 		cluster = edited(c.adopted, cluster)
 	}
 	cluster += when(c.proxy, fmt.Sprintf(proxyHCL, when(c.names, nameServerHCL)))
-	return s.hcl(append([]string{"m1", "m2"}, c.agents...)) + s.sources + cluster + blocks.String() + c.secretBlock()
+	return s.HCL(append([]string{"m1", "m2"}, c.agents...)) + s.Sources + cluster + blocks.String() + c.secretBlock()
 }
 
 // when returns a value if a condition holds, and otherwise "".

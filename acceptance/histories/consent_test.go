@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // afterRefusal demands that a command is refused and changes nothing, also the second time. It returns the
 // command with the consent that the refusal asks for.
-func (t *trial) afterRefusal(c command, danger string) command {
+func (t *trial) afterRefusal(c world.Command, danger string) world.Command {
 	flag := "-allow=" + danger
 	for range 2 {
 		o := t.run(c, cut{})
@@ -18,12 +20,12 @@ func (t *trial) afterRefusal(c command, danger string) command {
 			panic(violation{"a refusal names its flag", fmt.Sprintf("%s is missing in:\n%s", flag, said)})
 		}
 	}
-	c.args = slices.Insert(slices.Clone(c.args), 1, flag)
+	c.Args = slices.Insert(slices.Clone(c.Args), 1, flag)
 	return c
 }
 
 // leaves runs a command that must succeed, and change exactly these values.
-func (t *trial) leaves(c command, want snapshot) {
+func (t *trial) leaves(c world.Command, want snapshot) {
 	o := t.run(c, cut{})
 	o.exits = []int{0}
 	o.must(want)
@@ -42,16 +44,16 @@ file %[1]q {
 `
 
 // teamCommand applies a configuration that is named after its directory, TEAM/deploy.
-func (t *trial) teamCommand(team, blocks string) command {
+func (t *trial) teamCommand(team, blocks string) world.Command {
 	c := t.command("apply")
-	c.name = team + "/deploy"
-	c.hcl = t.w.site().hcl([]string{"m2"}) + blocks
+	c.Name = team + "/deploy"
+	c.HCL = t.w.Site().HCL([]string{"m2"}) + blocks
 	return c
 }
 
 // applyNamesake lets a second team apply a configuration with the default name of the first one.
 func (t *trial) applyNamesake() {
-	apply := func(team string) command { return t.teamCommand(team, fmt.Sprintf(teamHCL, team)) }
+	apply := func(team string) world.Command { return t.teamCommand(team, fmt.Sprintf(teamHCL, team)) }
 	file := func(team string) key { return key{fileOf, "m2", teamsDir + "/" + team} }
 	first, second := "red", "blue"
 	if t.seen[file(second)] != "" {
@@ -68,7 +70,7 @@ func (t *trial) dropSetting(n int) {
 	if t.seen[file] != handMadeAgent.files[file.name] {
 		return
 	}
-	t.w.write(file.of, map[string]string{file.name: t.seen[file] + "\nexport SITE_SHELF=7"})
+	t.w.Write(file.of, map[string]string{file.name: t.seen[file] + "\nexport SITE_SHELF=7"})
 	t.look()
 	t.handEdits = append(t.handEdits, snapshot{file: t.seen[file]})
 	t.edit(func(c *config) { changeNamed("timeout").edit(t, c, n) })

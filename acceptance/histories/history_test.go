@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/clusterform/clusterform/acceptance/world"
 	"github.com/clusterform/clusterform/plan/sample"
 )
 
@@ -109,7 +110,7 @@ func generate(seed, steps int) history {
 
 // play takes a new world through a history. It returns the violation that ended it, if any, and
 // the steps up to there.
-func play(w world, h history, log func(string, ...any)) (v *violation, done history) {
+func play(w world.World, h history, log func(string, ...any)) (v *violation, done history) {
 	defer func() {
 		if r := recover(); r != nil {
 			found, ours := r.(violation)
@@ -216,7 +217,7 @@ func inMemory(t *testing.T) player {
 	debug.SetGCPercent(400) // a history runs the whole program hundreds of times, and keeps little
 	archives := writeArchives(t)
 	return func(t *testing.T, h history, log func(string, ...any)) (v *violation, done history) {
-		synctest.Test(t, func(t *testing.T) { v, done = play(newMemory(t, hosts, archives), h, log) })
+		synctest.Test(t, func(t *testing.T) { v, done = play(world.NewMemory(t, hosts, archives), h, log) })
 		return v, done
 	}
 }

@@ -7,21 +7,14 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-)
 
-const (
-	// brokenCurl hides the program that HTTP health checks need.
-	brokenCurl = "/usr/local/bin/curl"
-	// firewall lists the ports on which a host in memory drops the connections of other hosts.
-	firewall = "/etc/dropped-ports"
-	// With this file, a host in memory has none of the programs of the apps.
-	missingPrograms = "/etc/missing-programs"
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // withFile returns an apply that also has a file on all agents. more are further lines of its block.
-func (t *trial) withFile(path, content, more string) command {
+func (t *trial) withFile(path, content, more string) world.Command {
 	c := t.command("apply")
-	c.hcl += fmt.Sprintf("\nfile \"extra\" {\n on = local.agents\n path = %q\n content = %q\n mode = \"0755\"\n"+
+	c.HCL += fmt.Sprintf("\nfile \"extra\" {\n on = local.agents\n path = %q\n content = %q\n mode = \"0755\"\n"+
 		" parents = true\n %s\n}\n", path, content, more)
 	return c
 }
@@ -48,7 +41,7 @@ func (o *outcome) started(suffixes ...string) (keys []string) {
 // breakHosts applies a generic block after which no agent could check the health of a task.
 func (t *trial) breakHosts() {
 	t.settle()
-	o := t.run(t.withFile(brokenCurl, "#!/bin/sh\nexit 1\n", ""), cut{})
+	o := t.run(t.withFile(world.BrokenCurl, "#!/bin/sh\nexit 1\n", ""), cut{})
 	o.exits = []int{1}
 	t.judge(o)
 	if reached := o.started("extra"); len(reached) != 1 {
@@ -62,7 +55,7 @@ func (t *trial) breakHosts() {
 func onCluster(t *testing.T, test func(*testing.T, *trial)) {
 	archives := writeArchives(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := newMemory(t, hosts, archives)
+		w := world.NewMemory(t, hosts, archives)
 		x := &trial{w: w, log: t.Logf}
 		x.begin(false)
 		test(t, x)
@@ -81,7 +74,7 @@ func TestFirewallOnAgents(t *testing.T) {
 			{"32000", "lifecycle { gate = false }", "gate = false: all hosts change at once", 0, 3},
 			{"32000 25", "", "", 0, 3}, // it was closed before
 		} {
-			o := x.run(x.withFile(firewall, c.ports, c.more), cut{})
+			o := x.run(x.withFile(world.Firewall, c.ports, c.more), cut{})
 			if o.exit != c.exit || len(o.started("extra")) != c.reached || !strings.Contains(o.said.json(), c.says) {
 				t.Fatalf("%+v: exit code %d\n%s", c, o.exit, o.said)
 			}
@@ -93,9 +86,9 @@ func TestDropInBelongsToTheAgentsStep(t *testing.T) {
 	const path = "/etc/systemd/system/mesos-slave.service.d/limits.conf"
 	onCluster(t, func(t *testing.T, x *trial) {
 		before := x.withFile(path, "[Service]\nTasksMax=5000\n", "")
-		before.hcl = strings.Replace(before.hcl, `mesos "prod" {`, "mesos \"prod\" {\n depends_on = [file.extra]", 1)
+		before.HCL = strings.Replace(before.HCL, `mesos "prod" {`, "mesos \"prod\" {\n depends_on = [file.extra]", 1)
 		after := x.withFile(path, "[Service]\nTasksMax=6000\n", "depends_on = [mesos.prod]")
-		for _, c := range []command{before, after, x.command("apply")} {
+		for _, c := range []world.Command{before, after, x.command("apply")} {
 			o := x.run(c, cut{})
 			steps := o.started("extra", "service")
 			if o.exit != 0 || len(steps) != 6 {
@@ -112,11 +105,11 @@ func TestDropInBelongsToTheAgentsStep(t *testing.T) {
 
 func TestWhitelistThatLacksAnAgent(t *testing.T) {
 	onCluster(t, func(t *testing.T, x *trial) {
-		at := x.w.site().addresses
+		at := x.w.Site().Addresses
 		for exit, names := range [][]string{{at["a1"], at["a2"], at["a3"]}, {at["a1"], at["a2"], "a3"}} {
 			c := x.withFile("/etc/whitelist", strings.Join(names, "\n"), "")
-			c.hcl = strings.NewReplacer(" on = local.agents", " on = host.m1",
-				"{ max_completed", `{ whitelist = "file:///etc/whitelist", max_completed`).Replace(c.hcl)
+			c.HCL = strings.NewReplacer(" on = local.agents", " on = host.m1",
+				"{ max_completed", `{ whitelist = "file:///etc/whitelist", max_completed`).Replace(c.HCL)
 			o := x.run(c, cut{})
 			if o.exit != exit || strings.Contains(o.said.String(), "the agent on a3 gets no tasks") != (exit == 1) {
 				t.Fatalf("%v: exit code %d\n%s", names, o.exit, o.said)
@@ -127,7 +120,7 @@ func TestWhitelistThatLacksAnAgent(t *testing.T) {
 
 func TestProgramOfAnAppGoes(t *testing.T) {
 	onCluster(t, func(t *testing.T, x *trial) {
-		o := x.run(x.withFile(missingPrograms, "perl", ""), cut{})
+		o := x.run(x.withFile(world.MissingPrograms, "perl", ""), cut{})
 		if o.exit != 1 || len(o.started("extra")) != 1 ||
 			!strings.Contains(o.said.String(), "program perl: it is missing") {
 			t.Errorf("exit code %d\n%s", o.exit, o.said)

@@ -24,6 +24,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/acceptance/world"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -59,7 +60,7 @@ func TestAcceptanceHistories(t *testing.T) {
 // programs are what all histories share.
 type programs struct {
 	released string
-	at       site
+	at       world.Site
 	base     lab.BaseSpec
 	debs     map[string]string // files by the names of their packages
 	labs     *atomic.Int32     // counts them, for their names
@@ -85,28 +86,29 @@ func buildPrograms(t *testing.T) (p programs) {
 		return path
 	}
 	p.labs = new(atomic.Int32)
-	p.at = site{archives: writeArchives(t), startup: 3 * time.Second, interval: time.Second, limit: 30 * time.Second}
+	p.at = world.Site{Archives: writeArchives(t), Startup: 3 * time.Second, Interval: time.Second,
+		Limit: 30 * time.Second}
 
 	released, err := harness.BuildRelease(t.Context(), suite.InProject("."), releasedCommit)
 	if errors.Is(err, harness.ErrNoCommit) {
-		p.at.noRelease = err.Error()
+		p.at.NoRelease = err.Error()
 	} else {
 		p.released = must(released, err)
 	}
 
 	mesos, marathon := mesostest.Packages(t)
-	p.at.mesos = mesos.Version
-	p.at.sources = fmt.Sprintf(debSource, "mesos", mesos.File)
+	p.at.Mesos = mesos.Version
+	p.at.Sources = fmt.Sprintf(debSource, "mesos", mesos.File)
 	p.debs = map[string]string{"mesos": mesos.File, "marathon": marathon}
 	p.base = suite.JavaBase
 	if _, realMarathon := mesostest.RealPackages(t); realMarathon != "" {
 		p.base.Packages = append(slices.Clone(p.base.Packages), "lsb-release", "unzip") // the real package needs them
-		p.at.noJobs, p.at.noLimits, p.at.startup, p.at.limit = true, true, 20*time.Second, 2*time.Minute
+		p.at.NoJobs, p.at.NoLimits, p.at.Startup, p.at.Limit = true, true, 20*time.Second, 2*time.Minute
 	} else {
 		metronome := must(mesostest.StandIn(standin.BuildMetronomeArchive, standin.Options{}))
-		p.at.sources += fmt.Sprintf(archiveSource, metronome)
+		p.at.Sources += fmt.Sprintf(archiveSource, metronome)
 	}
-	p.at.sources += fmt.Sprintf(debSource, "marathon", p.debs["marathon"])
+	p.at.Sources += fmt.Sprintf(debSource, "marathon", p.debs["marathon"])
 	return p
 }
 
@@ -137,12 +139,12 @@ func newHosts(t *testing.T, p programs) *labHosts {
 		w.remove()
 		t.Fatalf("lab up: %v", err)
 	}
-	w.at.ssh, _, _ = strings.Cut(harness.HostsHCL(w.lab, lab.UserOps, true), "\nhost ")
-	w.at.addresses, w.at.backups = map[string]string{}, t.TempDir()
-	w.at.configurations = t.TempDir()
-	w.at.inventory = w.lab.SSHConfig
+	w.at.SSH, _, _ = strings.Cut(harness.HostsHCL(w.lab, lab.UserOps, true), "\nhost ")
+	w.at.Addresses, w.at.Backups = map[string]string{}, t.TempDir()
+	w.at.Configurations = t.TempDir()
+	w.at.Inventory = w.lab.SSHConfig
 	for _, h := range w.lab.Hosts {
-		w.at.addresses[h.Name] = h.Address.String()
+		w.at.Addresses[h.Name] = h.Address.String()
 	}
 	return w
 }
@@ -153,19 +155,19 @@ func (w *labHosts) remove() {
 	}
 }
 
-func (w *labHosts) site() site { return w.at }
+func (w *labHosts) Site() world.Site { return w.at }
 
-func (w *labHosts) run(c command, signals <-chan os.Signal, out io.Writer) int {
-	d := harness.Dir{Binary: suite.Binary, Path: w.at.directory(w.t, c)}
-	if c.released {
+func (w *labHosts) Run(c world.Command, signals <-chan os.Signal, out io.Writer) int {
+	d := harness.Dir{Binary: suite.Binary, Path: w.at.Directory(w.t, c)}
+	if c.Released {
 		d.Binary = w.released
 	}
-	if c.args[0] == "adopt" {
-		c.args = append(slices.Clone(c.args), d.Path)
+	if c.Args[0] == "adopt" {
+		c.Args = append(slices.Clone(c.Args), d.Path)
 	}
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Minute)
 	defer cancel()
-	cmd := d.Command(ctx, c.args...)
+	cmd := d.Command(ctx, c.Args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
 		w.t.Fatal(err)
@@ -204,7 +206,9 @@ func (w *labHosts) on(host, script string) string {
 // inspection prints records that each begin with a form feed: a path with its content, or a service
 // with its main process, the arguments, a vertical tab and the variables. systemd doesn't know the
 // process of an init script.
-const inspection = `for f in $(find %s -type f 2>/dev/null); do printf '\f%%s\n' "$f"; cat "$f" 2>/dev/null; done
+const inspection = `for f in $(find /dev/null %s -type f 2>/dev/null); do
+	printf '\f%%s\n' "$f"; cat "$f" 2>/dev/null
+done
 systemctl show -p Id -p MainPID %s | while read -r a && read -r b; do
 	read -r _
 	for line in "$a" "$b"; do case $line in Id=*) unit=${line#*=} ;; *) pid=${line#*=} ;; esac; done
@@ -214,22 +218,22 @@ systemctl show -p Id -p MainPID %s | while read -r a && read -r b; do
 	printf '\v' | cat /proc/$pid/cmdline - /proc/$pid/environ | tr '\0' '\n'
 done 2>/dev/null; :`
 
-func (w *labHosts) inspect(host string) (map[string]string, map[string]process) {
-	files, processes := map[string]string{}, map[string]process{}
-	out := w.on(host, fmt.Sprintf(inspection, strings.Join(observedPaths, " "), strings.Join(daemons, " ")))
+func (w *labHosts) Inspect(host string, paths ...string) (map[string]string, map[string]world.Process) {
+	files, processes := map[string]string{}, map[string]world.Process{}
+	out := w.on(host, fmt.Sprintf(inspection, strings.Join(paths, " "), strings.Join(world.Daemons, " ")))
 	for _, record := range strings.Split(out, "\f")[1:] {
 		head, rest, _ := strings.Cut(record, "\n")
 		if service, pid, isProcess := strings.Cut(head, " "); !isProcess {
 			files[head] = rest
 		} else if line, environ, _ := strings.Cut(rest, "\v"); line != "" {
 			args := strings.Split(strings.TrimSpace(line), "\n")
-			processes[service] = process{pid, args[1:], strings.Split(environ, "\n")}
+			processes[service] = world.Process{pid, args[1:], strings.Split(environ, "\n")}
 		}
 	}
 	return files, processes
 }
 
-func (w *labHosts) request(method, url, site, body string) (int, []byte) {
+func (w *labHosts) Request(method, url, site, body string) (int, []byte) {
 	r, err := http.NewRequestWithContext(w.t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
 		w.t.Fatal(err)
@@ -248,11 +252,11 @@ func (w *labHosts) request(method, url, site, body string) (int, []byte) {
 	return answer.StatusCode, text
 }
 
-func (w *labHosts) answers() (out []string) {
+func (w *labHosts) Answers() (out []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	listed := map[string]bool{}
-	for platform := range marathons {
+	for platform := range world.Marathons {
 		apps, _ := appsOf(w, platform)
 		for _, a := range apps {
 			for _, t := range a.Tasks {
@@ -264,7 +268,7 @@ func (w *labHosts) answers() (out []string) {
 	}
 	maps.Copy(w.endpoints, listed)
 	for _, at := range slices.Sorted(maps.Keys(w.endpoints)) {
-		if status, text := w.request(http.MethodGet, "http://"+at+"/", "", ""); status == http.StatusOK {
+		if status, text := w.Request(http.MethodGet, "http://"+at+"/", "", ""); status == http.StatusOK {
 			out = append(out, string(text))
 		} else if !listed[at] {
 			delete(w.endpoints, at)
@@ -273,14 +277,14 @@ func (w *labHosts) answers() (out []string) {
 	return out
 }
 
-func (w *labHosts) watch(f func([]string)) (stop func()) {
+func (w *labHosts) Watch(f func([]string)) (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		for tick := time.Tick(300 * time.Millisecond); ctx.Err() == nil; <-tick {
 			// One look takes time, in which a new task may answer and an old one end. The better of
 			// two counts, so that it never has fewer answers than there were at any moment.
-			first, second := w.answers(), w.answers()
+			first, second := w.Answers(), w.Answers()
 			for name, n := range count(first) {
 				second = append(second, slices.Repeat([]string{name}, max(0, n-count(second)[name]))...)
 			}
@@ -293,9 +297,9 @@ func (w *labHosts) watch(f func([]string)) (stop func()) {
 	}
 }
 
-func (w *labHosts) edgeClient() *http.Client { return w.client }
+func (w *labHosts) EdgeClient() *http.Client { return w.client }
 
-func (w *labHosts) write(host string, files map[string]string) {
+func (w *labHosts) Write(host string, files map[string]string) {
 	script := "set -e\n"
 	for path, text := range files {
 		script += fmt.Sprintf("mkdir -p %s\ncat >%s <<'END'\n%s\nEND\n", filepath.Dir(path), path, text)
@@ -303,11 +307,9 @@ func (w *labHosts) write(host string, files map[string]string) {
 	w.on(host, script)
 }
 
-func (w *labHosts) names() string { return w.on("m1", "cat "+namesPath+" || :") }
+func (w *labHosts) Erase(host string, dirs ...string) { w.on(host, "rm -rf "+strings.Join(dirs, " ")) }
 
-func (w *labHosts) erase(host string, dirs ...string) { w.on(host, "rm -rf "+strings.Join(dirs, " ")) }
-
-func (w *labHosts) install(host string, packages []string) {
+func (w *labHosts) Install(host string, packages []string) {
 	script := "DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends"
 	for _, name := range packages {
 		if file := w.debs[name]; file != "" {
@@ -336,7 +338,7 @@ func (w *labHosts) upload(host, from, to string) {
 	}
 }
 
-func (w *labHosts) systemctl(host, verb, service string) {
+func (w *labHosts) Systemctl(host, verb, service string) {
 	w.on(host, "systemctl "+verb+" "+service)
 	w.listening(host)
 }
@@ -347,10 +349,10 @@ func (w *labHosts) listening(host string) {
 	systemctl -q is-active mesos-slave && ! curl -sfo /dev/null http://%s:5051/version || break
 	sleep 0.2
 done`
-	w.on(host, fmt.Sprintf(wait, w.at.addresses[host]))
+	w.on(host, fmt.Sprintf(wait, w.at.Addresses[host]))
 }
 
-func (w *labHosts) reboot(host string) {
+func (w *labHosts) Reboot(host string) {
 	w.on(host, "touch /run/before-reboot")
 	// The host may be gone before it answers.
 	_, _ = harness.On(w.t.Context(), w.lab, host, "systemctl --no-block reboot")
@@ -369,7 +371,7 @@ func (w *labHosts) booted(host, condition string) {
 	}
 }
 
-func (w *labHosts) boot(host string) string { return w.on(host, "cat /proc/sys/kernel/random/boot_id") }
+func (w *labHosts) Boot(host string) string { return w.on(host, "cat /proc/sys/kernel/random/boot_id") }
 
-// offerUpgrade offers nothing: TestAcceptanceMaintenance has a repository for that.
-func (w *labHosts) offerUpgrade(string) bool { return false }
+// OfferUpgrade offers nothing: TestAcceptanceMaintenance has a repository for that.
+func (w *labHosts) OfferUpgrade(string) bool { return false }

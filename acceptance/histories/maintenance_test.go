@@ -10,7 +10,7 @@ import (
 // settle applies the configuration if a rollback or a hand edit has left differences, with which a
 // daemon would start.
 func (t *trial) settle() {
-	if t.repair(); t.w.run(t.command("plan", "-detailed-exitcode"), nil, &output{}) != 0 {
+	if t.repair(); t.w.Run(t.command("plan", "-detailed-exitcode"), nil, &output{}) != 0 {
 		t.apply(succeeds, cut{})
 	}
 }
@@ -26,10 +26,10 @@ func (t *trial) maintain(n int, at cut) {
 	flags := []string{"-auto-approve", "-lock-timeout=2m", "-limit=" + strings.Join(targets, ",")}
 	c := t.command(append([]string{"reboot"}, flags...)...)
 	switch {
-	case n%3 == 1 && t.w.offerUpgrade(targets[0]):
-		c.args[0], targets = "patch", targets[:1]
+	case n%3 == 1 && t.w.OfferUpgrade(targets[0]):
+		c.Args[0], targets = "patch", targets[:1]
 	case n%3 != 0:
-		c.args = append(append([]string{"exec"}, c.args[1:]...), "-rolling", "--", "sync")
+		c.Args = append(append([]string{"exec"}, c.Args[1:]...), "-rolling", "--", "sync")
 	}
 	before := t.boots()
 	for ; ; at = (cut{}) {
@@ -39,9 +39,9 @@ func (t *trial) maintain(n int, at cut) {
 		}
 	}
 	for host, id := range t.boots() {
-		may := c.args[0] != "exec" && slices.Contains(targets, host)
-		if rebooted := id != before[host]; rebooted && !may || !rebooted && may && c.args[0] == "reboot" {
-			text := fmt.Sprintf("after %q, %s has rebooted: %v", c.args, host, rebooted)
+		may := c.Args[0] != "exec" && slices.Contains(targets, host)
+		if rebooted := id != before[host]; rebooted && !may || !rebooted && may && c.Args[0] == "reboot" {
+			text := fmt.Sprintf("after %q, %s has rebooted: %v", c.Args, host, rebooted)
 			panic(violation{"the right hosts reboot", text})
 		}
 	}
@@ -60,7 +60,7 @@ func (t *trial) finishes(o *outcome, at cut) bool {
 func (t *trial) boots() map[string]string {
 	out := map[string]string{}
 	for _, h := range hosts {
-		out[h] = t.w.boot(h)
+		out[h] = t.w.Boot(h)
 	}
 	return out
 }
@@ -87,7 +87,7 @@ func (t *trial) drain(n int) {
 	t.edit(func(c *config) { c.banner = next(c.banner, 5, n) })
 	o = t.run(t.command("apply"), cut{})
 	o.exits = []int{0}
-	o.must(t.declared.expected(t.w.site()).where(func(k key) bool { return k.of != host }))
+	o.must(t.declared.expected(t.w.Site()).where(func(k key) bool { return k.of != host }))
 	t.judge(o)
 	t.record(o)
 	t.unfinished = false

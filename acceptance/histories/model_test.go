@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // invariants must hold after every run of clusterform. Each returns what is wrong, "" for nothing.
@@ -40,12 +42,12 @@ var invariants = []struct {
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
 		// The modules of the released version write other files. After a restore, ledgers still list newer apps.
-		if !o.complete || o.released || o.restores {
+		if !o.complete || o.Released || o.restores {
 			return ""
 		}
 		out, elsewhere := &output{}, t.command("plan", "-detailed-exitcode")
-		elsewhere.onLaptop = !o.onLaptop
-		if exit := t.w.run(elsewhere, nil, out); exit != 0 {
+		elsewhere.OnLaptop = !o.OnLaptop
+		if exit := t.w.Run(elsewhere, nil, out); exit != 0 {
 			return fmt.Sprintf("the next plan, on another workstation, exited with %d:\n%s", exit, out)
 		}
 		return ""
@@ -143,7 +145,7 @@ func values(selected func(key) bool) func(*trial, *outcome) string {
 func (t *trial) respells(o *outcome, k key) bool {
 	daemon := key{pidOf, k.of, mesosDaemon(k.of)}
 	switch {
-	case strings.HasPrefix(k.name, zooCfg):
+	case strings.HasPrefix(k.name, world.ZooCfg):
 		daemon.name = "zookeeper"
 	case k.name == "/etc/default/marathon":
 		daemon.name = "marathon"
@@ -166,7 +168,7 @@ func staleFlag(s snapshot, host string) string {
 
 // restarts reports whether a run has a reason to restart a daemon.
 func (t *trial) restarts(o *outcome, daemon key) bool {
-	zookeeper := func(k key) bool { return strings.HasPrefix(k.name, zooCfg) }
+	zookeeper := func(k key) bool { return strings.HasPrefix(k.name, world.ZooCfg) }
 	settings := key{fileOf, daemon.of, "/etc/default/marathon"}
 	reconfigured := daemon.name == "marathon" && o.before[settings] != o.after[settings]
 	if reconfigured || slices.Contains(o.maintained, daemon.of) {
@@ -193,7 +195,7 @@ func daemonsStay(t *trial, o *outcome) string {
 		case o.before[k] == "", o.moves(k.of), slices.Contains(o.allows(k), o.after[k]):
 		case o.after[k] == "" && (o.exit == 0 || o.exit == 1):
 			return fmt.Sprintf("%s on %s no longer runs", k.name, k.of)
-		case !t.restarts(o, k) && !t.unfinished && !o.released:
+		case !t.restarts(o, k) && !t.unfinished && !o.Released:
 			return fmt.Sprintf("%s on %s was restarted or stopped", k.name, k.of)
 		}
 	}
@@ -219,8 +221,9 @@ func tasksStay(t *trial, o *outcome) string {
 		switch {
 		case o.after[k] != "" && o.complete && o.after[version] != o.before[version]:
 			return fmt.Sprintf("%s has another version, and its task %s is still there", k.of, k.name)
-		case o.after[k] != "", o.released, o.before[version] == broken, t.stopped != key{}:
-		case o.mayChange(func(x key) bool { return x == version }), t.declared.apps[appName(k.of)].version == broken:
+		case o.after[k] != "", o.Released, o.before[version] == world.Broken, t.stopped != key{}:
+		case o.mayChange(func(x key) bool { return x == version }),
+			t.declared.apps[appName(k.of)].version == world.Broken:
 		case slices.Contains(o.reverts, appName(k.of)):
 		case t.restarts(o, key{pidOf, host, "mesos-slave"}), t.rerouted(o, appName(k.of)):
 		default:
@@ -239,7 +242,7 @@ func tasksStay(t *trial, o *outcome) string {
 // rerouted reports whether an app may get another route, which is a part of its definition.
 func (t *trial) rerouted(o *outcome, name string) bool {
 	route := key{routeOf, "m2", t.declared.apps[name].route}
-	mayLose := o.mayChange(func(k key) bool { return k == route }) && slices.Contains(o.args, "-rollback")
+	mayLose := o.mayChange(func(k key) bool { return k == route }) && slices.Contains(o.Args, "-rollback")
 	return route.name != "" && (mayLose || t.unfinished || o.before[route] != name || o.after[route] != name)
 }
 
@@ -251,7 +254,7 @@ func number(text string) int {
 // instances is the smallest number of instances that an app has before or after a run.
 func (o *outcome) instances(name string) int {
 	in := func(s snapshot) (n int) {
-		for platform := range marathons {
+		for platform := range world.Marathons {
 			n = max(n, number(s[key{appOf, platform + "/" + name, "instances"}]))
 		}
 		return n
@@ -265,7 +268,7 @@ func budgets(_ *trial, o *outcome) string {
 		if slices.Contains(o.reverts, name) {
 			continue
 		}
-		if least := min(served, (o.instances(name)+1)/2); o.fewest[name] < least && !o.released {
+		if least := min(served, (o.instances(name)+1)/2); o.fewest[name] < least && !o.Released {
 			return fmt.Sprintf("%d tasks of %s answered at the worst moment, want %d; before the run, %d did",
 				o.fewest[name], name, least, served)
 		}
@@ -274,7 +277,7 @@ func budgets(_ *trial, o *outcome) string {
 }
 
 func servesAtExit(t *trial, o *outcome) string {
-	if o.exit != 0 || o.released {
+	if o.exit != 0 || o.Released {
 		return ""
 	}
 	for name, served := range o.served {
@@ -295,8 +298,8 @@ func noneDrained(t *trial, o *outcome) string {
 			Deactivated bool
 		}
 	}
-	at := t.w.site().addresses
-	if !o.complete || o.released || !get(t.w, "http://"+at["m1"]+":5050/slaves", &list) {
+	at := t.w.Site().Addresses
+	if !o.complete || o.Released || !get(t.w, "http://"+at["m1"]+":5050/slaves", &list) {
 		return ""
 	}
 	for _, a := range list.Slaves {

@@ -6,16 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/acceptance/world"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
-
-const namesPath = table.ConfigDir + "/" + table.NamesFile
-
-func (w *memory) names() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.machines["m1"].Files[namesPath].Content
-}
 
 // keepsAName reports whether a rollback was refused because a name would lead to an app that has moved away.
 func (o *outcome) keepsAName() bool {
@@ -26,8 +19,9 @@ func namesHold(t *trial, o *outcome) string {
 	if !o.complete || !t.declared.proxy || !t.declared.names {
 		return ""
 	}
+	files, _ := t.w.Inspect("m1", world.NamesPath)
 	var all []table.Name
-	if err := json.Unmarshal([]byte(t.w.names()), &all); err != nil {
+	if err := json.Unmarshal([]byte(files[world.NamesPath]), &all); err != nil {
 		return "the table is unreadable: " + err.Error()
 	}
 	for name, a := range t.declared.apps {

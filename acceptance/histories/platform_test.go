@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/world"
 	"github.com/clusterform/clusterform/cmd/inprocess"
 	"github.com/clusterform/clusterform/examples"
-	"github.com/clusterform/clusterform/steps/ssh"
 )
 
 var (
@@ -145,7 +145,7 @@ const peakField = "VmHWM:"
 
 func recordCommands(t *testing.T) {
 	w := newPlatform(t, *platformSize)
-	live := &session{w: w, disks: w.disks["test"], calls: ssh.New(nil, ssh.Options{Name: "test"})}
+	live := w.Lanes("test")
 	mustSay(t, live, "apply -auto-approve", "")
 	for _, c := range platformCommands {
 		mustSay(t, recording{command: c.name, live: live}, c.args, c.says)
@@ -164,16 +164,16 @@ func replayCommand(t *testing.T) {
 }
 
 // newPlatform returns empty hosts, and writes their configuration into the working directory.
-func newPlatform(t *testing.T, agents int) *memory {
+func newPlatform(t *testing.T, agents int) *world.Memory {
 	names := []string{"m1", "m2", "m3", "m4", "m5"}
 	var members []string
 	for n := range agents {
 		names = append(names, fmt.Sprint("a", n+1))
 		members = append(members, fmt.Sprint("host.a", n+1))
 	}
-	w := newMemory(t, names, nil)
-	w.at.startup = 0
-	hcl := []byte(w.at.hcl(names) + w.at.sources)
+	w := world.NewMemory(t, names, nil)
+	w.At.Startup = 0
+	hcl := []byte(w.At.HCL(names) + w.At.Sources)
 	hcl = fmt.Appendf(hcl, platformHCL, strings.Join(members, ", "))
 	for n := range 2 * agents {
 		hcl = fmt.Appendf(hcl, platformAppHCL, n)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/world"
 	simulation "github.com/clusterform/clusterform/plan/rollout"
 )
 
@@ -67,13 +68,13 @@ func TestEveryPromiseIsChecked(t *testing.T) {
 
 // noStateFile looks for files in the configuration's directory that neither the history nor adopt has written.
 func noStateFile(t *trial, o *outcome) string {
-	found, err := filepath.Glob(filepath.Join(t.w.site().path(o.command), "*"))
+	found, err := filepath.Glob(filepath.Join(t.w.Site().Path(o.Command), "*"))
 	if err != nil {
 		return err.Error()
 	}
 	for _, path := range found {
 		switch name := filepath.Base(path); {
-		case o.args[0] == "adopt":
+		case o.Args[0] == "adopt":
 			t.adoptedFiles = append(t.adoptedFiles, name)
 		case name != "main.cf.hcl" && !slices.Contains(t.adoptedFiles, name):
 			return "it left " + path
@@ -84,12 +85,12 @@ func noStateFile(t *trial, o *outcome) string {
 
 // samePlanElsewhere compares the plans of two workstations after a run that may have left something to do.
 func samePlanElsewhere(t *trial, o *outcome) string {
-	if o.complete || o.name != "test" { // the former has a second plan, and a namesake depends on its directory
+	if o.complete || o.Name != "test" { // the former has a second plan, and a namesake depends on its directory
 		return ""
 	}
 	plan := func(onLaptop bool) string {
 		out := &output{}
-		exit := t.w.run(command{name: o.name, args: []string{"plan", "-json"}, onLaptop: onLaptop}, nil, out)
+		exit := t.w.Run(world.Command{Name: o.Name, Args: []string{"plan", "-json"}, OnLaptop: onLaptop}, nil, out)
 		changes := plannedChange.FindAllString(out.json(), -1)
 		return fmt.Sprintf("exit code %d\n%s", exit, strings.Join(changes, "\n"))
 	}
@@ -162,6 +163,6 @@ func (t *trial) harden(n int) {
 	blocks := []string{hardeningHCL, restartHCL}[n/2%2]
 	unit += when(n/4%2 == 1, ".service")
 	c := t.command("apply")
-	c.name, c.hcl = "hardening", t.w.site().hcl(on)+fmt.Sprintf(blocks, strings.Join(on, ", host."), unit)
+	c.Name, c.HCL = "hardening", t.w.Site().HCL(on)+fmt.Sprintf(blocks, strings.Join(on, ", host."), unit)
 	t.afterRefusal(c, "takeover")
 }

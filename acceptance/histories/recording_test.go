@@ -21,7 +21,7 @@ import (
 // ones, they repeat it.
 type recording struct {
 	command string
-	live    *session
+	live    plan.Lanes
 }
 
 // registerFacts lists the types of answers. A missing one fails the recording with its name.

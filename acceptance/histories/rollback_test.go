@@ -3,6 +3,8 @@ package histories
 import (
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // rollout is what a rollback may undo.
@@ -24,7 +26,7 @@ func (t *trial) record(o *outcome) {
 		switch {
 		case k.kind == taskOf, k.kind == pidOf && o.before[k] != "":
 		case k.kind == flagOf && !o.before.runs(k.of, mesosDaemon(k.of)):
-		case o.before[k] == brokenValue, o.before[key{appOf, k.of, "version"}] == broken:
+		case o.before[k] == world.BrokenValue, o.before[key{appOf, k.of, "version"}] == world.Broken:
 			replaced[k] = o.worked[k] // nobody wants back what never worked
 		default:
 			replaced[k] = o.before[k]
@@ -46,8 +48,8 @@ func (t *trial) record(o *outcome) {
 	case t.unfinished || o.exit != 0: // it may have begun a rollout
 		r.ways = append(r.ways, replaced)
 	}
-	r.mayRefuse = r.mayRefuse || o.released || slices.ContainsFunc(agents, o.moves)
-	r.keepsApps = r.keepsApps || o.released || !o.before.runs("m1", "marathon")
+	r.mayRefuse = r.mayRefuse || o.Released || slices.ContainsFunc(agents, o.moves)
+	r.keepsApps = r.keepsApps || o.Released || !o.before.runs("m1", "marathon")
 	t.unfinished = !o.complete
 	// The proxy's host is a member that joins or leaves.
 	r.mayRefuse = r.mayRefuse || strings.Contains(o.said.json(), `"addr":"proxy.edge.follower"`)
@@ -126,7 +128,7 @@ func (t *trial) allowWay(o *outcome, way snapshot) {
 	o.may(flagsIn(way))
 	for _, h := range hosts { // a daemon that restarts reads its files, also those edited by hand
 		if o.mayChange(ofMesos(h)) || t.unfinished {
-			for k := range t.declared.expected(t.w.site()).where(kind(flagOf)) {
+			for k := range t.declared.expected(t.w.Site()).where(kind(flagOf)) {
 				if _, decided := o.allowed[k]; k.of == h && !decided {
 					o.may(snapshot{k: o.before[k.file()]})
 				}

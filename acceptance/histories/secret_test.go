@@ -60,17 +60,17 @@ func (c config) secretContent() string { return when(c.greeting != "", "greeting
 // secretsStayHidden searches what a run said. If the file has changed or should, it also searches the next plan and
 // that of a rollback, with their saved forms and their pages.
 func secretsStayHidden(t *trial, o *outcome) string {
-	if !o.released && strings.Contains(o.said.json(), secretPrefix) {
+	if !o.Released && strings.Contains(o.said.json(), secretPrefix) {
 		return "the run printed a secret"
 	}
 	if now := o.after[secretKey]; now == o.before[secretKey] && now == t.declared.secretContent() {
 		return ""
 	}
-	saved := filepath.Join(t.w.site().configurations, "secret.plan")
-	page := filepath.Join(t.w.site().configurations, "secret.html")
+	saved := filepath.Join(t.w.Site().Configurations, "secret.plan")
+	page := filepath.Join(t.w.Site().Configurations, "secret.html")
 	for _, mode := range []string{"-rollback=false", "-rollback"} {
 		out := &output{}
-		exit := t.w.run(t.command("plan", mode, "-out="+saved, "-html="+page), nil, out)
+		exit := t.w.Run(t.command("plan", mode, "-out="+saved, "-html="+page), nil, out)
 		texts := map[string]string{"its output": out.json()}
 		for _, path := range []string{saved, page} {
 			text, err := os.ReadFile(path)

@@ -2,11 +2,14 @@ package histories
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
 	"slices"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // change is an edit of the configuration. n selects among its forms.
@@ -87,12 +90,12 @@ var changes = []change{
 	{"proxy", 2, func(_ *trial, c *config, _ int) { c.proxy = !c.proxy }, succeeds},
 	{"names", 1, func(_ *trial, c *config, _ int) { c.proxy, c.names = true, true }, succeeds},
 
-	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.badFlag = brokenFlag }, fails},
-	{"useless-agents", 2, func(_ *trial, c *config, _ int) { c.badFlag = uselessFlag }, fails},
+	{"broken-agents", 2, func(_ *trial, c *config, _ int) { c.badFlag = world.BrokenFlag }, fails},
+	{"useless-agents", 2, func(_ *trial, c *config, _ int) { c.badFlag = world.UselessFlag }, fails},
 	{"broken-app", 2, func(t *trial, c *config, n int) {
-		c.editApp(n, func(a *app) { a.version, a.attempt = broken, t.fresh() })
+		c.editApp(n, func(a *app) { a.version, a.attempt = world.Broken, t.fresh() })
 	}, fails},
-	{"broken-platform", 1, func(_ *trial, c *config, _ int) { c.moveWeb(broken) }, fails},
+	{"broken-platform", 1, func(_ *trial, c *config, _ int) { c.moveWeb(world.Broken) }, fails},
 
 	{"bad-schedule", 1, func(_ *trial, c *config, _ int) { c.jobs["sweep"] = job{1, "0 3 31W * *"} }, rejected},
 	{"port-clash", 1, func(_ *trial, c *config, _ int) {
@@ -155,7 +158,7 @@ var actions = []action{
 		host := t.declared.agents[n/2%len(t.declared.agents)]
 		k := []key{{fileOf, host, "/etc/banner"}, key{flagOf, host, "executor_registration_timeout"}.file()}[n%2]
 		if t.seen[k] != "" {
-			t.w.write(host, map[string]string{k.name: "1" + t.fresh() + "mins"})
+			t.w.Write(host, map[string]string{k.name: "1" + t.fresh() + "mins"})
 			t.rollout.mayRefuse = true
 			t.look()
 			t.handEdits = append(t.handEdits, snapshot{k: t.seen[k]})
@@ -165,7 +168,7 @@ var actions = []action{
 		t.repair()
 		k := key{pidOf, t.declared.agents[n%len(t.declared.agents)], "mesos-slave"}
 		t.stopped = []key{k, k, {pidOf, "m1", "marathon"}, {pidOf, "m2", "haproxy"}}[n/4%4]
-		t.w.systemctl(t.stopped.of, "stop", t.stopped.name)
+		t.w.Systemctl(t.stopped.of, "stop", t.stopped.name)
 		t.look()
 	}},
 	{"rotate", 1, nil, func(t *trial, _ change, n int) { t.rotateSecret(n) }},
@@ -173,7 +176,7 @@ var actions = []action{
 	{"reboot", 1, nil, func(t *trial, _ change, n int) {
 		t.repair()
 		members := append(slices.Clone(t.declared.agents), "m1", "m2")
-		t.w.reboot(members[n%len(members)])
+		t.w.Reboot(members[n%len(members)])
 		t.rebooted()
 	}},
 	{"maintain", 2, nil, func(t *trial, _ change, n int) { t.maintain(n, cut{}) }},
@@ -214,7 +217,7 @@ func (t *trial) begin(adopts bool) {
 		for _, path := range foreignFiles {
 			files[path] = "of " + h
 		}
-		t.w.write(h, files)
+		t.w.Write(h, files)
 	}
 	if adopts {
 		t.adopt()
@@ -239,22 +242,25 @@ func (t *trial) putApp(name string, port int, labels map[string]string) {
 }
 
 func (t *trial) definition(name string, port int, labels map[string]string) object {
-	s := t.w.site()
+	s := t.w.Site()
 	return object{"id": "/" + name, "cmd": task, "instances": 2,
 		"cpus": 0.1, "mem": 32, "labels": labels, "portDefinitions": []object{{"name": "http", "port": port}},
-		"env":             object{"VERSION": "1", "STARTUP": fmt.Sprint(s.startup.Seconds())},
+		"env":             object{"VERSION": "1", "STARTUP": fmt.Sprint(s.Startup.Seconds())},
 		"upgradeStrategy": object{"minimumHealthCapacity": 0.5, "maximumOverCapacity": 1},
 		"healthChecks": []object{{"protocol": "MESOS_HTTP", "path": "/", "portIndex": 0, "delaySeconds": 0,
-			"intervalSeconds": s.interval.Seconds(), "timeoutSeconds": 1}}}
+			"intervalSeconds": s.Interval.Seconds(), "timeoutSeconds": 1}}}
 }
+
+type object = map[string]any
 
 // marathon changes an app by hand.
 func (t *trial) marathon(platform, method, path string, body object) {
 	text := ""
 	if body != nil {
-		text = string(encode(body))
+		encoded, _ := json.Marshal(body) // it is plain data
+		text = string(encoded)
 	}
-	if status, answer := t.w.request(method, marathonURL(t.w, platform)+"/v2/apps/"+path, "", text); status/100 != 2 {
+	if status, answer := t.w.Request(method, marathonURL(t.w, platform)+"/v2/apps/"+path, "", text); status/100 != 2 {
 		panic(violation{"Marathon takes changes", fmt.Sprintf("%s %s: %d %s", method, path, status, answer)})
 	}
 	t.look()
@@ -262,14 +268,14 @@ func (t *trial) marathon(platform, method, path string, body object) {
 
 func (t *trial) edit(f func(*config)) {
 	t.declared = t.declared.clone()
-	if f(&t.declared); t.w.site().noJobs {
+	if f(&t.declared); t.w.Site().NoJobs {
 		clear(t.declared.jobs)
 	}
 }
 
 // change edits the configuration and applies it. The operator takes back an edit that can't work.
 func (t *trial) change(c change, n int, at cut) {
-	if c.name == "bad-schedule" && t.w.site().noJobs {
+	if c.name == "bad-schedule" && t.w.Site().NoJobs {
 		return
 	}
 	before := t.declared
@@ -291,15 +297,15 @@ func (t *trial) apply(expected result, at cut) {
 	// The original files of a retired agent may have settings that were never declared.
 	undeclared := slices.ContainsFunc(t.handEdits, func(edit snapshot) bool { return len(edit.where(rejoins)) > 0 })
 	// So may an adopted agent whose first change was killed: a flag that this run wrote looks like one that it found.
-	leftOver := func(k key) bool { return k.kind == fileOf && t.seen[k] == brokenValue }
+	leftOver := func(k key) bool { return k.kind == fileOf && t.seen[k] == world.BrokenValue }
 	if undeclared || t.declared.adopted != "" && len(t.seen.where(leftOver)) > 0 {
 		c = t.command("apply", "-allow=drops")
 	}
 	t.applyWith(c, expected, at)
 }
 
-func (t *trial) applyWith(c command, expected result, at cut) {
-	o, want := t.run(c, at), t.declared.expected(t.w.site())
+func (t *trial) applyWith(c world.Command, expected result, at cut) {
+	o, want := t.run(c, at), t.declared.expected(t.w.Site())
 	// With a daemon stopped, clusterform may refuse to go on. While Marathon is stopped, it may also
 	// leave apps to the next run.
 	hindered := t.stopped != key{} && o.exit == 7 || t.stopped.name == "marathon" && o.exit == 0 && expected == succeeds
@@ -330,7 +336,7 @@ func (t *trial) applyWith(c command, expected result, at cut) {
 	}
 	if hindered && expected != rejected {
 		if t.stopped != (key{}) {
-			t.w.systemctl(t.stopped.of, "start", t.stopped.name)
+			t.w.Systemctl(t.stopped.of, "start", t.stopped.name)
 			t.stopped = key{}
 			t.look()
 		}
@@ -358,16 +364,17 @@ func (t *trial) goesBack(o *outcome, want snapshot) {
 		case t.declared.badFlag != "" && ofMesos(k.of)(k) && slices.Contains(t.declared.agents, k.of):
 			if t.working.runs(k.of, "mesos-slave") {
 				o.must(snapshot{k: t.working[k]})
-				if o.before[k] != brokenValue {
+				if o.before[k] != world.BrokenValue {
 					o.may(snapshot{k: o.before[k]})
 				}
-				if k.kind == flagOf && o.before[k.file()] != brokenValue { // its file may have been edited by hand
+				// Its file may have been edited by hand.
+				if k.kind == flagOf && o.before[k.file()] != world.BrokenValue {
 					o.may(snapshot{k: o.before[k.file()]})
 				}
 			}
-		case k.kind == appOf && a.version == broken && !a.runsAs(k.of):
+		case k.kind == appOf && a.version == world.Broken && !a.runsAs(k.of):
 			o.must(snapshot{k: o.before[k]}) // its successor failed
-		case k.kind == appOf && a.version == broken && t.working[key{appOf, k.of, "version"}] != "":
+		case k.kind == appOf && a.version == world.Broken && t.working[key{appOf, k.of, "version"}] != "":
 			o.must(snapshot{k: t.working[k]})
 		default:
 			o.may(snapshot{k: t.working[k]}) // an earlier run may have left something broken
@@ -389,7 +396,7 @@ func (t *trial) repairMarathon() {
 	t.settle()
 	before := t.seen.where(kind(taskOf))
 	t.stopped = key{pidOf, "m1", "marathon"}
-	t.w.systemctl(t.stopped.of, "stop", t.stopped.name)
+	t.w.Systemctl(t.stopped.of, "stop", t.stopped.name)
 	t.look()
 	t.repair()
 	if replaced := differences(before, t.seen.where(kind(taskOf))); len(replaced) > 0 {
@@ -413,7 +420,7 @@ func (t *trial) rebooted() {
 // applyOther applies a second configuration, which changes its own file on the same hosts.
 func (t *trial) applyOther() {
 	c, value := t.command("apply"), t.fresh()
-	c.name, c.hcl = "other", t.w.site().hcl([]string{"m1", "a1"})+fmt.Sprintf(otherHCL, number(value))
+	c.Name, c.HCL = "other", t.w.Site().HCL([]string{"m1", "a1"})+fmt.Sprintf(otherHCL, number(value))
 	o := t.run(c, cut{})
 	o.exits = []int{0}
 	o.must(snapshot{{fileOf, "m1", "/etc/other.conf"}: value, {fileOf, "a1", "/etc/other.conf"}: value})
@@ -443,7 +450,7 @@ func (t *trial) closeRollout() {
 func (t *trial) applyReleased(c change, n int) {
 	t.repair()
 	tooNew := t.declared.apps["web"].moving || t.declared.proxy || t.declared.adopted != ""
-	if why := cmp.Or(t.w.site().noRelease, when(tooNew, "it can't read this configuration")); why != "" {
+	if why := cmp.Or(t.w.Site().NoRelease, when(tooNew, "it can't read this configuration")); why != "" {
 		t.log("    the released version is skipped: %s", why)
 		t.change(c, n, cut{})
 		return
@@ -451,7 +458,7 @@ func (t *trial) applyReleased(c change, n int) {
 	before := t.declared
 	t.edit(func(declared *config) { c.edit(t, declared, n) })
 	old := t.command("apply")
-	old.released = true
+	old.Released = true
 	t.applyWith(old, succeeds, cut{})
 	t.earlier = before
 }

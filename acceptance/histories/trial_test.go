@@ -12,11 +12,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // trial takes a world through a history, and remembers what the model must know of the past.
 type trial struct {
-	w   world
+	w   world.World
 	log func(format string, args ...any)
 
 	declared, earlier config   // now, and before the last edit
@@ -44,7 +46,7 @@ type violation struct{ invariant, text string }
 
 // outcome is a run of clusterform, with what the model allows it.
 type outcome struct {
-	command
+	world.Command
 	exit          int
 	said          *output
 	before, after snapshot
@@ -159,44 +161,45 @@ func (o *output) String() string {
 }
 
 // command returns a command for the configuration as it is declared.
-func (t *trial) command(args ...string) command {
+func (t *trial) command(args ...string) world.Command {
 	if args[0] == "apply" {
 		args = append(args, "-auto-approve", "-lock-timeout=2m")
 	}
-	return command{name: "test", hcl: t.declared.hcl(t.w.site()), args: append(args, "-json")}
+	return world.Command{Name: "test", HCL: t.declared.hcl(t.w.Site()), Args: append(args, "-json")}
 }
 
 // run runs a command while it watches the apps, and observes the cluster when it has come to rest.
 // Until the caller allows more, nothing may have changed.
-func (t *trial) run(c command, at cut) *outcome {
-	c.onLaptop = t.unfinished && c.name == "test"
-	o := &outcome{command: c, before: t.seen, worked: maps.Clone(t.working), allowed: map[key][]string{}}
+func (t *trial) run(c world.Command, at cut) *outcome {
+	c.OnLaptop = t.unfinished && c.Name == "test"
+	o := &outcome{Command: c, before: t.seen, worked: maps.Clone(t.working), allowed: map[key][]string{}}
 	t.retired = slices.Concat(t.retired, t.declared.retired())
 	o.retired = t.retired
-	o.served = count(t.w.answers())
+	o.served = count(t.w.Answers())
 	o.fewest = maps.Clone(o.served)
-	answered := slices.DeleteFunc(slices.Sorted(maps.Keys(marathons)), func(p string) bool { return !t.answers(p) })
-	stop := t.w.watch(func(answers []string) {
+	silent := func(platform string) bool { return !t.answers(platform) }
+	answered := slices.DeleteFunc(slices.Sorted(maps.Keys(world.Marathons)), silent)
+	stop := t.w.Watch(func(answers []string) {
 		now := count(answers)
 		for name, n := range o.fewest {
 			o.fewest[name] = min(n, now[name])
 		}
 	})
 	began, out := time.Now(), &output{cut: at, signals: make(chan os.Signal, 1)}
-	o.exit = t.w.run(c, out.signals, out)
-	o.atExit, o.silent = count(t.w.answers()), slices.DeleteFunc(answered, t.answers)
-	t.log("    %s: exit %d after %v", strings.Join(c.args, " "), o.exit, time.Since(began).Round(time.Second))
+	o.exit = t.w.Run(c, out.signals, out)
+	o.atExit, o.silent = count(t.w.Answers()), slices.DeleteFunc(answered, t.answers)
+	t.log("    %s: exit %d after %v", strings.Join(c.Args, " "), o.exit, time.Since(began).Round(time.Second))
 	if o.said = out; *verbose {
 		t.log("%s", o.said)
 	}
 	t.look()
 	stop()
-	o.after, o.answers = t.seen, t.w.answers()
+	o.after, o.answers = t.seen, t.w.Answers()
 	return o
 }
 
 func (t *trial) answers(platform string) bool {
-	status, _ := t.w.request("GET", marathonURL(t.w, platform)+"/v2/leader", "", "")
+	status, _ := t.w.Request("GET", marathonURL(t.w, platform)+"/v2/leader", "", "")
 	return status == 200
 }
 
@@ -211,9 +214,9 @@ func count(answers []string) map[string]int {
 // look waits until the cluster is at rest, and observes it. A cluster that lacks agents may never
 // get there; the invariants decide whether that is wrong.
 func (t *trial) look() {
-	s := t.w.site()
-	for limit := time.Now().Add(90*time.Second + s.limit); !t.atRest() && time.Now().Before(limit); {
-		time.Sleep(s.interval)
+	s := t.w.Site()
+	for limit := time.Now().Add(90*time.Second + s.Limit); !t.atRest() && time.Now().Before(limit); {
+		time.Sleep(s.Interval)
 	}
 	t.seen = observe(t.w, t.seen)
 }
@@ -224,37 +227,37 @@ func (t *trial) atRest() bool {
 		Active, Deactivated bool
 	}
 	var list struct{ Slaves []listed }
-	get(t.w, "http://"+t.w.site().addresses["m1"]+":5050/slaves", &list)
+	get(t.w, "http://"+t.w.Site().Addresses["m1"]+":5050/slaves", &list)
 	for _, h := range agents {
-		address := t.w.site().addresses[h] + ":5051"
+		address := t.w.Site().Addresses[h] + ":5051"
 		connected := func(a listed) bool { return strings.HasSuffix(a.PID, "@"+address) && (a.Active || a.Deactivated) }
 		if get(t.w, "http://"+address+"/metrics/snapshot", &struct{}{}) && !slices.ContainsFunc(list.Slaves, connected) {
 			return false
 		}
 	}
 	want, unsure := map[string]int{}, map[string]bool{}
-	for platform, host := range marathons {
+	for platform, host := range world.Marathons {
 		apps, answered := appsOf(t.w, platform)
 		if t.stopped == (key{pidOf, host, "marathon"}) && !answered {
-			_, processes := t.w.inspect(host)
-			return processes["marathon"].pid == ""
+			_, processes := t.w.Inspect(host)
+			return processes["marathon"].PID == ""
 		} else if !answered && (platform == "main" || !t.onlyMain) {
 			return false
 		}
 		for _, a := range apps {
 			name := appName(a.ID)
 			want[name] += a.Instances
-			if a.Env["VERSION"] == broken { // its deployment never ends
+			if a.Env["VERSION"] == world.Broken { // its deployment never ends
 				unsure[name] = true
 			} else if a.TasksHealthy != a.Instances || len(a.Deployments) > 0 {
 				return false
 			}
 		}
 	}
-	if s := t.w.site(); !s.noJobs && !t.onlyMain && !get(t.w, "http://"+s.addresses["m2"]+":9000/info", &struct{}{}) {
+	if s := t.w.Site(); !s.NoJobs && !t.onlyMain && !get(t.w, "http://"+s.Addresses["m2"]+":9000/info", &struct{}{}) {
 		return false
 	}
-	have := count(t.w.answers())
+	have := count(t.w.Answers())
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(have)), maps.Keys(want)) {
 		// A stopped agent keeps tasks that Marathon has replaced.
 		if extra := have[name] - want[name]; !unsure[name] && (extra < 0 || extra > 0 && !isAgent(t.stopped.of)) {
@@ -273,7 +276,7 @@ func (t *trial) judge(o *outcome) {
 		}
 	}
 	if v.invariant != "" {
-		v.text += fmt.Sprintf("\nclusterform %s exited with %d:\n%s", strings.Join(o.args, " "), o.exit, o.said)
+		v.text += fmt.Sprintf("\nclusterform %s exited with %d:\n%s", strings.Join(o.Args, " "), o.exit, o.said)
 		panic(v)
 	}
 	if t.seen.runs(t.stopped.of, t.stopped.name) {
@@ -291,7 +294,7 @@ func (t *trial) judge(o *outcome) {
 		Active   bool
 	}
 	var master struct{ Slaves []listed }
-	addresses := t.w.site().addresses
+	addresses := t.w.Site().Addresses
 	get(t.w, "http://"+addresses["m1"]+":5050/slaves", &master)
 	for _, h := range agents {
 		serves := t.seen.runs(h, "mesos-slave") && slices.Contains(master.Slaves, listed{addresses[h], true})
@@ -300,9 +303,9 @@ func (t *trial) judge(o *outcome) {
 			replace(func(k key) bool { return k.of == h })
 		}
 	}
-	for platform := range marathons {
+	for platform := range world.Marathons {
 		for _, name := range appNames {
-			if id := platform + "/" + name; t.seen[key{appOf, id, "version"}] != broken {
+			if id := platform + "/" + name; t.seen[key{appOf, id, "version"}] != world.Broken {
 				replace(func(k key) bool { return k.of == id })
 			}
 		}

@@ -6,17 +6,15 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
-// An agent keeps its persistent volumes in volumesDir. removedDir is its work_dir after it has left.
-const (
-	volumesDir = "/var/lib/mesos/volumes"
-	removedDir = "/var/lib/mesos.removed"
-	rows       = "orders-of-today" // each volume has this in its file rows
-)
+// removedDir is the work_dir of an agent after it has left.
+const removedDir = "/var/lib/mesos.removed"
 
 func inVolume(k key) bool {
-	return k.kind == fileOf && (strings.HasPrefix(k.name, volumesDir) || strings.HasPrefix(k.name, removedDir))
+	return k.kind == fileOf && (strings.HasPrefix(k.name, world.VolumesDir) || strings.HasPrefix(k.name, removedDir))
 }
 
 // volumesSurvive allows data to move on its host. No history deletes a volume.
@@ -34,7 +32,7 @@ func volumesSurvive(_ *trial, o *outcome) string {
 func (t *trial) putDatabase() {
 	app := t.definition("orders", 0, map[string]string{"team": "billing"})
 	app["instances"] = 1
-	app["cmd"] = "echo " + rows + " >data/rows; " + task
+	app["cmd"] = "echo " + world.Rows + " >data/rows; " + task
 	app["upgradeStrategy"] = object{"minimumHealthCapacity": 0, "maximumOverCapacity": 0}
 	app["container"] = object{"type": "MESOS",
 		"volumes": []object{{"containerPath": "data", "mode": "RW", "persistent": object{"size": 16}}}}
@@ -47,7 +45,7 @@ func (t *trial) putDatabase() {
 // fetchVolumes takes the data of all volumes off the agents, so that later steps need no consent.
 func (t *trial) fetchVolumes() {
 	for k := range t.seen.where(inVolume) {
-		t.w.erase(k.of, volumesDir, removedDir)
+		t.w.Erase(k.of, world.VolumesDir, removedDir)
 	}
 	t.look()
 }
@@ -56,7 +54,7 @@ func (t *trial) fetchVolumes() {
 func (t *trial) strandVolume(n int) {
 	t.settle()
 	host := t.declared.agents[n%len(t.declared.agents)]
-	t.w.write(host, map[string]string{volumesDir + "/roles/billing/invoices/rows": rows})
+	t.w.Write(host, map[string]string{world.VolumesDir + "/roles/billing/invoices/rows": world.Rows})
 	t.look()
 	c := changeNamed("rack")
 	if len(t.declared.agents) == len(agents) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"github.com/clusterform/clusterform/acceptance/world"
 	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
@@ -146,7 +147,8 @@ func sitePEM(t *testing.T, days int) string {
 
 // week is a cluster in memory that has the configuration start.
 type week struct {
-	*memory
+	*world.Memory
+	t     *testing.T
 	start string
 }
 
@@ -155,13 +157,13 @@ func newWeek(t *testing.T, hosts []string) week {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := week{newMemory(t, hosts, nil), add(reportJob)(string(text))}
-	w.at.mesos = "1.10.0"
+	w := week{world.NewMemory(t, hosts, nil), t, add(reportJob)(string(text))}
+	w.At.Mesos = "1.10.0"
 	web := strings.Replace(blockOf(w.start, `app "web"`), "marathon.main", "var.platform", 1)
 	files := map[string]string{"site.pem": sitePEM(t, 90), "renewed.pem": sitePEM(t, 365),
 		"apps/main.cf.hcl": "variable \"platform\" {}\n" + web}
 	for name, content := range files {
-		path := filepath.Join(w.at.configurations, "test", name)
+		path := filepath.Join(w.At.Configurations, "test", name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -175,10 +177,10 @@ func newWeek(t *testing.T, hosts []string) week {
 // output runs a command that must succeed.
 func (w week) output(hcl string, args ...string) string {
 	var out bytes.Buffer
-	if code := w.run(command{name: "test", hcl: hcl, args: args}, nil, &out); code != 0 {
+	if code := w.Run(world.Command{Name: "test", HCL: hcl, Args: args}, nil, &out); code != 0 {
 		w.t.Errorf("%s: exit code %d\n%s", args, code, &out)
 	}
-	return strings.ReplaceAll(out.String(), filepath.Join(w.at.configurations, "test")+"/", "")
+	return strings.ReplaceAll(out.String(), filepath.Join(w.At.Configurations, "test")+"/", "")
 }
 
 func nonEmptyLines(text string) int {
@@ -253,9 +255,9 @@ func TestUnusualPlans(t *testing.T) {
 		plan("rollback", flags, "-rollback")
 		w.output("", "apply", "-auto-approve", "-rollback")
 
-		files, _ := w.inspect("m1")
-		w.write("m1", map[string]string{zooCfg: files[zooCfg] + "# tuned at night"})
-		w.write("a2", map[string]string{"/etc/mesos-slave/attributes/rack": "r9", "/etc/index.html": "broken"})
+		files, _ := w.Inspect("m1", observedPaths...)
+		w.Write("m1", map[string]string{world.ZooCfg: files[world.ZooCfg] + "# tuned at night"})
+		w.Write("a2", map[string]string{"/etc/mesos-slave/attributes/rack": "r9", "/etc/index.html": "broken"})
 		plan("edits by hand", same)
 		plan("an edit by hand, and one in the block", settings, "-target=zookeeper.main")
 		conformance.Golden(t, "testdata/week/unusual.txtar", txtar.Format(&plans), *rewrite)
@@ -297,7 +299,7 @@ func TestUnusualSettings(t *testing.T) {
 		plan("a second Marathon", both(add(`host "m2" { address = "10.0.0.12" }`),
 			in(`marathon "main"`, "host.m", "[host.m, host.m2]")))
 		plan("a secret of a file", rotate, "-target=file.login")
-		w.write("a2", map[string]string{"/etc/login": "typed at night"})
+		w.Write("a2", map[string]string{"/etc/login": "typed at night"})
 		plan("a secret of a file that was edited by hand", rotate, "-target=file.login")
 		w.output(rotate(w.start), "apply", "-auto-approve", "-target=file.login")
 		w.output("", "apply", "-auto-approve", "-rollback")
@@ -307,10 +309,10 @@ func TestUnusualSettings(t *testing.T) {
 		w.output("", "apply", "-auto-approve", "-rollback")
 		plan("the secret alone after a rollback", rotate, "-target=file.login")
 
-		w.write("a1", map[string]string{volumesDir + "/roles/apps/blog#data#eb5d63b4/rows": rows})
+		w.Write("a1", map[string]string{world.VolumesDir + "/roles/apps/blog#data#eb5d63b4/rows": world.Rows})
 		plan("a volume stays behind", in(`agents "default"`, "\n", "\n work_dir = \"/srv/mesos\"\n"),
 			"-allow=data-loss")
-		w.erase("a1", volumesDir)
+		w.Erase("a1", world.VolumesDir)
 
 		w.start = in(`proxy "edge"`, "\n", nameServer)(w.start)
 		w.output(w.start, "apply", "-auto-approve")
@@ -331,7 +333,7 @@ func TestUnusualFirstChange(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const shared, own = "/etc/default/mesos", "/etc/default/mesos-slave"
-		w, agent := week{memory: newMemory(t, hosts, nil)}, handMadeAgent
+		w, agent := week{Memory: world.NewMemory(t, hosts, nil), t: t}, handMadeAgent
 		agent.files = map[string]string{own: "MASTER=`cat /etc/mesos/zk`"}
 		for _, path := range slices.Sorted(maps.Keys(handMadeAgent.files)) {
 			switch flag, isFlag := strings.CutPrefix(path, "/etc/mesos-slave/"); {
@@ -345,9 +347,9 @@ func TestUnusualFirstChange(t *testing.T) {
 		handMadeMaster.setUp(w, "m1")
 		agent.setUp(w, "a1")
 		agent.setUp(w, "a2")
-		w.output("", "adopt", "-from="+w.at.inventory, "-limit=m1,a1,a2")
+		w.output("", "adopt", "-from="+w.At.Inventory, "-limit=m1,a1,a2")
 		w.output("", "apply", "-auto-approve")
-		adopted, err := os.ReadFile(filepath.Join(w.at.configurations, "test", "main.cf.hcl"))
+		adopted, err := os.ReadFile(filepath.Join(w.At.Configurations, "test", "main.cf.hcl"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -372,7 +374,7 @@ func TestPlanOfManyAgentsIsShort(t *testing.T) {
 			}
 			w, addresses := newWeek(t, names), ""
 			for _, name := range names[2:] {
-				addresses += fmt.Sprintf("%s = %q\n", name, w.at.addresses[name])
+				addresses += fmt.Sprintf("%s = %q\n", name, w.At.Addresses[name])
 			}
 			start := in(`host "a"`, `a1 = "10.0.0.13", a2 = "10.0.0.14"`, "\n"+addresses)(w.start)
 			w.output(start, "apply", "-auto-approve")
@@ -392,12 +394,12 @@ func TestFailedSavedPlanAdvisesANewOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeek(t, hosts)
 		w.output(w.start, "apply", "-auto-approve")
-		flag := fmt.Sprintf("%s = %q", brokenFlag, brokenValue)
+		flag := fmt.Sprintf("%s = %q", world.BrokenFlag, world.BrokenValue)
 		edited := in(`agents "default"`, "systemd_enable_support", flag+", systemd_enable_support")(w.start)
 		saved := filepath.Join(t.TempDir(), "saved.plan")
 		w.output(edited, "plan", "-out="+saved)
 		var out bytes.Buffer
-		code := w.run(command{name: "test", hcl: edited, args: []string{"apply", saved}}, nil, &out)
+		code := w.Run(world.Command{Name: "test", HCL: edited, Args: []string{"apply", saved}}, nil, &out)
 		if code == 0 || !strings.Contains(out.String(), "To continue, make a new plan.") {
 			t.Errorf("exit code %d\n%s", code, &out)
 		}

@@ -1,137 +1,25 @@
 package histories
 
 import (
-	"archive/tar"
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
-// world is where a history happens. A method that can't do its work fails the test.
-type world interface {
-	site() site
-	// run runs clusterform, and returns its exit code; -1 if a signal killed it.
-	run(c command, signals <-chan os.Signal, out io.Writer) int
-	// inspect reads the files below the observed paths, and the processes of the daemons.
-	inspect(host string) (files map[string]string, processes map[string]process)
-	// request returns the status 0 if nothing answers. site is the header Host.
-	request(method, url, site, body string) (status int, answer []byte)
-	// answers lists what the processes of all tasks answer, such as "/web 3".
-	answers() []string
-	// watch calls a function with the answers whenever they may have changed, until stop.
-	watch(func(answers []string)) (stop func())
-
-	// names returns the table of the name server on m1.
-	names() string
-	// edgeClient reaches the proxy "edge".
-	edgeClient() *http.Client
-
-	install(host string, packages []string)
-	// write writes texts by their paths, each with a final newline, and makes the directories.
-	write(host string, files map[string]string)
-	erase(host string, dirs ...string)
-	systemctl(host, verb, service string)
-	reboot(host string)
-	// boot returns the id of the host's present boot.
-	boot(host string) string
-	// offerUpgrade makes a package of the host outdated, if this world can.
-	offerUpgrade(host string) (offered bool)
-}
-
-// site is what differs between the configurations of two worlds.
-type site struct {
-	addresses map[string]string
-	ssh       string // the block
-	sources   string // the blocks package_source
-	mesos     string // the version
-	archives  []string
-	backups   string // a directory
-	noJobs    bool   // there is no Metronome
-	noLimits  bool   // a real agent drops tasks with limits, because it has no cgroups isolators here
-	noRelease string // why the released binary can't run, "" if it can
-	// inventory is an ssh_config file with all hosts, and configurations has a directory for each command's name.
-	inventory, configurations string
-	// repositories says that world.install takes Mesos and Marathon from repositories, not from the sources.
-	repositories bool
-	// A task needs startup until it answers, and is checked at an interval. After limit, clusterform
-	// gives up a broken app or agent.
-	startup, interval, limit time.Duration
-}
-
-// timeout is how long clusterform waits for an app or an agent. A busy machine must not fail one
-// that works.
-func (s site) timeout(isBroken bool) time.Duration {
-	if isBroken {
-		return s.limit
-	}
-	return 5 * time.Minute
-}
-
-func (s site) hcl(hosts []string) string {
-	text := s.ssh
-	for _, h := range hosts {
-		text += fmt.Sprintf("host %q { address = %q }\n", h, s.addresses[h])
-	}
-	return text
-}
-
-// command is a run of clusterform on the configuration with a name and a text. Without a text, its
-// files stay as they are.
-type command struct {
-	name, hcl string
-	args      []string
-	released  bool
-	// onLaptop runs it in a new copy of the configuration's directory, as on another workstation.
-	onLaptop bool
-}
-
-// path returns the directory in which a command runs.
-func (s site) path(c command) string {
-	return filepath.Join(s.configurations+when(c.onLaptop, "-laptop"), c.name)
-}
-
-// directory writes the command's configuration, and returns where it is.
-func (s site) directory(t *testing.T, c command) string {
-	dir := filepath.Join(s.configurations, c.name)
-	err := os.MkdirAll(dir, 0o755)
-	if err == nil && c.hcl != "" {
-		err = os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(c.hcl), 0o644)
-	}
-	if err == nil && c.onLaptop {
-		err = errors.Join(os.RemoveAll(s.path(c)), os.CopyFS(s.path(c), os.DirFS(dir)))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s.path(c)
-}
-
-type process struct {
-	pid           string
-	args, environ []string
-}
-
-var (
-	observedPaths = append([]string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos",
-		"/etc/default/mesos-master", "/etc/default/mesos-slave", "/etc/default/marathon", "/etc/banner",
-		"/etc/other.conf", "/opt/site", teamsDir, volumesDir, removedDir + "/volumes", zooCfg, proxyCfg, secretFile,
-		brokenCurl}, foreignFiles...)
-	daemons = []string{"zookeeper", "mesos-master", "mesos-slave", "marathon", "metronome", "haproxy"}
-)
+var observedPaths = append([]string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos",
+	"/etc/default/mesos-master", "/etc/default/mesos-slave", "/etc/default/marathon", "/etc/banner",
+	"/etc/other.conf", "/opt/site", teamsDir, world.VolumesDir, removedDir + "/volumes", world.ZooCfg, world.ProxyCfg,
+	secretFile, world.BrokenCurl}, foreignFiles...)
 
 // snapshot is what can be seen of a cluster. Whatever doesn't exist has the value "".
 type snapshot map[key]string
@@ -193,17 +81,15 @@ func differences(a, b snapshot) (out []key) {
 	return out
 }
 
-var serverAddress = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+:\d+`)
-
 // observe looks at a world without clusterform. What a stopped daemon knows stays as it was last
 // seen.
-func observe(w world, last snapshot) snapshot {
+func observe(w world.World, last snapshot) snapshot {
 	out := last.where(func(k key) bool { return k.kind == oddOf && slices.Contains(hosts, k.of) })
 	for _, d := range doors {
 		out[d.key()] = string(d.probe(w))
 	}
 	for _, h := range hosts {
-		files, processes := w.inspect(h)
+		files, processes := w.Inspect(h, observedPaths...)
 		if h == "m1" { // the proxy "edge" installs the package, and doesn't use its service
 			delete(processes, "haproxy")
 		}
@@ -211,10 +97,10 @@ func observe(w world, last snapshot) snapshot {
 			out.addFile(h, path, content)
 		}
 		for service, p := range processes {
-			out[key{pidOf, h, service}] = p.pid
-			out[key{oddOf, h, service}] = p.odd(service)
+			out[key{pidOf, h, service}] = p.PID
+			out[key{oddOf, h, service}] = oddSettingsOf(p, service)
 		}
-		for _, arg := range processes[mesosDaemon(h)].args {
+		for _, arg := range processes[mesosDaemon(h)].Args {
 			name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
 			if name == "attributes" { // there is only one
 				name, value, _ = strings.Cut("attributes/"+value, ":")
@@ -225,16 +111,16 @@ func observe(w world, last snapshot) snapshot {
 			out[key{flagOf, h, name}] = cmp.Or(value, "true")
 		}
 	}
-	for platform := range marathons {
+	for platform := range world.Marathons {
 		apps, answered := appsOf(w, platform)
 		if !answered {
 			maps.Copy(out, last.where(func(k key) bool { return strings.HasPrefix(k.of, platform+"/") }))
 		}
 		for _, a := range apps {
-			out.addApp(w.site(), platform+a.ID, a)
+			out.addApp(w.Site(), platform+a.ID, a)
 		}
 	}
-	proxy := w.site().addresses["m2"]
+	proxy := w.Site().Addresses["m2"]
 	var jobs []struct {
 		ID        string
 		Run       struct{ Cmd string }
@@ -250,7 +136,7 @@ func observe(w world, last snapshot) snapshot {
 		}
 	}
 	for _, name := range routeNames {
-		if status, answer := w.request(http.MethodGet, "http://"+proxy+"/", name, ""); status == http.StatusOK {
+		if status, answer := w.Request(http.MethodGet, "http://"+proxy+"/", name, ""); status == http.StatusOK {
 			out[key{routeOf, "m2", name}] = appName(string(answer))
 		}
 	}
@@ -260,20 +146,20 @@ func observe(w world, last snapshot) snapshot {
 // addFile splits the files whose layout is clusterform's choice into what they say.
 func (s snapshot) addFile(host, path, content string) {
 	switch {
-	case path == zooCfg:
+	case path == world.ZooCfg:
 		for line := range strings.Lines(content) {
 			if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && line[0] != '#' {
 				s[key{fileOf, host, path + " " + name}] = value
 			}
 		}
-	case path == proxyCfg:
-		s[key{fileOf, host, path}] = set(serverAddress.FindAllString(content, -1))
+	case path == world.ProxyCfg:
+		s[key{fileOf, host, path}] = set(world.ServerAddress.FindAllString(content, -1))
 	case !strings.HasPrefix(filepath.Base(path), "."): // marks and temporary files
 		s[key{fileOf, host, path}] = cmp.Or(strings.TrimSpace(content), "(empty)")
 	}
 }
 
-func (s snapshot) addApp(at site, name string, a marathonApp) {
+func (s snapshot) addApp(at world.Site, name string, a marathonApp) {
 	s[key{appOf, name, "version"}] = a.Env["VERSION"]
 	s[key{appOf, name, "instances"}] = strconv.Itoa(a.Instances)
 	s[key{appOf, name, "owner"}] = a.Labels["clusterform"]
@@ -285,7 +171,7 @@ func (s snapshot) addApp(at site, name string, a marathonApp) {
 		s[key{appOf, name, "limits"}] = fmt.Sprint(mem)
 	}
 	for _, t := range a.Tasks {
-		for host, address := range at.addresses {
+		for host, address := range at.Addresses {
 			if t.Host == address || t.Host == host {
 				s[key{taskOf, name, t.ID}] = host
 			}
@@ -312,35 +198,20 @@ type marathonApp struct {
 	}
 }
 
-func marathonURL(w world, platform string) string {
-	return "http://" + w.site().addresses[marathons[platform]] + ":8080"
+func marathonURL(w world.World, platform string) string {
+	return "http://" + w.Site().Addresses[world.Marathons[platform]] + ":8080"
 }
 
-func appsOf(w world, platform string) (apps []marathonApp, answered bool) {
+func appsOf(w world.World, platform string) (apps []marathonApp, answered bool) {
 	var list struct{ Apps []marathonApp }
 	const path = "/v2/apps?embed=apps.tasks&embed=apps.counts&embed=apps.deployments"
 	answered = get(w, marathonURL(w, platform)+path, &list)
 	return list.Apps, answered
 }
 
-func get(w world, url string, into any) bool {
-	status, answer := w.request(http.MethodGet, url, "", "")
+func get(w world.World, url string, into any) bool {
+	status, answer := w.Request(http.MethodGet, url, "", "")
 	return status == http.StatusOK && json.Unmarshal(answer, into) == nil
-}
-
-// archiveOf returns an archive with one file, and its directory if it has one.
-func archiveOf(name, content string) []byte {
-	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
-	a := tar.NewWriter(z)
-	// Writing to memory doesn't fail.
-	if dir, _ := filepath.Split(name); dir != "" {
-		_ = a.WriteHeader(&tar.Header{Name: dir, Mode: 0o755, Typeflag: tar.TypeDir})
-	}
-	_ = a.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(content))})
-	_, _ = io.WriteString(a, content)
-	_, _ = a.Close(), z.Close()
-	return b.Bytes()
 }
 
 // writeArchives writes the releases of the site, and returns their paths.
@@ -349,7 +220,7 @@ func writeArchives(t *testing.T) (paths []string) {
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
 		paths = append(paths, filepath.Join(dir, name+".tar.gz"))
-		if err := os.WriteFile(paths[n], archiveOf(name, name), 0o644); err != nil {
+		if err := os.WriteFile(paths[n], world.ArchiveOf(name, name), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

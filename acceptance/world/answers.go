@@ -1,4 +1,4 @@
-package histories
+package world
 
 import (
 	"encoding/json"
@@ -58,7 +58,7 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 	case "/weights":
 		return document([]object{})
 	case "/version":
-		return document(object{"version": s.w.at.mesos})
+		return document(object{"version": s.w.At.Mesos})
 	case "/metrics/snapshot":
 		if m != s.master() {
 			return document(object{"master/elected": 0, "registrar/log/recovered": 1})
@@ -133,7 +133,7 @@ func (s *mesos) agentsView(only string) object {
 		}
 		all := info.Summary(a.Resources)
 		view := object{"id": a.ID.Value, "pid": fmt.Sprintf("slave(1)@%s:5051", a.m.address()), "hostname": a.Hostname,
-			"version": s.w.at.mesos, "active": a.connected && !a.deactivated, "deactivated": a.deactivated,
+			"version": s.w.At.Mesos, "active": a.connected && !a.deactivated, "deactivated": a.deactivated,
 			"capabilities": []string{"AGENT_DRAINING"}, "attributes": info.AttributeMap(a.Attributes), "resources": all,
 			"unreserved_resources": all, "unreserved_resources_full": a.Resources,
 			"used_resources": info.Summary(tasks.Plain(used)), "used_resources_full": used}
@@ -182,7 +182,7 @@ func (s *mesos) frameworksView(shown func(*scheduler) bool) object {
 	for _, name := range slices.Sorted(maps.Keys(s.frameworks)) {
 		if f := s.frameworks[name]; f.name != "" && shown(f) {
 			host, service, _ := strings.Cut(name, " ")
-			at := s.w.at.addresses[host] + map[string]string{"marathon": ":8080", "metronome": ":9000"}[service]
+			at := s.w.At.Addresses[host] + map[string]string{"marathon": ":8080", "metronome": ":9000"}[service]
 			list = append(list, object{"connected": f.connected, "active": f.connected,
 				"framework_info": tasks.Framework{ID: &info.ID{Value: f.id}, Name: f.name, Checkpoint: true,
 					Roles: []string{f.role}, Principal: service, FailoverTimeout: 604800, WebUIURL: "http://" + at}})
@@ -205,7 +205,7 @@ func (s *mesos) askAgent(m *machine, u *url.URL, body string) steps.HTTPFact {
 	}
 	switch what, _ := operatorCall(u, body); what {
 	case "/version":
-		return document(object{"version": s.w.at.mesos})
+		return document(object{"version": s.w.At.Mesos})
 	case "/metrics/snapshot":
 		hasLeader := 0
 		if s.master().runs("mesos-master") {

@@ -1,4 +1,4 @@
-package histories
+package world
 
 import (
 	"encoding/json"
@@ -69,7 +69,7 @@ func (m *machine) follow() {
 		}
 	}
 	m.edge.routes = c.Routes()
-	status.Names.Table = table.Digest([]byte(m.Files[namesPath].Content))
+	status.Names.Table = table.Digest([]byte(m.Files[NamesPath].Content))
 	status.Names.Coming = table.Digest([]byte(m.Files[table.ConfigDir+"/"+table.ComingFile].Content))
 	m.put(table.StatusPath, regular(string(encode(status))))
 	m.put(table.StateDir+"/"+table.StateFile, regular(string(encode(m.edge))))
@@ -77,9 +77,17 @@ func (m *machine) follow() {
 
 // readPlatforms keeps the last apps of a Marathon that doesn't answer.
 func (m *machine) readPlatforms() {
-	for name := range marathons {
-		var list struct{ Apps []marathonApp }
-		if json.Unmarshal(m.w.answer(m, steps.HTTP{URL: marathonURL(m.w, name) + "/v2/apps"}).Body, &list) != nil {
+	for name, host := range Marathons {
+		var list struct {
+			Apps []struct {
+				ID              string
+				Labels          map[string]string
+				Instances       int
+				PortDefinitions []struct{ Port int }
+			}
+		}
+		q := steps.HTTP{URL: "http://" + m.w.At.Addresses[host] + ":8080/v2/apps"}
+		if json.Unmarshal(m.w.answer(m, q).Body, &list) != nil {
 			continue
 		}
 		var apps []feed.App
@@ -91,7 +99,7 @@ func (m *machine) readPlatforms() {
 	}
 }
 
-func (w *memory) edgeClient() *http.Client {
+func (w *Memory) EdgeClient() *http.Client {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m := w.machines["m1"]
@@ -114,7 +122,7 @@ func (e edge) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		answer := &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}
 		name, secret, _ := r.BasicAuth()
-		loggedIn := name == user && secret == password && slices.Contains(route.Login, passwordHash)
+		loggedIn := name == User && secret == Password && slices.Contains(route.Login, PasswordHash)
 		if route.Login != nil && !loggedIn && (address[0] != ':' || !route.OpenPort) {
 			answer.StatusCode = http.StatusUnauthorized
 		}

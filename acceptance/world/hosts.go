@@ -1,4 +1,4 @@
-package histories
+package world
 
 import (
 	"cmp"
@@ -27,10 +27,10 @@ import (
 // machine is a host in memory whose services are daemons of the platform.
 type machine struct {
 	*conformance.Host
-	w         *memory
+	w         *Memory
 	name      string
 	latency   time.Duration
-	processes map[string]process
+	processes map[string]Process
 	started   map[string]time.Time // when the service manager last started each service
 	proxy     string               // the configuration that HAProxy has read
 	agent     agent
@@ -48,9 +48,9 @@ func regular(content string) conformance.Node {
 	return conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root", Content: content}
 }
 
-func newMachine(w *memory, name string, latency time.Duration) *machine {
+func newMachine(w *Memory, name string, latency time.Duration) *machine {
 	m := &machine{Host: conformance.NewHost(), w: w, name: name, latency: latency,
-		processes: map[string]process{}, started: map[string]time.Time{}, copies: map[string]znodes{},
+		processes: map[string]Process{}, started: map[string]time.Time{}, copies: map[string]znodes{},
 		edge: edge{Platforms: map[string]followed{}}}
 	m.Now = time.Now()
 	for p, n := range m.Files {
@@ -67,10 +67,10 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 	m.PackageFiles[fmt.Sprintf("%064d", 4)] = conformance.PackageFile{Name: "mesos", Version: "1.10.0-2.0.1"}
 	m.PackageFiles[fmt.Sprintf("%064d", 2)] = conformance.PackageFile{Name: "marathon", Version: "1.10.26-1"}
 	m.Brings = map[string]conformance.Brought{
-		"zookeeper":  {Users: []string{"zookeeper"}, Files: map[string]conformance.Node{zooCfg: regular("")}},
+		"zookeeper":  {Users: []string{"zookeeper"}, Files: map[string]conformance.Node{ZooCfg: regular("")}},
 		"zookeeperd": {Services: map[string]conformance.Service{"zookeeper": enabled}},
 		"haproxy": {Services: map[string]conformance.Service{"haproxy": enabled},
-			Files: map[string]conformance.Node{proxyCfg: regular("")}},
+			Files: map[string]conformance.Node{ProxyCfg: regular("")}},
 		"marathon": {Users: []string{"marathon"}, Services: map[string]conformance.Service{"marathon": enabled},
 			Files: map[string]conformance.Node{"/etc/default/marathon": regular("")}},
 		"mesos": {Services: map[string]conformance.Service{"mesos-master": enabled, "mesos-slave": enabled},
@@ -95,8 +95,8 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 			return w.connect(m, q)
 		case steps.Process:
 			if p, runs := m.processes[q.Service]; runs {
-				pid, _ := strconv.Atoi(p.pid) // our own
-				return steps.ProcessFact{PID: pid, Args: append([]string{"/usr/sbin/" + q.Service}, p.args...),
+				pid, _ := strconv.Atoi(p.PID) // our own
+				return steps.ProcessFact{PID: pid, Args: append([]string{"/usr/sbin/" + q.Service}, p.Args...),
 					Mesos: p.flagVariables()}
 			}
 		}
@@ -105,9 +105,9 @@ func newMachine(w *memory, name string, latency time.Duration) *machine {
 	return m
 }
 
-func (m *machine) address() string { return m.w.at.addresses[m.name] }
+func (m *machine) address() string { return m.w.At.Addresses[m.name] }
 
-func (m *machine) runs(service string) bool { return m.processes[service].pid != "" }
+func (m *machine) runs(service string) bool { return m.processes[service].PID != "" }
 
 // do carries out an operation, and lets the daemons follow their services.
 func (m *machine) do(op plan.Operation, carryOut func() error) error {
@@ -119,7 +119,7 @@ func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	}
 	m.Now = time.Now().Add(-time.Second) // the host adds a second
 	err := carryOut()
-	for _, service := range daemons {
+	for _, service := range Daemons {
 		s := m.Services[service]
 		if s.Active == "active" && s.Started.Equal(m.started[service]) {
 			continue
@@ -132,7 +132,7 @@ func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	}
 	if do, ok := op.(steps.ServiceDo); ok && err == nil {
 		if do.Name == "haproxy" && do.Verb == steps.ReloadIt {
-			m.proxy = m.Files[proxyCfg].Content
+			m.proxy = m.Files[ProxyCfg].Content
 		}
 		if do.Settle > 0 && m.Services[do.Name].Active == "activating" {
 			return fmt.Errorf("%s ended after it was started", do.Name)
@@ -244,26 +244,26 @@ func (m *machine) unit(service string) map[string]string {
 
 func (m *machine) start(service string) {
 	m.w.pids++
-	p := process{pid: strconv.Itoa(m.w.pids)}
+	p := Process{PID: strconv.Itoa(m.w.pids)}
 	variables := m.variables("/etc/default/" + service)
 	switch service {
 	case "mesos-master", "mesos-slave":
-		p.args = m.arguments(service)
+		p.Args = m.arguments(service)
 	case "zookeeper":
-		p.args = strings.Fields(m.unit(service)["ExecStart"])
-		if len(p.args) == 0 { // the init script of zookeeperd
+		p.Args = strings.Fields(m.unit(service)["ExecStart"])
+		if len(p.Args) == 0 { // the init script of zookeeperd
 			const class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-			p.args = append(strings.Fields(variables["JAVA_OPTS"]), class, zooCfg)
+			p.Args = append(strings.Fields(variables["JAVA_OPTS"]), class, ZooCfg)
 			clear(variables) // it exports none
 		}
 	case "haproxy":
-		m.proxy = m.Files[proxyCfg].Content
+		m.proxy = m.Files[ProxyCfg].Content
 	}
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
-		p.environ = append(p.environ, name+"="+variables[name])
+		p.Environ = append(p.Environ, name+"="+variables[name])
 	}
 	m.Outputs[survey.Environment(m.w.pids).Script] = func(*conformance.Host) steps.OutputFact {
-		return steps.OutputFact{Stdout: []byte(strings.Join(p.environ, "\x00"))}
+		return steps.OutputFact{Stdout: []byte(strings.Join(p.Environ, "\x00"))}
 	}
 	m.processes[service] = p
 	m.w.mesos.started(m, service)
@@ -299,7 +299,7 @@ func (m *machine) exit(service string) {
 }
 
 // listener finds the machine at an address, as seen from another one.
-func (w *memory) listener(from *machine, address string) (*machine, int) {
+func (w *Memory) listener(from *machine, address string) (*machine, int) {
 	host, port, _ := strings.Cut(address, ":")
 	number, _ := strconv.Atoi(cmp.Or(port, "80")) // nothing listens on 0
 	if host == "127.0.0.1" {
@@ -311,10 +311,10 @@ func (w *memory) listener(from *machine, address string) (*machine, int) {
 var ports = map[int]string{80: "haproxy", 2181: "zookeeper", 5050: "mesos-master", 5051: "mesos-slave",
 	8080: "marathon", 9000: "metronome"}
 
-func (w *memory) connect(from *machine, q steps.TCP) steps.TCPFact {
+func (w *Memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 	m, port := w.listener(from, q.Address)
 	switch {
-	case m != nil && m != from && slices.Contains(strings.Fields(m.Files[firewall].Content), strconv.Itoa(port)):
+	case m != nil && m != from && slices.Contains(strings.Fields(m.Files[Firewall].Content), strconv.Itoa(port)):
 		return steps.TCPFact{Error: "no connection within 2s"}
 	case m == nil || !m.runs(ports[port]):
 		return steps.TCPFact{Refused: true, Error: refused.Error}
@@ -326,7 +326,7 @@ func (w *memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 	return steps.TCPFact{Open: true}
 }
 
-func (w *memory) answer(from *machine, q steps.HTTP) steps.HTTPFact {
+func (w *Memory) answer(from *machine, q steps.HTTP) steps.HTTPFact {
 	u, err := url.Parse(q.URL)
 	if err != nil {
 		return steps.HTTPFact{Error: err.Error()}
@@ -368,7 +368,7 @@ func (m *machine) forward(site string) steps.HTTPFact {
 		}
 		_, backend, _ := strings.Cut(rules, "\nbackend "+words[1]+"\n")
 		backend, _, _ = strings.Cut(backend, "\nbackend ")
-		for _, server := range serverAddress.FindAllString(backend, -1) {
+		for _, server := range ServerAddress.FindAllString(backend, -1) {
 			if f := m.w.answer(m, steps.HTTP{URL: "http://" + server}); f.Status != 0 {
 				return f
 			}
@@ -383,7 +383,7 @@ func (m *machine) prepare(q plan.Query) {
 	switch output, _ := q.(steps.Output); {
 	case strings.HasPrefix(output.Script, "for word in ") && strings.Contains(output.Script, " perl "):
 		m.Outputs[output.Script] = func(*conformance.Host) steps.OutputFact {
-			return steps.OutputFact{Stdout: []byte(when(m.Files[missingPrograms].Content == "", "perl\n"))}
+			return steps.OutputFact{Stdout: []byte(when(m.Files[MissingPrograms].Content == "", "perl\n"))}
 		}
 	case strings.Contains(output.Script, "/volumes/roles/*/*#"):
 		m.Outputs[output.Script] = m.listVolumes
@@ -410,8 +410,8 @@ func (m *machine) showStart(script string) (f steps.OutputFact) {
 	service := between(`show -p "$1" `, ".service")
 	if p, runs := m.processes[service]; runs {
 		program := cmp.Or(when(service == "zookeeper", "/usr/bin/java"), "/usr/sbin/"+service)
-		show("args", "cmdline", append([]string{program}, p.args...)...)
-		show("env", "environ", p.environ...)
+		show("args", "cmdline", append([]string{program}, p.Args...)...)
+		show("env", "environ", p.Environ...)
 	}
 	for _, file := range append(strings.Fields(between("for f in $files ", ";")), "/etc/default/"+service) {
 		if n := m.Files[file]; n.Kind == steps.Regular {
@@ -422,9 +422,9 @@ func (m *machine) showStart(script string) (f steps.OutputFact) {
 }
 
 // flagVariables returns the variables of a daemon of Mesos that set flags.
-func (p process) flagVariables() map[string]string {
+func (p Process) flagVariables() map[string]string {
 	all := map[string]string{}
-	for _, variable := range p.environ {
+	for _, variable := range p.Environ {
 		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "MESOS_") {
 			all[name] = value
 		}

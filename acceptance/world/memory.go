@@ -1,4 +1,4 @@
-package histories
+package world
 
 import (
 	"context"
@@ -27,12 +27,12 @@ import (
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
-// memory is a world on the clock of testing/synctest. The command line, the providers, the planner,
+// Memory is a world on the clock of testing/synctest. The command line, the providers, the planner,
 // the walker, and the waits and API calls of lanes are the real ones. Hosts are those of package
-// conformance, Marathon and Metronome are the stand-ins, and Mesos is in memory_mesos_test.go.
-type memory struct {
+// conformance, Marathon and Metronome are the stand-ins, and Mesos is in mesos.go.
+type Memory struct {
 	t  *testing.T
-	at site
+	At Site
 
 	mu        sync.Mutex                   // guards all below. Nobody sleeps with it, since that would stop the clock.
 	disks     map[string]conformance.Hosts // by configuration: each has its own ledgers and copies
@@ -68,13 +68,13 @@ package_source "metronome" {
 }
 `
 
-// newMemory makes a world inside a bubble of synctest.
-func newMemory(t *testing.T, hosts, archives []string) *memory {
-	w := &memory{t: t, machines: map[string]*machine{}, byAddress: map[string]*machine{},
+// NewMemory makes a world inside a bubble of synctest.
+func NewMemory(t *testing.T, hosts, archives []string) *Memory {
+	w := &Memory{t: t, machines: map[string]*machine{}, byAddress: map[string]*machine{},
 		disks: map[string]conformance.Hosts{"test": {}, "other": {}, "deploy": {}, "hardening": {}}}
-	w.at = site{addresses: map[string]string{}, sources: fmt.Sprintf(memorySources, 1, 2, 3), mesos: "1.11.0",
-		archives: archives, noRelease: "it needs hosts", startup: 20 * time.Second, interval: 5 * time.Second,
-		limit: 90 * time.Second, backups: t.TempDir(), configurations: t.TempDir(), repositories: true}
+	w.At = Site{Addresses: map[string]string{}, Sources: fmt.Sprintf(memorySources, 1, 2, 3), Mesos: "1.11.0",
+		Archives: archives, NoRelease: "it needs hosts", Startup: 20 * time.Second, Interval: 5 * time.Second,
+		Limit: 90 * time.Second, Backups: t.TempDir(), Configurations: t.TempDir(), Repositories: true}
 	w.mesos = newMesos(w)
 	contents := map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}
 	for n, path := range archives {
@@ -86,7 +86,7 @@ func newMemory(t *testing.T, hosts, archives []string) *memory {
 	}
 	var inventory []byte
 	for n, name := range hosts {
-		w.at.addresses[name] = fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200)
+		w.At.Addresses[name] = fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200)
 		// Hosts differ in their latency, so that the clock decides the order of parallel work.
 		m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
 		m.Archives = contents
@@ -100,8 +100,8 @@ func newMemory(t *testing.T, hosts, archives []string) *memory {
 		w.byAddress[m.address()] = m
 		inventory = fmt.Appendf(inventory, "Host %s\n  HostName %s\n", name, m.address())
 	}
-	w.at.inventory = filepath.Join(t.TempDir(), "ssh_config")
-	if err := os.WriteFile(w.at.inventory, inventory, 0o600); err != nil {
+	w.At.Inventory = filepath.Join(t.TempDir(), "ssh_config")
+	if err := os.WriteFile(w.At.Inventory, inventory, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -116,7 +116,7 @@ func newMemory(t *testing.T, hosts, archives []string) *memory {
 }
 
 // later calls a function under the lock, after some time.
-func (w *memory) later(d time.Duration, f func()) {
+func (w *Memory) later(d time.Duration, f func()) {
 	time.AfterFunc(d, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -126,14 +126,13 @@ func (w *memory) later(d time.Duration, f func()) {
 	})
 }
 
-func (w *memory) site() site { return w.at }
+func (w *Memory) Site() Site { return w.At }
 
-func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
-	dir := w.at.directory(w.t, c)
-	name := filepath.Base(dir)
+func (w *Memory) Run(c Command, signals <-chan os.Signal, out io.Writer) int {
+	dir := w.At.Directory(w.t, c)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	s := &session{w: w, disks: w.disks[name], calls: ssh.New(nil, ssh.Options{Name: name})}
+	s := w.newSession(filepath.Base(dir))
 	interrupts := make(chan os.Signal, 1)
 	go func() {
 		select {
@@ -147,7 +146,7 @@ func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
 		case <-ctx.Done():
 		}
 	}()
-	args := slices.Clone(c.args)
+	args := slices.Clone(c.Args)
 	if args[0] != "apply" || filepath.Ext(args[len(args)-1]) != ".plan" { // a saved plan knows its directory
 		args = slices.Insert(args, slices.Index(append(slices.Clone(args), "--"), "--"), dir)
 	}
@@ -160,11 +159,18 @@ func (w *memory) run(c command, signals <-chan os.Signal, out io.Writer) int {
 
 // session is the lanes of one run. Once it is killed, nothing reaches a host.
 type session struct {
-	w      *memory
+	w      *Memory
 	disks  conformance.Hosts
 	calls  *ssh.Lanes
 	killed atomic.Bool
 }
+
+func (w *Memory) newSession(configuration string) *session {
+	return &session{w: w, disks: w.disks[configuration], calls: ssh.New(nil, ssh.Options{Name: configuration})}
+}
+
+// Lanes returns those of one run, for a test that calls the command line itself.
+func (w *Memory) Lanes(configuration string) inprocess.Lanes { return w.newSession(configuration) }
 
 func (s *session) Join(string, plan.MemberRef) {}
 
@@ -272,7 +278,7 @@ func (l lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]
 				if lost := l.send(func() { begins = op.From == l.m.bootID() }); lost != nil {
 					return nil, lost
 				} else if begins {
-					l.s.w.reboot(l.m.name)
+					l.s.w.Reboot(l.m.name)
 				}
 				continue
 			}
@@ -295,33 +301,33 @@ func (l lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]
 	return out, nil
 }
 
-func (w *memory) inspect(host string) (map[string]string, map[string]process) {
+func (w *Memory) Inspect(host string, paths ...string) (map[string]string, map[string]Process) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m, files := w.machines[host], map[string]string{}
 	for path, n := range m.Files {
 		below := func(p string) bool { return strings.HasPrefix(path, p) && (path == p || path[len(p)] == '/') }
-		if n.Kind == steps.Regular && slices.ContainsFunc(observedPaths, below) {
+		if n.Kind == steps.Regular && slices.ContainsFunc(paths, below) {
 			files[path] = n.Content
 		}
 	}
 	return files, maps.Clone(m.processes)
 }
 
-func (w *memory) request(method, url, site, body string) (int, []byte) {
+func (w *Memory) Request(method, url, site, body string) (int, []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f := w.answer(nil, steps.HTTP{Method: method, URL: url, Body: body, Headers: map[string]string{"Host": site}})
 	return f.Status, f.Body
 }
 
-func (w *memory) answers() []string {
+func (w *Memory) Answers() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.mesos.answers()
 }
 
-func (w *memory) watch(f func([]string)) (stop func()) {
+func (w *Memory) Watch(f func([]string)) (stop func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.watcher = f
@@ -333,7 +339,7 @@ func (w *memory) watch(f func([]string)) (stop func()) {
 }
 
 // byHand does something on a host without clusterform.
-func (w *memory) byHand(host string, op plan.Operation) {
+func (w *Memory) byHand(host string, op plan.Operation) {
 	time.Sleep(time.Second)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -343,20 +349,20 @@ func (w *memory) byHand(host string, op plan.Operation) {
 	}
 }
 
-func (w *memory) write(host string, files map[string]string) {
+func (w *Memory) Write(host string, files map[string]string) {
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		w.byHand(host, steps.MakeDir{Path: filepath.Dir(path)})
 		w.byHand(host, steps.WriteFile{Path: path, Content: []byte(files[path] + "\n"), Mode: 0o644})
 	}
 }
 
-func (w *memory) erase(host string, dirs ...string) {
+func (w *Memory) Erase(host string, dirs ...string) {
 	for _, dir := range dirs {
 		w.byHand(host, steps.Remove{Path: dir, Recursive: true})
 	}
 }
 
-func (w *memory) install(host string, packages []string) {
+func (w *Memory) Install(host string, packages []string) {
 	for _, name := range packages {
 		specs := []steps.PackageSpec{{Name: name}}
 		if name == "zookeeperd" {
@@ -366,13 +372,13 @@ func (w *memory) install(host string, packages []string) {
 	}
 }
 
-func (w *memory) systemctl(host, verb, service string) {
+func (w *Memory) Systemctl(host, verb, service string) {
 	w.byHand(host, steps.ServiceDo{Name: service, Verb: steps.ServiceVerb(verb)})
 }
 
-func (w *memory) reboot(host string) {
-	for _, service := range daemons {
-		w.systemctl(host, "stop", service)
+func (w *Memory) Reboot(host string) {
+	for _, service := range Daemons {
+		w.Systemctl(host, "stop", service)
 	}
 	w.mu.Lock()
 	w.mesos.reboot(w.machines[host])
@@ -380,20 +386,20 @@ func (w *memory) reboot(host string) {
 	w.machines[host].wantsReboot = false
 	services := maps.Clone(w.machines[host].Services)
 	w.mu.Unlock()
-	for _, service := range daemons {
+	for _, service := range Daemons {
 		if services[service].Enabled == "enabled" {
-			w.systemctl(host, "start", service)
+			w.Systemctl(host, "start", service)
 		}
 	}
 }
 
-func (w *memory) boot(host string) string {
+func (w *Memory) Boot(host string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.machines[host].bootID()
 }
 
-func (w *memory) offerUpgrade(host string) (offered bool) {
+func (w *Memory) OfferUpgrade(host string) (offered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.machines[host].outdated = true
@@ -407,7 +413,7 @@ func reply(status int, text string) steps.HTTPFact {
 }
 
 // unknown ends a test in which clusterform asks or does what this world can't answer.
-func (w *memory) unknown(format string, args ...any) steps.HTTPFact {
+func (w *Memory) unknown(format string, args ...any) steps.HTTPFact {
 	if !w.t.Failed() {
 		w.t.Errorf("the world in memory must learn this: "+format, args...)
 	}

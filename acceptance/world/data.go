@@ -1,4 +1,4 @@
-package histories
+package world
 
 import (
 	"encoding/binary"
@@ -21,7 +21,7 @@ type znodes map[string]map[string]string
 func (z znodes) archive() []byte {
 	content := encode(z)
 	content = binary.BigEndian.AppendUint64(content, uint64(adler32.Checksum(content)))
-	return archiveOf("data/snapshot.1", string(content)+"\x00\x00\x00\x01/")
+	return ArchiveOf("data/snapshot.1", string(content)+"\x00\x00\x00\x01/")
 }
 
 // onStore does the commands of backups and restores. The master has no data here, but the order must be right.
@@ -35,7 +35,7 @@ func (m *machine) onStore(c steps.Command) {
 		}
 		copied := data.archive()
 		if ofMaster {
-			copied = archiveOf("registry", "agents")
+			copied = ArchiveOf("registry", "agents")
 		}
 		m.copies[c.Env["keys"]+plan.Hash(copied)] = data
 		m.put(archive, regular(string(copied)))
@@ -60,7 +60,7 @@ func (m *machine) onStore(c steps.Command) {
 	}
 }
 
-func (w *memory) demandStopped(services ...string) {
+func (w *Memory) demandStopped(services ...string) {
 	for _, m := range w.machines {
 		for _, service := range services {
 			if m.runs(service) {
@@ -87,7 +87,7 @@ func (m *machine) shelter(volume, aside string) {
 // listVolumes prints Marathon's volumes, with the targets of those that are links.
 func (m *machine) listVolumes(*conformance.Host) (f steps.OutputFact) {
 	for _, p := range slices.Sorted(maps.Keys(m.Files)) {
-		if matches, _ := path.Match(volumesDir+"/roles/*/*#*#*", p); matches {
+		if matches, _ := path.Match(VolumesDir+"/roles/*/*#*#*", p); matches {
 			f.Stdout = fmt.Appendf(f.Stdout, "%s\t%s\n", p, m.Files[p].Target)
 		}
 	}
