@@ -63,13 +63,7 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 		if m != s.master() {
 			return document(object{"master/elected": 0, "registrar/log/recovered": 1})
 		}
-		active := 0
-		for _, a := range s.registry {
-			if a.connected && !a.deactivated {
-				active++
-			}
-		}
-		return document(object{"master/elected": 1, "registrar/log/recovered": 1, "master/slaves_active": active})
+		return document(s.metrics())
 	case "/slaves":
 		return document(s.agentsView(id))
 	case "GET_FRAMEWORKS":
@@ -99,10 +93,33 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 				s.kill(t)
 			}
 		}
+		if what == "REACTIVATE_AGENT" && a.recovered { // the registry has changed nevertheless
+			return reply(http.StatusConflict, "The agent hasn't registered again")
+		}
 		s.offerSoon()
 		return reply(http.StatusOK, "")
 	}
 	return s.w.unknown("%s of the master", what)
+}
+
+// metrics are those of the leading master.
+func (s *mesos) metrics() object {
+	connected, active, frameworks := 0, 0, 0
+	for _, a := range s.registry {
+		if a.connected {
+			connected++
+		}
+		if a.connected && !a.deactivated {
+			active++
+		}
+	}
+	for _, f := range s.frameworks {
+		if f.connected {
+			frameworks++
+		}
+	}
+	return object{"master/elected": 1, "registrar/log/recovered": 1, "master/slaves_active": active,
+		"master/slaves_connected": connected, "master/frameworks_connected": frameworks}
 }
 
 func (s *mesos) drainState(a *admitted) string {
@@ -122,7 +139,7 @@ func (s *mesos) agentsView(only string) object {
 			continue
 		}
 		if a.recovered {
-			recovered = append(recovered, object{"id": a.ID.Value})
+			recovered = append(recovered, object{"id": a.ID.Value, "attributes": info.AttributeMap(a.Attributes)})
 			continue
 		}
 		var used []tasks.Resource
@@ -137,6 +154,10 @@ func (s *mesos) agentsView(only string) object {
 			"capabilities": []string{"AGENT_DRAINING"}, "attributes": info.AttributeMap(a.Attributes), "resources": all,
 			"unreserved_resources": all, "unreserved_resources_full": a.Resources,
 			"used_resources": info.Summary(tasks.Plain(used)), "used_resources_full": used}
+		view["registered_time"] = a.registered
+		if a.reregistered > 0 {
+			view["reregistered_time"] = a.reregistered
+		}
 		if a.drains {
 			view["drain_info"] = object{"state": s.drainState(a)}
 		}

@@ -16,6 +16,8 @@ const (
 	BrokenCurl = "/usr/local/bin/curl"
 	// Firewall lists the ports on which a host in memory drops the connections of other hosts.
 	Firewall = "/etc/dropped-ports"
+	// While a host has this file, its new tasks don't answer.
+	Hang = "/run/hang"
 	// With this file, a host in memory has none of the programs of the apps.
 	MissingPrograms = "/etc/missing-programs"
 )

@@ -159,6 +159,11 @@ func (s *mesos) launch(f *scheduler, i tasks.Info) {
 
 // testTask is the result of a test task on a host.
 func (m *machine) testTask() error {
+	if m.agent.ID != nil {
+		if a := m.w.mesos.agent(m.agent.ID.Value); a != nil && !a.connected && !a.recovered {
+			return errors.New("the agent is disconnected, so nobody is offered it")
+		}
+	}
 	if m.agent.useless || m.Files[BrokenCurl].Content != "" {
 		return errors.New("the task ended with TASK_FAILED")
 	}

@@ -311,10 +311,15 @@ func (w *Memory) listener(from *machine, address string) (*machine, int) {
 var ports = map[int]string{80: "haproxy", 2181: "zookeeper", 5050: "mesos-master", 5051: "mesos-slave",
 	8080: "marathon", 9000: "metronome"}
 
+// drops reports whether the Firewall drops new connections to a port.
+func (m *machine) drops(from *machine, port int) bool {
+	return m != from && slices.Contains(strings.Fields(m.Files[Firewall].Content), strconv.Itoa(port))
+}
+
 func (w *Memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 	m, port := w.listener(from, q.Address)
 	switch {
-	case m != nil && m != from && slices.Contains(strings.Fields(m.Files[Firewall].Content), strconv.Itoa(port)):
+	case m != nil && m.drops(from, port):
 		return steps.TCPFact{Error: "no connection within 2s"}
 	case m == nil || !m.runs(ports[port]):
 		return steps.TCPFact{Refused: true, Error: refused.Error}

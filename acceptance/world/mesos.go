@@ -1,11 +1,13 @@
 package world
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,18 +33,20 @@ type mesos struct {
 // admitted is an agent as the master knows it.
 type admitted struct {
 	info.Agent
-	m                      *machine
-	connected, deactivated bool
-	drains                 bool
-	recovered              bool // it hasn't registered with this master yet
-	unreachable            bool
+	m                        *machine
+	connected, deactivated   bool
+	drains                   bool
+	recovered                bool // it hasn't registered with this master yet
+	unreachable              bool
+	registered, reregistered info.Number // with this master, in seconds since 1970
 }
 
 // agent is what the process on a host knows.
 type agent struct {
 	info.Agent
-	rebooted bool
-	useless  bool // its tasks fail at their start
+	rebooted  bool
+	useless   bool // its tasks fail at their start
+	elsewhere bool // it advertises an address at which it doesn't listen
 }
 
 type scheduler struct {
@@ -67,7 +71,11 @@ type launched struct {
 
 func (t *launched) active() bool { return !tasks.Terminal(t.State) }
 
-func (t *launched) serves() bool { return !t.from.IsZero() && !time.Now().Before(t.from) }
+func (t *launched) serves() bool {
+	hang, exists := t.m.Files[Hang]
+	hangs := exists && hang.ModTime.Before(t.from)
+	return !t.from.IsZero() && !time.Now().Before(t.from) && !hangs
+}
 
 func newMesos(w *Memory) mesos {
 	return mesos{w: w, frameworks: map[string]*scheduler{}, endedAt: map[info.ID]int{}, schedule: "{}"}
@@ -190,8 +198,15 @@ func (s *mesos) startAgent(m *machine) {
 	resources, bad := info.ParseResources(flags["resources"], "*")
 	attributes, worse := info.ParseAttributes(flags["attributes"])
 	now := info.Agent{Hostname: flags["hostname"], Port: 5051, Resources: resources, Attributes: attributes}
+	if port, err := strconv.Atoi(flags["advertise_port"]); err == nil {
+		now.Port = port
+	}
+	m.agent.elsewhere = now.Port != 5051 || cmp.Or(flags["advertise_ip"], m.address()) != m.address()
 	m.agent.Agent, m.agent.useless = now, flags[UselessFlag] == BrokenValue
 	fails := bad != nil || worse != nil || flags[BrokenFlag] == BrokenValue || flags["master"] == ""
+	if dir := flags["systemd_runtime_directory"]; dir != "" && m.Files[dir].Kind != steps.Dir {
+		fails = true
+	}
 	if old, err := info.ReadMetadata([]byte(m.Files[metadata].Content)); err == nil && m.Files[latest].Target != "" {
 		if now.ID = old.ID; info.Compatible("equal", old, now) == nil {
 			m.agent.Agent = now
@@ -211,7 +226,13 @@ func (s *mesos) register(m *machine) {
 	if !s.master().runs("mesos-master") {
 		return
 	}
+	again := func() { s.whileRuns(m, "mesos-slave", time.Second, func() { s.register(m) }) }
+	if m.agent.elsewhere || s.master().drops(m, 5050) {
+		again()
+		return
+	}
 	if m.agent.ID == nil {
+		s.forget(m)
 		s.ids++
 		m.agent.ID = &info.ID{Value: fmt.Sprint("S", s.ids)}
 		dir := path.Join(path.Dir(latest), m.agent.ID.Value)
@@ -220,16 +241,32 @@ func (s *mesos) register(m *machine) {
 	}
 	a := s.agent(m.agent.ID.Value)
 	if a == nil {
-		a = &admitted{m: m}
+		a = &admitted{m: m, registered: tasks.Now()}
 		s.registry = append(s.registry, a)
+	} else {
+		a.reregistered = tasks.Now()
 	}
-	a.Agent, a.connected, a.recovered, a.unreachable = m.agent.Agent, true, false, false
+	if a.recovered {
+		a.registered = tasks.Now()
+	}
+	a.Agent, a.recovered, a.unreachable = m.agent.Agent, false, false
+	a.connected = !m.drops(s.master(), 5051)
+	if !a.connected {
+		again()
+		return
+	}
 	for _, t := range s.tasks {
 		if t.Agent == *a.ID && (t.doomed || a.drains) {
 			s.kill(t)
 		}
 	}
 	s.report()
+}
+
+// forget removes the agent that the master lists at the address of a new one.
+func (s *mesos) forget(m *machine) {
+	listed := func(a *admitted) bool { return a.m == m && !a.recovered && !a.unreachable }
+	s.registry = slices.DeleteFunc(s.registry, listed)
 }
 
 // shutDown ends an agent with its tasks, and makes the master forget it.
