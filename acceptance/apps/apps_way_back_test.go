@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -151,6 +152,9 @@ func TestAcceptanceAppsWayBack(t *testing.T) {
 		suite.Write(t, s.dir, "site.cf.hcl", "")
 		s.run(0, apply)
 		suite.Eventually(t, "the end of the tasks", func() bool { return len(s.servers()) == 0 })
+		if !sample.Long() {
+			return // the cases of apps run in memory, which has no pods
+		}
 	}
 
 	// An app that becomes healthy succeeds, although another one holds up their deployment.

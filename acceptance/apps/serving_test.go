@@ -161,7 +161,7 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 		})
 	})
 
-	t.Run("a batch of two, killed while a task moves", func(t *testing.T) {
+	suite.RunIfLong(t, "a batch of two, killed while a task moves", func(t *testing.T) {
 		suite.Edit(t, d, "main.cf.hcl", `"r2"`, `"r3"`)
 		suite.Edit(t, d, "main.cf.hcl", "max_unavailable = 1", "max_unavailable = 2")
 		c.during(t, func() {
@@ -173,7 +173,7 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 		})
 	})
 
-	t.Run("a task that doesn't come back stops the rollout", func(t *testing.T) {
+	suite.RunIfLong(t, "a task that doesn't come back stops the rollout", func(t *testing.T) {
 		onAgents := func(script string) {
 			suite.InParallel([]string{"a1", "a2", "a3"}, func(h string) { suite.On(t, s, h, script) })
 		}

@@ -336,7 +336,7 @@ func TestAcceptanceMaintenanceWindows(t *testing.T) {
 		onlyForeign(t)
 	})
 
-	t.Run("the run after a killed one ends its window", func(t *testing.T) {
+	suite.RunIfLong(t, "the run after a killed one ends its window", func(t *testing.T) {
 		restarts := func(e suite.Event) bool { return strings.Contains(suite.Operation(e), "restart mesos-slave") }
 		if r := suite.ApplyAndKill(t, g.d, suite.KillPoint{Event: 1, Of: restarts}); r.Over || len(scheduled()) != 2 {
 			t.Fatalf("the killed run has left the windows %v:\n%s", scheduled(), r.Text)
@@ -345,7 +345,7 @@ func TestAcceptanceMaintenanceWindows(t *testing.T) {
 		onlyForeign(t)
 	})
 
-	t.Run("a single task that must move gets its successor first", func(t *testing.T) {
+	suite.RunIfLong(t, "a single task that must move gets its successor first", func(t *testing.T) {
 		suite.Write(t, g.d, "db.cf.hcl", "")
 		suite.Must(t, g.d, 0, "apply", "-auto-approve", "-allow=data-loss")
 		suite.Want(t, g.apply(t, 0, all[:2], "rack=r2").Stdout, "/single +1 of 1 serve")

@@ -110,6 +110,11 @@ func TestAcceptanceCore(t *testing.T) {
 		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 
+	t.Run("weights follow the leader", func(t *testing.T) {
+		weightsFollowTheLeader(t, s, d, masters)
+		settled(t, s, masters...)
+	})
+
 	t.Run("a lost master counts", func(t *testing.T) {
 		defer suite.Edit(t, d, "main.cf.hcl", `"20secs"`, `"25secs"`)()
 		defer suite.Edit(t, d, "hosts.cf.hcl", "  sudo        = true\n", "  sudo        = true\n  connect_timeout = \"2s\"\n")()
@@ -159,7 +164,7 @@ func TestAcceptanceCore(t *testing.T) {
 			`Set quorum = 2, or remove it: the default is right\.`)
 	})
 
-	t.Run("attributes of agents that have registered", func(t *testing.T) {
+	suite.RunIfLong(t, "attributes of agents that have registered", func(t *testing.T) {
 		suite.Edit(t, d, "main.cf.hcl", `rack = "r1"`, `rack = "r2"`)
 		back := suite.Edit(t, d, "main.cf.hcl", `rack = "r2" }`, `rack = "r2" }`+"\n    on_incompatible = \"refuse\"")
 		r := suite.Must(t, d, 7, "plan")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/steps/lab"
@@ -138,13 +139,9 @@ func TestAcceptanceRuntime(t *testing.T) {
 	})
 }
 
-// TestAcceptanceRuntimeFollowers changes a weight while another master leads than the one that
+// weightsFollowTheLeader changes a weight while another master leads than the one that
 // clusterform asks, and once more while the leader restarts.
-func TestAcceptanceRuntimeFollowers(t *testing.T) {
-	suite.InTurn(t)
-	masters := []string{"m1", "m2", "m3"}
-	s := suite.NewLab(t, "rtthree", suite.JavaBase, append(masters, "a1")...)
-	d := quickstart(t, s, masters, []string{"a1"})
+func weightsFollowTheLeader(t *testing.T, s *lab.State, d harness.Dir, masters []string) {
 	suite.Edit(t, d, "main.cf.hcl", "  # Never more than", "  role \"db\" {\n    weight = 2.5\n  }\n\n  # Never more than")
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	// leads waits until a master leads. If the leader was stopped, that takes as long as its

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
-// TestAcceptanceRollout does once, on a small cluster that runs tasks, what other suites
-// do at every point and with every kind of change: it upgrades the cluster, kills the
-// leading master amid a rollout, and kills clusterform amid another.
+// TestAcceptanceRollout upgrades a small cluster that runs tasks, and causes faults during further rollouts. No task
+// may be lost without need, and the next run must finish the rollout.
 func TestAcceptanceRollout(t *testing.T) {
 	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
@@ -21,11 +21,12 @@ func TestAcceptanceRollout(t *testing.T) {
 	f.write()
 	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.lookedAfter()
-	f.use(4, true)
-	for _, c := range []struct {
+	f.use(5, true)
+	type step struct {
 		name string
 		run  func(*fleet)
-	}{
+	}
+	steps := []step{
 		{"upgrade", func(f *fleet) {
 			was := f.ids()
 			f.version = "1.11.0"
@@ -34,7 +35,14 @@ func TestAcceptanceRollout(t *testing.T) {
 		}},
 		{"the leader is killed", leaderKilled},
 		{"killed and run again", killedOnce},
-	} {
+		{"two rollouts race", racingRollouts},
+		{"an agent that does not come back", neverBack},
+	}
+	if sample.Long() { // they also run in memory
+		steps = append(steps, step{"a flag that one host does not bear", brokenFlag},
+			step{"drained by somebody else", drainedByOthers})
+	}
+	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
 			defer func(outer *testing.T) { f.t = outer }(f.t)
 			f.t = t

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -83,17 +84,9 @@ func TestAcceptanceRollback(t *testing.T) {
 		}
 	}
 	secretsStay(t, s, agents, former)
-	done := suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
-	suite.Want(t, done.Stdout, "Rollback complete", "The last rollout was undone")
-	same("rolled back")
-	mesostest.Leader(t, s, masters...)
-	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
-	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made", `1\.10\.0[^\n]*1\.11\.0`)
 
 	// The rollback is killed while it changes masters and then agents, and continued from
 	// another workstation.
-	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
-	f.settled()
 	for _, point := range []string{"install mesos", "restart mesos-master", "drain ", "restart mesos-slave"} {
 		f.elsewhere()
 		forward()
@@ -105,15 +98,27 @@ func TestAcceptanceRollback(t *testing.T) {
 	}
 	f.elsewhere()
 	forward()
-	suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve", "-lock-timeout=60s")
+	done := suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve", "-lock-timeout=60s")
+	suite.Want(t, done.Stdout, "Rollback complete", "The last rollout was undone")
 	same("killed and rolled back")
+	mesostest.Leader(t, s, masters...)
+	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
+	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made", `1\.10\.0[^\n]*1\.11\.0`)
 
-	// A rollback doesn't overwrite what somebody has changed since.
-	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
-	f.settled()
-	suite.On(t, s, "a2", "echo by hand >>/etc/notice")
-	suite.Want(t, suite.Must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr, "Somebody else changed /etc/notice since the last rollout", "a2")
-	losesTasks(f)
+	if sample.Long() { // these also run in memory
+		suite.Must(t, f.dir, 0, "apply", "-auto-approve")
+		f.settled()
+		suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve")
+		same("rolled back")
+
+		// A rollback doesn't overwrite what somebody has changed since.
+		suite.Must(t, f.dir, 0, "apply", "-auto-approve")
+		f.settled()
+		suite.On(t, s, "a2", "echo by hand >>/etc/notice")
+		suite.Want(t, suite.Must(t, f.dir, 7, "apply", "-rollback", "-auto-approve").Stderr,
+			"Somebody else changed /etc/notice since the last rollout", "a2")
+		losesTasks(f)
+	}
 	f.stop()
 	suite.Must(t, f.dir, 0, "destroy", "-auto-approve")
 	for _, h := range all {

@@ -12,48 +12,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
-
-// TestAcceptanceRolloutFaults causes faults during rollouts on a cluster that runs tasks. No
-// task may be lost without need, and the next run must finish the rollout.
-func TestAcceptanceRolloutFaults(t *testing.T) {
-	suite.InTurn(t)
-	masters := []string{"m1", "m2", "m3"}
-	agents := []string{"a1", "a2", "a3", "a4"}
-	s := suite.NewLab(t, "accrollf", suite.JavaBase, append(slices.Clone(masters), agents...)...)
-	f := newFleet(t, s, "1.11.0", masters, agents)
-	f.rollout = "    max_unavailable = 1"
-	f.write()
-	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
-	f.use(5, false)
-	for _, c := range []struct {
-		name string
-		run  func(*fleet)
-	}{
-		{"two rollouts race", racingRollouts},
-		{"the leader is killed", leaderKilled},
-		{"a flag that one host does not bear", brokenFlag},
-		{"an agent that does not come back", neverBack},
-		{"drained by somebody else", drainedByOthers},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			defer func(outer *testing.T) { f.t = outer }(f.t)
-			f.t = t
-			c.run(f)
-			f.settled()
-			f.wantInService()
-			suite.Must(t, f.dir, 0, "plan", "-detailed-exitcode")
-		})
-		if t.Failed() {
-			t.FailNow()
-		}
-	}
-}
 
 // another changes a flag of all agents, so that all of them must restart.
 func (f *fleet) another() {
@@ -228,22 +191,22 @@ func (f *fleet) stopsAt(host string, patterns ...string) {
 func brokenFlag(f *fleet) {
 	const dir = "/opt/units"
 	for _, h := range f.agents {
-		if h != "a3" {
+		if h != "a2" {
 			suite.On(f.t, f.lab, h, "mkdir -p "+dir)
 		}
 	}
 	was := f.ids()
 	f.flags = fmt.Sprintf("systemd_runtime_directory = %q", dir)
 	f.write()
-	f.stopsAt("a3", "a3", "mesos-slave", "Failed to locate systemd runtime directory: "+dir, "restored to its last working configuration and runs again", "main.cf.hcl")
-	if !f.outOfService("a3") {
+	f.stopsAt("a2", "a2", "mesos-slave", "Failed to locate systemd runtime directory: "+dir, "restored to its last working configuration and runs again", "main.cf.hcl")
+	if !f.outOfService("a2") {
 		f.t.Error("the agent whose change failed is in service")
 	}
-	suite.Want(f.t, suite.On(f.t, f.lab, "a3", "ls /etc/mesos-slave; systemctl is-active mesos-slave"), "executor_registration_timeout.*\nactive")
-	suite.On(f.t, f.lab, "a3", "mkdir -p "+dir)
+	suite.Want(f.t, suite.On(f.t, f.lab, "a2", "ls /etc/mesos-slave; systemctl is-active mesos-slave"), "executor_registration_timeout.*\nactive")
+	suite.On(f.t, f.lab, "a2", "mkdir -p "+dir)
 	f.elsewhere()
 	r := f.dir.Run(f.t.Context(), "plan")
-	suite.Want(f.t, r.Stdout, `agent\["a3"\]\.back on a3: an earlier run took this agent out of service \(drained\)`)
+	suite.Want(f.t, r.Stdout, `agent\["a2"\]\.back on a2: an earlier run took this agent out of service \(drained\)`)
 	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve")
 	f.sameIDs("after the fault was removed", was)
 }
@@ -271,7 +234,7 @@ func drainedByOthers(f *fleet) {
 		f.t.Errorf("agents were restarted by a run that was refused: %v, before %v", after, before)
 	}
 	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve", "-limit=!a2")
-	if after := f.pidsOf(); after["a2"] != before["a2"] || after["a3"] == before["a3"] || !f.drained("a2") {
+	if after := f.pidsOf(); after["a2"] != before["a2"] || after["a1"] == before["a1"] || !f.drained("a2") {
 		f.t.Errorf("all but the agent that somebody else drained were to be changed: %v, before %v", after, before)
 	}
 	suite.Want(f.t, suite.On(f.t, f.lab, "a2", "ls /var/lib/clusterform/fleet/window 2>&1 || :"), "No such file")

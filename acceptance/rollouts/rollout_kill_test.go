@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // TestAcceptanceRolloutKilled kills clusterform -9 at every operation of a rollout of two
@@ -48,6 +49,9 @@ func TestAcceptanceRolloutKilled(t *testing.T) {
 		})
 		if t.Failed() {
 			return
+		}
+		if !sample.Long() {
+			break // the others run in memory, whose Mesos always drains
 		}
 	}
 	f.stop()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // TestAcceptanceRollouts changes a cluster of three masters and six agents that
@@ -41,6 +42,13 @@ func TestAcceptanceRollouts(t *testing.T) {
 		}
 	}
 
+	// The short form leaves these to TestAcceptanceRollout and to the cases in memory.
+	longStep := func(name string, run func(t *testing.T)) {
+		if sample.Long() {
+			step(name, run)
+		}
+	}
+
 	step("upgrade over maintenance windows", func(t *testing.T) {
 		mesostest.PackageOf(f.t, "1.10.0")
 		// Somebody else has maintenance windows for a machine without an agent and for one with
@@ -59,7 +67,7 @@ func TestAcceptanceRollouts(t *testing.T) {
 		f.post("/maintenance/schedule", `{"windows":[]}`)
 	})
 
-	step("upgrade", func(t *testing.T) {
+	longStep("upgrade", func(t *testing.T) {
 		was := f.ids()
 		f.version = "1.11.0"
 		r := f.roll("1.10 to 1.11")
@@ -72,14 +80,14 @@ func TestAcceptanceRollouts(t *testing.T) {
 		}
 	})
 
-	step("isolators", func(t *testing.T) {
+	longStep("isolators", func(t *testing.T) {
 		was := f.ids()
 		f.isolators = `"posix/cpu", "posix/mem", "disk/du"`
 		f.roll("isolators")
 		f.sameIDs("isolators", was)
 	})
 
-	step("attributes", func(t *testing.T) {
+	longStep("attributes", func(t *testing.T) {
 		was := f.ids()
 		f.rack = "r2"
 		r := f.roll("attributes")
@@ -91,7 +99,7 @@ func TestAcceptanceRollouts(t *testing.T) {
 		}
 	})
 
-	step("restart in place", func(t *testing.T) {
+	longStep("restart in place", func(t *testing.T) {
 		f.tasks.IgnoreWindows()
 		was, processes := f.ids(), f.processes(agents...)
 		f.rollout = "    max_unavailable = \"50%\"\n    drain = \"needed\""
@@ -106,7 +114,7 @@ func TestAcceptanceRollouts(t *testing.T) {
 		}
 	})
 
-	step("a host goes and another comes", func(t *testing.T) {
+	longStep("a host goes and another comes", func(t *testing.T) {
 		was := f.ids()
 		goes, most := "", 0
 		for h, n := range f.tasks.On() {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness/shards"
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 // At most atOnce suites run at the same time: they mostly wait, for services to start, for
@@ -64,4 +65,13 @@ func busy() bool {
 	text, _ := os.ReadFile("/proc/pressure/cpu")
 	_, _ = fmt.Sscanf(string(text), "some avg10=%f", &some)
 	return some > 50
+}
+
+// RunIfLong is t.Run for a case that only the long form runs on lab hosts. The short form must have another case of
+// its mechanism, and the case itself should run in memory, in acceptance/world.
+func RunIfLong(t *testing.T, name string, run func(*testing.T)) {
+	t.Helper()
+	if sample.Long() {
+		t.Run(name, run)
+	}
 }
