@@ -155,6 +155,10 @@ func TestLanding(t *testing.T) {
 	check("clean", 3, "first", "second")
 	commit(12, "clean", "local")
 	check("clean", 4, "local")
+	if err := os.WriteFile(filepath.Join(dir, "clean", "new"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	check("clean", 4, "local", "new")
 
 	git(0, "clone", "--depth=1", "file://"+filepath.Join(dir, "origin"), "shallow")
 	for _, c := range []Checkout{Checkout(filepath.Join(dir, "shallow")), Checkout(filepath.Join(dir, "none"))} {

@@ -64,7 +64,11 @@ func (c Checkout) Since(base string) (Change, error) {
 	if err != nil {
 		return Change{}, err
 	}
+	untracked, err := c.git("ls-files", "-z", "--others", "--exclude-standard")
+	if err != nil {
+		return Change{}, err
+	}
 	all, err := c.git("ls-files", "-z")
 	isEnd := func(r rune) bool { return r == 0 }
-	return Change{strings.FieldsFunc(changed, isEnd), strings.FieldsFunc(all, isEnd), c.Turn()}, err
+	return Change{strings.FieldsFunc(changed+untracked, isEnd), strings.FieldsFunc(all, isEnd), c.Turn()}, err
 }
