@@ -103,7 +103,8 @@ func TestAcceptanceRollback(t *testing.T) {
 	same("killed and rolled back")
 	mesostest.Leader(t, s, masters...)
 	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
-	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made", `1\.10\.0[^\n]*1\.11\.0`)
+	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made",
+		`1\.10\.0[^\n]*1\.11\.0`)
 
 	if sample.Long() { // these also run in memory
 		suite.Must(t, f.dir, 0, "apply", "-auto-approve")

@@ -198,11 +198,13 @@ func brokenFlag(f *fleet) {
 	was := f.ids()
 	f.flags = fmt.Sprintf("systemd_runtime_directory = %q", dir)
 	f.write()
-	f.stopsAt("a2", "a2", "mesos-slave", "Failed to locate systemd runtime directory: "+dir, "restored to its last working configuration and runs again", "main.cf.hcl")
+	f.stopsAt("a2", "a2", "mesos-slave", "Failed to locate systemd runtime directory: "+dir,
+		"restored to its last working configuration and runs again", "main.cf.hcl")
 	if !f.outOfService("a2") {
 		f.t.Error("the agent whose change failed is in service")
 	}
-	suite.Want(f.t, suite.On(f.t, f.lab, "a2", "ls /etc/mesos-slave; systemctl is-active mesos-slave"), "executor_registration_timeout.*\nactive")
+	suite.Want(f.t, suite.On(f.t, f.lab, "a2", "ls /etc/mesos-slave; systemctl is-active mesos-slave"),
+		"executor_registration_timeout.*\nactive")
 	suite.On(f.t, f.lab, "a2", "mkdir -p "+dir)
 	f.elsewhere()
 	r := f.dir.Run(f.t.Context(), "plan")

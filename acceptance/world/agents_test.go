@@ -13,6 +13,7 @@ import (
 var (
 	restart = []string{"1days", "2days"}
 	newRack = []string{`"r1"`, `"r2"`}
+	newHost = []string{"host.a3", "host.a4"}
 	inPlace = []string{`"always"`, `"needed"`}
 	byTwo   = []string{"max_unavailable = 1", "max_unavailable = 2"}
 )
@@ -29,7 +30,7 @@ func TestRollouts(t *testing.T) {
 		{"isolators", rollout{edit: []string{`mem"]`, `mem", "disk/du"]`}, pids: allAgents, tasks: allAgents}.play},
 		{"a batch of two", rollout{edit: slices.Concat(restart, byTwo), pids: allAgents, tasks: allAgents}.play},
 		{"restart in place", rollout{edit: slices.Concat(restart, inPlace), pids: allAgents}.play},
-		{"another host", rollout{edit: []string{"host.a3", "host.a4"}, pids: "a3 a4", ids: "a3 a4", tasks: "a3 a4"}.play},
+		{"another host", rollout{edit: newHost, pids: "a3 a4", ids: "a3 a4", tasks: "a3 a4"}.play},
 		{"a single task gets its successor first", singleTask},
 		{"a task that doesn't come back", hangingTask},
 		{"drained by somebody else", drainedByOthers},
