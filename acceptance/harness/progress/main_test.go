@@ -67,7 +67,7 @@ FAIL
 	}
 }
 
-func TestQueuedSuiteDoesNotRun(t *testing.T) {
+func TestSuiteRunsFromItsTurnToItsResult(t *testing.T) {
 	queue := func(second int, test, state string) event {
 		e := at(second, "attr", test)
 		e.Key, e.Value = "queue", state
@@ -78,7 +78,11 @@ func TestQueuedSuiteDoesNotRun(t *testing.T) {
 	play(r, at(1, "run", "TestA"), queue(1, "TestA", "waiting"), at(1, "run", "TestB"), queue(1, "TestB", "waiting"),
 		queue(30, "TestA", "running"))
 	r.tellRunning(start.Add(40 * time.Second))
-	if want := "    40s  0 tests  acceptance.TestA for 10s\n"; out.String() != want {
+	result := at(50, "output", "TestA")
+	result.Output = "--- PASS: TestA (49.00s)\n"
+	play(r, result, at(58, "pass", "TestA"))
+	const want = "    40s  0 tests  acceptance.TestA for 10s\n    58s  1 tests  acceptance.TestA passed after 20s\n"
+	if out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }

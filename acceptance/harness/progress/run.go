@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -38,8 +39,10 @@ func (e event) action() string {
 
 // test is a test function that hasn't ended.
 type test struct {
-	since   time.Time // zero while it waits for its turn
-	subtest string    // the one that began last
+	since time.Time // zero while it waits for its turn
+	// until is when it printed its result. go test holds the event back until another test of the package prints.
+	until   time.Time
+	subtest string // the one that began last
 	output  []event
 }
 
@@ -128,6 +131,9 @@ func (r *run) seeTest(p *process, e event) {
 		if !strings.HasPrefix(e.Output, "=== ") {
 			t.output = append(t.output, e)
 		}
+		if !isSubtest && strings.HasPrefix(e.Output, "--- ") {
+			t.until = e.Time
+		}
 	case "run", "cont":
 		if isSubtest {
 			t.subtest = "/" + strings.Split(subtest, "/")[0]
@@ -153,7 +159,7 @@ func (r *run) seeTest(p *process, e event) {
 
 func (r *run) endTest(name string, t *test, e event) {
 	r.ended[e.Action]++
-	took := e.Time.Sub(t.since).Round(time.Second)
+	took := cmp.Or(t.until, e.Time).Sub(t.since).Round(time.Second)
 	switch {
 	case e.Action == "fail":
 		r.print(t.output)
@@ -181,7 +187,7 @@ func (r *run) tellRunning(now time.Time) {
 	var names []string
 	for pkg, p := range r.processes {
 		for name, t := range p.tests {
-			if !t.since.IsZero() {
+			if !t.since.IsZero() && t.until.IsZero() {
 				since := now.Sub(t.since).Round(time.Second)
 				names = append(names, fmt.Sprintf("%s.%s%s for %s", path.Base(pkg), name, t.subtest, since))
 			}
