@@ -146,7 +146,8 @@ func runGo(ctx context.Context, command, dir string, env []string, args ...strin
 	var said bytes.Buffer
 	cmd := exec.CommandContext(ctx, command, args...)
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = dir, &said, 10*time.Second
-	cmd.Env = slices.Concat(cmd.Environ(), []string{"GOFLAGS=", "GOWORK=off", "GO111MODULE=on"}, env)
+	fixed := []string{"HOME=" + home(os.Getenv), "GOFLAGS=", "GOWORK=off", "GO111MODULE=on"}
+	cmd.Env = slices.Concat(cmd.Environ(), fixed, env)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	out, err := cmd.Output()
 	if err != nil {

@@ -131,13 +131,20 @@ func CacheDir(env func(string) string) string {
 	if d := env("XDG_CACHE_HOME"); filepath.IsAbs(d) {
 		return filepath.Join(d, "clusterform")
 	}
-	if h := env("HOME"); h != "" {
+	if h := home(env); h != "" {
 		return filepath.Join(h, ".cache", "clusterform")
 	}
-	// Services often have no HOME. The cache must not be where other users of the machine can
-	// write.
-	if u, err := user.Current(); err == nil && filepath.IsAbs(u.HomeDir) {
-		return filepath.Join(u.HomeDir, ".cache", "clusterform")
-	}
 	return filepath.Join("/var/tmp", "clusterform")
+}
+
+// home returns the user's directory, "" for none. Services often have no HOME, and caches must not be where other
+// users of the machine can write.
+func home(env func(string) string) string {
+	if h := env("HOME"); h != "" {
+		return h
+	}
+	if u, err := user.Current(); err == nil && filepath.IsAbs(u.HomeDir) {
+		return u.HomeDir
+	}
+	return ""
 }

@@ -14,7 +14,7 @@ import (
 const fakeGo = `#!/bin/sh
 case $1 in
 env) echo "{\"GOVERSION\": \"$VERSION\", \"GOTOOLCHAIN\": \"$GOTOOLCHAIN\"}" ;;
-build) echo "$GOTOOLCHAIN" >>"$0.log" && printf %s "$RESULT" >result ;;
+build) [ -n "$HOME" ] && echo "$GOTOOLCHAIN" >>"$0.log" && printf %s "$RESULT" >result ;;
 esac
 `
 
@@ -58,6 +58,16 @@ func TestProgramIsBuiltOnce(t *testing.T) {
 	if said := mustLoad(t); said != "" || builds() != "local" {
 		t.Errorf("it says %q after the builds %q", said, builds())
 	}
+}
+
+// Go has no caches without HOME, which services often lack.
+func TestBuildWithoutHOME(t *testing.T) {
+	withGo(t, "go1.22.2", "local", "good")
+	t.Setenv("HOME", "")
+	if home(os.Getenv) == "" {
+		t.Skip("this user has no home")
+	}
+	mustLoad(t)
 }
 
 func TestBrokenCacheOnlyCostsABuild(t *testing.T) {
