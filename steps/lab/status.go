@@ -91,10 +91,10 @@ func (s *State) SSH(target string, command ...string) ([]string, error) {
 		return nil, s.unknownHost(host)
 	}
 	argv := []string{"ssh", "-F", s.SSHConfig, target}
-	if len(command) > 0 {
-		argv = append(append(argv, "--"), command...)
+	if len(command) > 0 && command[0] != "--" {
+		argv = append(argv, "--")
 	}
-	return argv, nil
+	return append(argv, command...), nil
 }
 
 func (s *State) unknownHost(host string) error {
