@@ -83,8 +83,13 @@ type Change struct {
 // in turn. The one that covers it best runs even if it takes longer. leftOut are those that cover it, and don't fit.
 func (t Table) Due(c Change) (chosen, leftOut Table) {
 	chosen = t.Where(func(s Suite) bool { return s.Always })
-	for i, s := range t.covering(c) {
-		if i == 0 || chosen.fits(s, Budget) {
+	covering, budget := t.covering(c), Budget
+	if len(covering) > 0 {
+		// The minute is for short suites that share a long setup with it.
+		budget = max(Budget, slices.Concat(chosen, covering[:1]).Estimate()+time.Minute)
+	}
+	for _, s := range covering {
+		if chosen.fits(s, budget) {
 			chosen = append(chosen, s)
 		} else {
 			leftOut = append(leftOut, s)

@@ -67,6 +67,17 @@ func TestChangeOfTheBackupRunsItsSuite(t *testing.T) {
 	}
 }
 
+func TestShortSuitesShareALongSetup(t *testing.T) {
+	table, err := parse("in images 8\n0.1 Build images\n0.1 Push images\n2 Sign images\n0.1 Other other")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := []string{"images/a.go"}
+	if chosen, _ := table.Due(Change{files, files, 0}); strings.Join(chosen.Names(), " ") != "Build Push" {
+		t.Errorf("CI runs %v", chosen.Names())
+	}
+}
+
 func TestTurnDoesNotChooseAmongCoveringSuites(t *testing.T) {
 	table, err := Load(root)
 	if err != nil {
