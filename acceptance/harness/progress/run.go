@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -22,12 +23,26 @@ const (
 type event struct {
 	Time                          time.Time
 	Action, Package, Test, Output string
+	Key, Value                    string // of an attribute
+}
+
+// action counts the wait of a suite in its queue as a pause; see suite.InTurn.
+func (e event) action() string {
+	switch {
+	case e.Key != "queue":
+		return e.Action
+	case e.Value == "waiting":
+		return "pause"
+	}
+	return "cont"
 }
 
 // test is a test function that hasn't ended.
 type test struct {
-	since   time.Time // zero while it waits for its turn
-	subtest string    // the one that began last
+	since time.Time // zero while it waits for its turn
+	// until is when it printed its result. go test holds the event back until another test of the package prints.
+	until   time.Time
+	subtest string // the one that began last
 	output  []event
 }
 
@@ -111,10 +126,13 @@ func (r *run) seeTest(p *process, e event) {
 		p.tests[function] = t
 	}
 	name := path.Base(e.Package) + "." + e.Test
-	switch e.Action {
+	switch e.action() {
 	case "output":
 		if !strings.HasPrefix(e.Output, "=== ") {
 			t.output = append(t.output, e)
+		}
+		if !isSubtest && strings.HasPrefix(e.Output, "--- ") {
+			t.until = e.Time
 		}
 	case "run", "cont":
 		if isSubtest {
@@ -141,7 +159,7 @@ func (r *run) seeTest(p *process, e event) {
 
 func (r *run) endTest(name string, t *test, e event) {
 	r.ended[e.Action]++
-	took := e.Time.Sub(t.since).Round(time.Second)
+	took := cmp.Or(t.until, e.Time).Sub(t.since).Round(time.Second)
 	switch {
 	case e.Action == "fail":
 		r.print(t.output)
@@ -169,7 +187,7 @@ func (r *run) tellRunning(now time.Time) {
 	var names []string
 	for pkg, p := range r.processes {
 		for name, t := range p.tests {
-			if !t.since.IsZero() {
+			if !t.since.IsZero() && t.until.IsZero() {
 				since := now.Sub(t.since).Round(time.Second)
 				names = append(names, fmt.Sprintf("%s.%s%s for %s", path.Base(pkg), name, t.subtest, since))
 			}
@@ -183,7 +201,8 @@ func (r *run) tellRunning(now time.Time) {
 
 func (r *run) say(now time.Time, what string) {
 	r.said = now
-	fmt.Fprintf(r.out, "%7s  %d tests  %s\n", now.Sub(r.began).Round(time.Second), r.ended["pass"]+r.ended["fail"], what)
+	ended := r.ended["pass"] + r.ended["fail"]
+	fmt.Fprintf(r.out, "%7s  %d tests  %s\n", now.Sub(r.began).Round(time.Second), ended, what)
 }
 
 // end prints the summary, and returns the reasons for which the run has failed.
@@ -197,7 +216,8 @@ func (r *run) end(needed int, inCI bool) error {
 	for _, s := range r.skips {
 		fmt.Fprintf(r.out, "skipped %s: %s\n", s.test, s.reason)
 		if inCI && !excuses.MatchString(s.reason) {
-			errs = append(errs, fmt.Errorf("CI must not skip %s; add a missing tool to .ci/stage or the suite's row", s.test))
+			const remedy = "add a missing tool to .ci/stage or the suite's row"
+			errs = append(errs, fmt.Errorf("CI must not skip %s; %s", s.test, remedy))
 		}
 	}
 	passed, failed, skipped := r.ended["pass"], r.ended["fail"], r.ended["skip"]

@@ -1,4 +1,4 @@
-package histories
+package world
 
 import (
 	"encoding/json"
@@ -58,18 +58,12 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 	case "/weights":
 		return document([]object{})
 	case "/version":
-		return document(object{"version": s.w.at.mesos})
+		return document(object{"version": s.w.At.Mesos})
 	case "/metrics/snapshot":
 		if m != s.master() {
 			return document(object{"master/elected": 0, "registrar/log/recovered": 1})
 		}
-		active := 0
-		for _, a := range s.registry {
-			if a.connected && !a.deactivated {
-				active++
-			}
-		}
-		return document(object{"master/elected": 1, "registrar/log/recovered": 1, "master/slaves_active": active})
+		return document(s.metrics())
 	case "/slaves":
 		return document(s.agentsView(id))
 	case "GET_FRAMEWORKS":
@@ -99,10 +93,33 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 				s.kill(t)
 			}
 		}
+		if what == "REACTIVATE_AGENT" && a.recovered { // the registry has changed nevertheless
+			return reply(http.StatusConflict, "The agent hasn't registered again")
+		}
 		s.offerSoon()
 		return reply(http.StatusOK, "")
 	}
 	return s.w.unknown("%s of the master", what)
+}
+
+// metrics are those of the leading master.
+func (s *mesos) metrics() object {
+	connected, active, frameworks := 0, 0, 0
+	for _, a := range s.registry {
+		if a.connected {
+			connected++
+		}
+		if a.connected && !a.deactivated {
+			active++
+		}
+	}
+	for _, f := range s.frameworks {
+		if f.connected {
+			frameworks++
+		}
+	}
+	return object{"master/elected": 1, "registrar/log/recovered": 1, "master/slaves_active": active,
+		"master/slaves_connected": connected, "master/frameworks_connected": frameworks}
 }
 
 func (s *mesos) drainState(a *admitted) string {
@@ -122,7 +139,7 @@ func (s *mesos) agentsView(only string) object {
 			continue
 		}
 		if a.recovered {
-			recovered = append(recovered, object{"id": a.ID.Value})
+			recovered = append(recovered, object{"id": a.ID.Value, "attributes": info.AttributeMap(a.Attributes)})
 			continue
 		}
 		var used []tasks.Resource
@@ -133,10 +150,14 @@ func (s *mesos) agentsView(only string) object {
 		}
 		all := info.Summary(a.Resources)
 		view := object{"id": a.ID.Value, "pid": fmt.Sprintf("slave(1)@%s:5051", a.m.address()), "hostname": a.Hostname,
-			"version": s.w.at.mesos, "active": a.connected && !a.deactivated, "deactivated": a.deactivated,
+			"version": s.w.At.Mesos, "active": a.connected && !a.deactivated, "deactivated": a.deactivated,
 			"capabilities": []string{"AGENT_DRAINING"}, "attributes": info.AttributeMap(a.Attributes), "resources": all,
 			"unreserved_resources": all, "unreserved_resources_full": a.Resources,
 			"used_resources": info.Summary(tasks.Plain(used)), "used_resources_full": used}
+		view["registered_time"] = a.registered
+		if a.reregistered > 0 {
+			view["reregistered_time"] = a.reregistered
+		}
 		if a.drains {
 			view["drain_info"] = object{"state": s.drainState(a)}
 		}
@@ -182,7 +203,7 @@ func (s *mesos) frameworksView(shown func(*scheduler) bool) object {
 	for _, name := range slices.Sorted(maps.Keys(s.frameworks)) {
 		if f := s.frameworks[name]; f.name != "" && shown(f) {
 			host, service, _ := strings.Cut(name, " ")
-			at := s.w.at.addresses[host] + map[string]string{"marathon": ":8080", "metronome": ":9000"}[service]
+			at := s.w.At.Addresses[host] + map[string]string{"marathon": ":8080", "metronome": ":9000"}[service]
 			list = append(list, object{"connected": f.connected, "active": f.connected,
 				"framework_info": tasks.Framework{ID: &info.ID{Value: f.id}, Name: f.name, Checkpoint: true,
 					Roles: []string{f.role}, Principal: service, FailoverTimeout: 604800, WebUIURL: "http://" + at}})
@@ -205,7 +226,7 @@ func (s *mesos) askAgent(m *machine, u *url.URL, body string) steps.HTTPFact {
 	}
 	switch what, _ := operatorCall(u, body); what {
 	case "/version":
-		return document(object{"version": s.w.at.mesos})
+		return document(object{"version": s.w.At.Mesos})
 	case "/metrics/snapshot":
 		hasLeader := 0
 		if s.master().runs("mesos-master") {
