@@ -47,7 +47,7 @@ var variables = map[string]map[string]string{
 	"apps":           {"masters": "zk://10.0.0.11:2181/mesos", "hosts": `{ m1 = "10.0.0.11" }`, "agents": `{ a1 = "10.0.0.21" }`, "marathon_deb": "marathon", "registry": "registry", "busybox": "127.0.0.1:1/busybox:1.36"},
 	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
 	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
-	"production":     {"marathon_secret": "sesame-open"},
+	"production":     {"marathon_secret": "sesame-open", "agent_secret": "sesame-1", "operator_secret": "sesame-2"},
 	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
 	"marathon":       {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
 	"services":       {"api_token": "sesame-open"},

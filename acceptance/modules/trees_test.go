@@ -49,7 +49,7 @@ var exampleVariables = map[string]map[string]string{
 	},
 	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
 	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
-	"production":     {"marathon_secret": "sesame-open"},
+	"production":     {"marathon_secret": "sesame-open", "agent_secret": "sesame-1", "operator_secret": "sesame-2"},
 	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
 	"roles":          {"operator_secret": "sesame-open"},
 }

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "bears the loss of a master" {
+run "plans a quorum of two masters" {
   command = plan
 
   assert {

@@ -1,9 +1,13 @@
-# Three masters, twenty agents in two groups, TLS, a framework with a secret and
-# an access rule. This is ClusterD 0.9.0 on Ubuntu 24.04 with its own Docker, a
-# row of the table in docs/platforms/packages.md. Put in your own addresses,
-# repository and files of tls/ (those here are for show: their key is public), then:
+# Three masters and twenty agents in two groups, with TLS. Agents, frameworks and
+# HTTP clients must log in. This is ClusterD 0.9.0 on Ubuntu 24.04 with its own
+# Docker; docs/platforms/packages.md lists other choices.
+#
+# Edit the addresses, the ssh block and key_sha256. Put a certificate for your
+# hosts into tls/. Then:
 #
 #   export CLUSTERFORM_VAR_marathon_secret=...
+#   export CLUSTERFORM_VAR_agent_secret=...
+#   export CLUSTERFORM_VAR_operator_secret=...
 #   clusterform plan
 
 clusterform {
@@ -16,6 +20,16 @@ variable "mesos_version" {
 }
 
 variable "marathon_secret" {
+  type      = string
+  sensitive = true
+}
+
+variable "agent_secret" {
+  type      = string
+  sensitive = true
+}
+
+variable "operator_secret" {
   type      = string
   sensitive = true
 }
@@ -80,6 +94,7 @@ mesos "prod" {
     attributes     = { disk = "ssd" }
     resources      = { cpus = 4, mem = "14GB", disk = "200GB", ports = "31000-32000" }
     flags          = local.agent_flags
+    credential     = "agent"
 
     # The engine that the containerizer docker calls. Its tasks move before
     # it restarts.
@@ -95,6 +110,7 @@ mesos "prod" {
     attributes     = { disk = "hdd" }
     resources      = { cpus = 8, mem = "30GB", disk = "2TB", ports = "31000-32000" }
     flags          = local.agent_flags
+    credential     = "agent"
 
     docker {
       daemon = { log-driver = "local" }
@@ -115,9 +131,40 @@ mesos "prod" {
     secret = var.marathon_secret
   }
 
+  credential "agent" {
+    secret = var.agent_secret
+  }
+
+  credential "operator" {
+    secret = var.operator_secret
+  }
+
+  # Without this block, masters ask nobody for a secret.
+  authentication {
+    agents          = true
+    frameworks      = true
+    http_frameworks = true
+    http_readonly   = true
+    http_readwrite  = true
+    operator        = "operator"
+  }
+
+  # The first rule that matches decides.
   acl "register_frameworks" {
     principals = ["marathon"]
     roles      = ["services"]
+  }
+
+  # clusterform tests changed agents with a task.
+  acl "register_frameworks" {
+    principals = ["operator"]
+    roles      = "ANY"
+  }
+
+  # Without this rule, Mesos would allow all others.
+  acl "register_frameworks" {
+    principals = "NONE"
+    roles      = "ANY"
   }
 
   rollout {

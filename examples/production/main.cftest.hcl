@@ -2,9 +2,11 @@
 
 variables {
   marathon_secret = "sesame-open"
+  agent_secret    = "sesame-agent"
+  operator_secret = "sesame-operator"
 }
 
-run "bears the loss of a master" {
+run "plans a quorum of two masters" {
   command = plan
 
   assert {

@@ -142,6 +142,9 @@ func (a *app) writeExample(name, dir string) diag.List {
 	if err := os.CopyFS(dir, example); err != nil {
 		return fileProblem(dir, "Example cannot be written", err)
 	}
+	if err := renewKey(filepath.Join(dir, "tls")); err != nil {
+		return fileProblem(dir, "Key of the example cannot be replaced", err)
+	}
 	_ = fs.WalkDir(example, ".", func(p string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			a.out.Println("wrote " + filepath.Join(dir, p))

@@ -1,13 +1,15 @@
 package acl
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
+	version "github.com/hashicorp/go-version"
+
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	version "github.com/hashicorp/go-version"
 )
 
 // Check looks at the access rules as a whole: deprecated names, old and new names used together,
@@ -53,6 +55,30 @@ func checkHidden(rules []Block) diag.List {
 			ds = append(ds, diag.Warnf(late.Range, "Rule is never reached", "An earlier rule for %q (%s) matches every request that this one matches, and the first matching rule decides. Move this rule before it, or remove it.", late.Action, early.Range)...)
 			break
 		}
+	}
+	return ds
+}
+
+// CheckDenials warns of the actions whose rules only allow what masters allow anyway.
+func (r Rules) CheckDenials() (ds diag.List) {
+	if !r.Permissive.Or(true) {
+		return nil
+	}
+	present := func(b Block) string { return cmp.Or(release.Access().Actions.Get(b.Action).Instead, b.Action) }
+	settled := map[string]bool{}
+	for _, b := range r.Blocks {
+		if b.Principals.V.Type == "NONE" || b.objects()[Object(b.Action)].V.Type == "NONE" {
+			settled[present(b)] = true
+		}
+	}
+	for _, b := range r.Blocks {
+		if settled[present(b)] || Object(b.Action) == "" {
+			continue
+		}
+		settled[present(b)] = true
+		ds = append(ds, diag.Advisef(b.Range, "Rules deny nothing", "Mesos allows whatever no rule matches, and no "+
+			"rule for %q denies anything. Add a last one with principals = \"NONE\" and %s = \"ANY\".",
+			b.Action, Object(b.Action))...)
 	}
 	return ds
 }

@@ -45,6 +45,7 @@ func (c *Cluster) check(b *Block) diag.List {
 	}
 	ds = append(ds, c.checkPorts(b)...)
 	ds = append(ds, acl.Check(b.ACLs, c.Version)...)
+	ds = append(ds, acl.Rules{Blocks: b.ACLs, Permissive: b.Permissive}.CheckDenials()...)
 	ds = append(ds, c.checkCurves(b)...)
 	ds = append(ds, c.checkBuilds(b)...)
 	ds = append(ds, c.checkSyslog(b)...)
@@ -155,7 +156,9 @@ func checkPEM(b *sslBlock) diag.List {
 		ds = append(ds, diag.Errorf(b.Key.At, "Private key has a passphrase", "The daemons can't ask for a passphrase, so they would fail to start. Use a key without one; clusterform writes it with mode 0600 and never shows it.")...)
 	}
 	if len(ds) == 0 {
-		if _, err := tls.X509KeyPair(cert, key); err != nil {
+		if pair, err := tls.X509KeyPair(cert, key); err == nil {
+			ds = checkPublished(pair.Leaf, b.Key.At)
+		} else {
 			ds = append(ds, diag.Errorf(b.Key.At, "Certificate and key don't match", "The daemons would fail to start with this certificate and key: %s.", strings.TrimPrefix(err.Error(), "tls: "))...)
 		}
 	}
