@@ -227,7 +227,7 @@ func (w *labHosts) Inspect(host string, paths ...string) (map[string]string, map
 			files[head] = rest
 		} else if line, environ, _ := strings.Cut(rest, "\v"); line != "" {
 			args := strings.Split(strings.TrimSpace(line), "\n")
-			processes[service] = world.Process{pid, args[1:], strings.Split(environ, "\n")}
+			processes[service] = world.Process{PID: pid, Args: args[1:], Environ: strings.Split(environ, "\n")}
 		}
 	}
 	return files, processes
