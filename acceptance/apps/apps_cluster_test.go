@@ -96,19 +96,19 @@ func TestAcceptanceApps(t *testing.T) {
 		t.Errorf("after the rollback, these tasks run:\n%s", now)
 	}
 	said(suite.Must(t, d, 0, "app", "scale", "/web", "1", "-auto-approve"), "scales from 3 to 1")
-	said(suite.Must(t, d, 0, "app", "list"), "app.web  1 of 3  healthy, differs from the configuration")
+	said(suite.Must(t, d, 0, "app", "list"), `web +1/1 [^\n]*healthy, differs`)
 	said(suite.Must(t, d, 1, "app", "logs", "wep"), "Did you mean web")
-	said(suite.Must(t, d, 0, "status"), "Apps 2 of 2 well")
+	said(suite.Must(t, d, 0, "status"), "Apps +2/2")
 
 	// A group becomes one resource for each app. Listing them needs no secret of theirs.
 	suite.Write(t, d, "group.cf.hcl", groupHCL)
 	const token = "-var=token=open-sesame-group"
 	said(suite.Must(t, d, 0, "apply", "-auto-approve", token), "/shop/front: owner is unknown")
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode", token)
-	said(suite.Must(t, d, 0, "app", "list"), `app\.shop\.app\["/shop/front"\] +1 of 1 +healthy  `)
+	said(suite.Must(t, d, 0, "app", "list"), `shop\.app\["/shop/front"\] +1/1 [^\n]*healthy\n`)
 	suite.Write(t, d, "group.cf.hcl", "")
 	suite.On(t, s, "m1", "systemctl stop marathon")
-	said(suite.Must(t, d, 2, "status"), "! m1: Marathon: the service marathon isn't running", "Apps 0 of 2 well")
+	said(suite.Must(t, d, 2, "status"), "! m1: Marathon: the service marathon isn't running", `Apps +\?/2`)
 
 	// While Marathon doesn't answer, removed apps keep running. The next apply removes them.
 	suite.Write(t, d, "app.cf.hcl", "")

@@ -209,7 +209,9 @@ func restore(t *testing.T, s *lab.State, d harness.Dir) {
 		suite.On(t, s, h.Name, "chown marathon "+file)
 	}
 	suite.On(t, s, "m1", "curl -sf -X DELETE 'localhost:8080/v2/leader?restore=file://"+file+"'")
-	suite.Eventually(t, "the restored app", func() bool { return strings.Contains(d.Run(t.Context(), "app", "list").Stdout, "1 of 1  healthy") })
+	suite.Eventually(t, "the restored app", func() bool {
+		return strings.Contains(d.Run(t.Context(), "app", "list", "-json").Stdout, `"running":1,"state":"healthy`)
+	})
 }
 
 const rpmMarathonHCL = `

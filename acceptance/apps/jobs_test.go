@@ -92,7 +92,7 @@ func runJobs(t *testing.T, s *lab.State, d harness.Dir) {
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	said(suite.Must(t, d, 1, "job", "run", "reports.daily", "-wait=1m"), `(?s)Run \d{14}\w+ of job\.report failed.*no data`)
 	said(suite.Must(t, d, 0, "job", "logs", "report"), "no data")
-	said(suite.Must(t, d, 2, "status"), "reports.daily: its last run failed", "Metronomes 2 of 2 well")
+	said(suite.Must(t, d, 2, "status"), "reports.daily: its last run failed", "Metronomes +2/2")
 	back := suite.Edit(t, d, "jobs.cf.hcl", "* * * * SUN-SAT", "* * 30 2 *")
 	said(suite.Must(t, d, 1, "validate"), `jobs\.cf\.hcl line \d+`, "a day that doesn't exist")
 	back()

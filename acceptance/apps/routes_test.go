@@ -146,7 +146,7 @@ curl -fsS -H 'Host: old.example.com' http://127.0.0.1/
 		return err == nil
 	})
 	suite.Until(t, s, "p", "curl -fs -H 'Host: web.example.com' http://127.0.0.1/ && /usr/local/lib/clusterform/follower check")
-	run(2, "status", "marathon.main doesn't answer, so the proxy keeps its servers of", "HAPROXY_0_BALANCE")
+	run(2, "status -all", "marathon.main doesn't answer, so the proxy keeps its servers of", "HAPROXY_0_BALANCE")
 	run(0, apply)
 
 	suite.Write(t, d, "edge.cf.hcl", "")

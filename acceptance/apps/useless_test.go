@@ -237,9 +237,9 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			if len(restarted) > 1 {
 				t.Errorf("the change has reached %d agents", len(restarted))
 			}
-			well := "Agents +2 of 3 well"
+			well := "Agents +2/3"
 			if c.mode == needed && c.firewall == nil { // it wasn't drained, so it serves again
-				well = "Agents +3 of 3 well"
+				well = "Agents +3/3"
 			}
 			if len(restarted) > 0 {
 				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, well)

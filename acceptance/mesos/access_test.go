@@ -148,7 +148,7 @@ func TestAcceptanceAccessRules(t *testing.T) {
 	}
 	run(0, "apply", "-auto-approve")
 	run(0, "plan", "-detailed-exitcode")
-	suite.Want(t, run(2, "status"), "Framework marathon .*connected") // the certificates expire within a day
+	suite.Want(t, run(2, "status"), "marathon: connected") // the certificates expire within a day
 
 	t.Log("an app above its role's quota, and one whose executor can't read the key")
 	undo := suite.Edit(t, d, "main.cf.hcl", "instances = 3", "instances = 11")

@@ -66,7 +66,8 @@ func (f *fleet) lookedAfter() {
 	}
 	suite.On(f.t, f.lab, standby, "systemctl stop mesos-master")
 	r := suite.Must(f.t, f.dir, 2, "status")
-	suite.Want(f.t, r.Stdout, standby+": master: the service mesos-master isn't running", "Start it: clusterform apply", "Masters 2 of 3 well", `Agents 2 of 2 well.*in service`, "Last change .*Z  by ")
+	suite.Want(f.t, r.Stdout, standby+": master: the service mesos-master isn't running",
+		"Start it: clusterform apply", "Masters +2/3", `Agents +2/2.*in service`, "Last change: .*Z, by ")
 	suite.Must(f.t, f.dir, 0, "apply", "-auto-approve")
 	for _, x := range f.reports("status", "master") {
 		if !x.Well {

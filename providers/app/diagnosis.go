@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // diagnosis makes the report of one app.
@@ -23,6 +24,7 @@ type diagnosis struct {
 	name  string       // as commands take it
 	state State
 	seen  Observation
+	wants []plan.Query // beside those for its platform
 }
 
 // StatusQueries are those that every diagnosis of the app needs.
@@ -87,7 +89,7 @@ func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
 	}
 	r.Facts = append(d.facts(), plan.ReportField{Name: "state", Value: state, Text: brief},
 		plan.ReportField{Name: "reason", Value: why.Text})
-	r.Wants = replay.Missing
+	r.Wants = append(replay.Missing, d.wants...)
 	return r
 }
 
@@ -153,7 +155,6 @@ func (d *diagnosis) lastFailure() Failure { return d.seen.Failures[len(d.seen.Fa
 
 // reason explains an app that isn't healthy.
 func (d *diagnosis) reason() Reason {
-	failed := len(d.seen.Failures) > 0
 	switch {
 	case d.state.Unread != "" && d.block != nil:
 		return Reason{Advice: "Look at its platform: clusterform doctor", Lacks: []string{d.block.Address}}
@@ -161,23 +162,39 @@ func (d *diagnosis) reason() Reason {
 		return Reason{Advice: "Run clusterform plan. If its platform has lost its state, restore a backup first"}
 	case d.state.Instances == 0:
 		return Reason{}
-	case d.seen.Obstacle.Text != "" && !(failed && d.Now.Sub(d.lastFailure().Ended) < justNow):
+	case d.seen.Obstacle.Text != "" && !d.failedWithin(justNow):
 		return d.seen.Obstacle
-	case failed && (d.seen.Progress.Text == "" || d.keepsFailing() || d.Now.Sub(d.lastFailure().Ended) < time.Minute):
+	case d.failedWithin(longestBackoff), d.keepsFailing(), d.seen.Progress.Text == "" && d.failedWithin(Recently):
 		return d.explained(d.lastFailure())
 	}
 	return d.quoted(d.seen.Progress, d.seen.Unready)
 }
 
 // justNow is the time that a platform may need to find a place for the replacement of a task.
-const justNow = 10 * time.Second
+// longestBackoff is a little more than Marathon and Kubernetes wait between two tries.
+const justNow, longestBackoff = 10 * time.Second, 6 * time.Minute
 
-// quoted completes a reason from the stderr of a task.
+func (d *diagnosis) failedWithin(limit time.Duration) bool {
+	return len(d.seen.Failures) > 0 && d.Now.Sub(d.lastFailure().Ended) < limit
+}
+
+// quoted completes a reason from the stderr of a task, or from the logs of its host.
 func (d *diagnosis) quoted(why Reason, task Instance) Reason {
-	if why.Logged != "" && d.MayReadLog != nil && d.MayReadLog() {
-		text, _ := lastBytes(d.app, d.Ask, task, Stderr) // the sandbox may be gone
-		why.Quote = cmp.Or(linux.LastLogged(wholeLines(text), why.Logged), why.Quote)
+	if why.Logged == "" || d.MayReadLog == nil || !d.MayReadLog() {
+		return why
 	}
+	var lines []string
+	for _, unit := range why.Daemons {
+		q, host := steps.Logs(unit), d.Host(task.Host)
+		d.wants = append(d.wants, HostQuery{q, host})
+		log, _ := q.In(d.Lanes[host])
+		lines = append(lines, strings.Split(log.String(), "\n")...)
+	}
+	if why.Daemons == nil {
+		text, _ := lastBytes(d.app, d.Ask, task, Stderr) // the sandbox may be gone
+		lines = wholeLines(text)
+	}
+	why.Quote = cmp.Or(linux.LastLogged(lines, why.Logged), why.Quote)
 	return why
 }
 
@@ -201,7 +218,7 @@ func (d *diagnosis) history() string {
 func (d *diagnosis) finding(state string, why Reason, differs bool) plan.Finding {
 	found := plan.Finding{Problem: state, Quote: why.Quote, Remedy: why.Advice, Lacks: why.Lacks}
 	if d.state.Deployment.ID != "" && why.Text != "" {
-		found.Problem = fmt.Sprintf("%d of %d ready in its deployment", d.seen.Ready, d.state.Instances)
+		found.Problem = "its deployment is unfinished"
 	}
 	if why.Text != "" {
 		found.Problem += "; " + why.Text
@@ -215,9 +232,12 @@ func (d *diagnosis) finding(state string, why Reason, differs bool) plan.Finding
 	if why.Attribute != "" {
 		found.Remedy += " " + why.Attribute + d.place(why.Attribute)
 	}
-	if differs {
+	switch {
+	case differs:
 		found.Remedy = "It differs from the configuration. Deploy the declared app: clusterform apply"
-	} else if found.Remedy == "" && d.block != nil {
+	case d.block == nil:
+		found.Remedy = cmp.Or(found.Remedy, "Tell its owner")
+	case found.Remedy == "":
 		found.Remedy = "Read the logs of its tasks: clusterform app logs " + shellescape.Quote(d.name)
 	}
 	return found
@@ -228,7 +248,7 @@ func (d *diagnosis) place(attribute string) string {
 	if d.block == nil {
 		return " in its definition"
 	}
-	at := cmp.Or(rangeIn(d.block.In.Body, attribute), d.block.In.Range)
+	at := cmp.Or(rangeIn(d.block.In.Body, attribute), rangeIn(d.block.In.Body, "json"), d.block.In.Range)
 	return fmt.Sprintf(" (%s:%d)", at.File, at.Start.Line)
 }
 

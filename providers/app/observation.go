@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/plan"
 )
 
 // Recently is how far back a diagnosis looks.
@@ -15,9 +17,20 @@ type Observer struct {
 	Now time.Time
 	// Hosts has the declared hosts by their names and addresses.
 	Hosts map[string]string
+	// Lanes has the facts of these hosts.
+	Lanes map[string]plan.Facts
 	// MayReadLog limits the number of logs that one diagnosis reads; nil allows none.
 	MayReadLog func() bool
 }
+
+// HostQuery is a query among the Wants of an app that is for the host of a task, not for the platform.
+type HostQuery struct {
+	plan.Query
+	Host string
+}
+
+// HostService is what a task lacks if its host can't be reached, or can't run tasks; see plan.Finding.Lacks.
+func HostService(host string) string { return "tasks on " + host }
 
 // Host returns the name that the configuration has for a host of a platform.
 func (o Observer) Host(name string) string { return cmp.Or(o.Hosts[strings.ToLower(name)], name) }
@@ -72,6 +85,8 @@ type Reason struct {
 	Advice, Attribute string
 	// Logged is a regular expression. The last line of the task's stderr that matches is a better Quote.
 	Logged string
+	// Daemons are services on the task's host. If there are any, Logged is for their logs instead.
+	Daemons []string
 	// Lacks is plan.Finding.Lacks.
 	Lacks []string
 }

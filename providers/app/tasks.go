@@ -52,9 +52,10 @@ func chooseEnded(w Workload, ask Ask, o LogOptions) ([]Instance, error) {
 	}
 	// The containers of a task end together.
 	last := []Instance{all[len(all)-1]}
-	for _, t := range slices.Backward(all) {
+	for _, t := range slices.Backward(all[:len(all)-1]) {
 		known := slices.ContainsFunc(last, func(l Instance) bool { return l.Container == t.Container })
-		if !known && t.Container != "" && last[0].Container != "" {
+		sibling := t.Container != "" && last[0].Container != "" && t.Node == last[0].Node && t.Outdated == last[0].Outdated
+		if !known && sibling {
 			last = append(last, t)
 		}
 	}

@@ -188,7 +188,7 @@ func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions
 	}
 	ds, err := readLogs(ctx, block, workload(r), s.asking(ctx, r), o, follow, tell)
 	if err != nil && ctx.Err() == nil { // after ^C, a person has read enough
-		return Problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))
+		return append(ds, Problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))...)
 	}
 	return ds
 }
@@ -205,7 +205,7 @@ func readLogs(ctx context.Context, block string, w app.Workload, ask app.Ask, o 
 	if block == app.Jobs || o.Failed {
 		ds = nil // as expected
 	}
-	if err == nil && block == app.Apps && tasks[0].Failure != "" {
+	if len(tasks) > 0 && block == app.Apps && tasks[0].Failure != "" {
 		reason, _, _ := strings.Cut(tasks[0].Failure, "\n")
 		ds = append(ds, diag.Warnf(diag.Range{}, "Task has failed", "On %s: %s", tasks[0].Host, reason)...)
 	}
@@ -231,7 +231,7 @@ func readLogs(ctx context.Context, block string, w app.Workload, ask app.Ask, o 
 		case <-time.After(follow):
 		}
 	}
-	return nil, err
+	return ds, err
 }
 
 // emptyLog points to the other stream, if the tasks wrote only there.

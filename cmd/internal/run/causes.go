@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // origin is a finding in its report.
@@ -28,7 +29,7 @@ type causes struct {
 // names nothing it lacks is its own cause.
 func withCauses(list []plan.Report) []plan.Report {
 	c := causesIn(list)
-	affected := map[origin][]plan.Report{}
+	affected, routes := map[origin][]plan.Report{}, map[origin][]string{}
 	for i := range list {
 		r := &list[i]
 		if lost, is := c.cut[r.Host]; is && r.Unknown && r != lost.report {
@@ -39,13 +40,16 @@ func withCauses(list []plan.Report) []plan.Report {
 			if root := c.root(own); root != own {
 				own.finding.Cause = view.Subject(*root.report)
 				affected[root] = append(affected[root], *r)
+				if r.Kind == "proxy" && own.finding.Symptom != plan.Fault { // failing requests are never left out
+					routes[root] = union(routes[root], []string{"\nRequests fail: " + own.finding.Problem + "."})
+				}
 			}
 		}
 	}
 	serving := stillServing(list)
 	for root, others := range affected {
 		root.finding.Cause = "" // it must be shown, even in a cycle
-		root.finding.Impact = "Affected: " + view.Enumerate(others) + "." + serving
+		root.finding.Impact = "Affected: " + view.Enumerate(others) + "." + strings.Join(routes[root], "") + serving
 	}
 	return list
 }
@@ -56,6 +60,9 @@ func causesIn(list []plan.Report) causes {
 		r := &list[i]
 		if r.Service != "" {
 			c.members[r.Service] = append(c.members[r.Service], r)
+		}
+		if r.Kind == "agent" {
+			c.members[app.HostService(r.Host)] = []*plan.Report{r}
 		}
 		if len(r.Findings) == 0 {
 			continue
@@ -103,10 +110,8 @@ func (c causes) outage(service string) (found origin) {
 	}
 	c.outages[service] = origin{}
 	for _, r := range c.members[service] {
-		var own origin
-		if r.Unknown {
-			own = c.cut[r.Host]
-		} else if len(r.Findings) > 0 {
+		own := c.cut[r.Host]
+		if len(r.Findings) > 0 {
 			own = c.root(origin{r, &r.Findings[0]})
 		}
 		// A member that only lacks its peers explains least.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -71,7 +72,7 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 
 func (d *diagnosis) observer(lane string, a app.App) app.Observer {
 	clock, _ := steps.Clock{}.In(d.facts[lane])
-	return app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, MayReadLog: func() bool {
+	return app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, Lanes: d.facts, MayReadLog: func() bool {
 		if len(d.logs) < mostLogs {
 			d.logs[a.Name()] = true
 		}
@@ -115,34 +116,23 @@ func (d *diagnosis) explained(rs []*plan.Resource, read plan.Reader) []plan.Repo
 // ask adds the queries that a reachable lane hasn't answered yet.
 func (d *diagnosis) ask(asked map[string][]plan.Query, lane string, queries []plan.Query) {
 	for _, q := range queries {
+		lane := lane
+		if on, is := q.(app.HostQuery); is {
+			lane, q = on.Host, on.Query
+		}
 		if _, answered := d.facts[lane][q.Key()]; !answered && d.facts[lane] != nil {
 			asked[lane] = append(asked[lane], q)
 		}
 	}
 }
 
-// suspectsAmong returns the members whose connections may explain a finding: those that lack a service, and those that
-// provide it.
-func suspectsAmong(rs []*plan.Resource, reports [][]plan.Report) (out []*plan.Resource) {
-	lacked, lacking := map[string]bool{}, map[*plan.Resource]bool{}
-	isMember := func(r *plan.Resource) bool { return r.Group != "" && checkerOf(r) != nil }
-	for i, r := range rs {
-		for _, report := range reports[i] {
-			for _, f := range report.Findings {
-				if isMember(r) && len(f.Lacks) > 0 {
-					lacking[r] = true
-					for _, service := range f.Lacks {
-						lacked[service] = service != ""
-					}
-				}
-			}
-		}
+// suspectsAmong returns the members of groups if a daemon or an app lacks something: their connections may be the cause.
+func suspectsAmong(rs []*plan.Resource, reports [][]plan.Report) []*plan.Resource {
+	lacks := func(r plan.Report) bool {
+		return slices.ContainsFunc(r.Findings, func(f plan.Finding) bool { return len(f.Lacks) > 0 })
 	}
-	for i, r := range rs {
-		provides := slices.ContainsFunc(reports[i], func(x plan.Report) bool { return lacked[x.Service] })
-		if lacking[r] || provides && isMember(r) {
-			out = append(out, r)
-		}
+	if !slices.ContainsFunc(reports, func(list []plan.Report) bool { return slices.ContainsFunc(list, lacks) }) {
+		return nil
 	}
-	return out
+	return providers.Filter(rs, func(r *plan.Resource) bool { return r.Group != "" && checkerOf(r) != nil })
 }

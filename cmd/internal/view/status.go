@@ -141,7 +141,8 @@ func (s *Stream) problem(mark string, p *problem) string {
 	heading := joined(": ", someOf(p.hosts, 8), p.about, p.Problem)
 	text := "  " + mark + strings.TrimPrefix(s.paragraph(heading, "    "), "   ")
 	if p.Quote != "" {
-		text += s.paragraph(s.clipped(p.Quote, longestQuote), "      > ")
+		quote, _ := withoutMiddle(oneLine(s.Secrets.Redact(p.Quote)), longestQuote)
+		text += s.paragraph(quote, "      > ")
 	}
 	if more := joined("\n", p.Impact, p.Remedy); more != "" {
 		text += s.paragraph(more, "      ")

@@ -48,7 +48,7 @@ func (a App) Observe(o app.Observer) (seen app.Observation, _ error) {
 	for _, t := range now.Tasks {
 		switch {
 		case t.State == "TASK_UNREACHABLE", t.State == "TASK_RUNNING" && registered.lacks(t):
-			seen.Obstacle = a.lostWith(o.Host(t.Host))
+			seen.Obstacle = lostWith(o.Host(t.Host))
 		case t.State == "TASK_RUNNING":
 			seen.AddRunning(t.Host, t.since(), now.ready(t))
 		}
@@ -66,8 +66,14 @@ func (a App) Observe(o app.Observer) (seen app.Observation, _ error) {
 	}
 	if queued := a.queued(f); queued.Count > 0 && !now.launched() { // Marathon keeps tasks in its queue until they run
 		seen.Backoff = time.Duration(queued.Delay.TimeLeftSeconds) * time.Second
-		if seen.Backoff <= 0 {
-			seen.Obstacle = a.obstacle(o, f, now)
+		if seen.Backoff > 0 {
+			return seen, nil
+		}
+		if why := a.obstacle(o, f, now); why.Text != "" {
+			seen.Obstacle = why
+		} else if seen.Progress.Text == "" {
+			seen.Progress = app.Reason{Text: "waiting: Marathon has had no offer for it", Lacks: a.agentService(),
+				Advice: "If that lasts, test whether the agents are offered: clusterform verify"}
 		}
 	}
 	return seen, nil
@@ -93,8 +99,8 @@ func (a App) removed(f plan.Facts) bool {
 
 func (t task) since() time.Time { return timeOf(cmp.Or(t.StartedAt, t.StagedAt)) }
 
-func (a App) lostWith(host string) app.Reason {
-	return app.Reason{Text: "the agent " + host + " is unreachable", Lacks: a.agentService(),
+func lostWith(host string) app.Reason {
+	return app.Reason{Text: "the agent " + host + " is unreachable", Lacks: []string{app.HostService(host)},
 		Advice: "If the agents are down, bring them back. If they have new ids, wait: by default, the masters give " +
 			"the old ones up after ten minutes"}
 }
@@ -115,12 +121,15 @@ func (a App) failures(o app.Observer, now shown) (out []app.Failure, incomplete 
 	for _, t := range ended {
 		listed = listed || t.ID == last.TaskID
 		if t.State == app.Failed && !t.Outdated {
-			out = append(out,
-				app.Failure{Task: t.Instance, Started: t.Started, Ended: t.Changed, Reason: now.explain(t.Failure)})
+			why := now.explain(t.Failure)
+			if t.Container != "" {
+				why.Text = "container " + t.Container + ": " + why.Text
+			}
+			out = append(out, app.Failure{Task: t.Instance, Started: t.Started, Ended: t.Changed, Reason: why})
 		}
 	}
 	at := timeOf(last.Timestamp)
-	ownFault := slices.Contains([]string{"TASK_FAILED", "TASK_ERROR", "TASK_KILLED"}, last.State) || now.TasksRunning == 0
+	ownFault := slices.Contains([]string{"TASK_FAILED", "TASK_ERROR", "TASK_KILLED"}, last.State)
 	if listed || !ownFault || !o.IsRecent(at) || now.isOld(last.Version) {
 		return out, err != nil
 	}
@@ -130,7 +139,7 @@ func (a App) failures(o app.Observer, now shown) (out []app.Failure, incomplete 
 
 // explain adds the app's settings to the reason of a failure.
 func (s shown) explain(message string) app.Reason {
-	why := sandbox.Explain(cmp.Or(message, "no reason given"))
+	why := sandbox.Explain(cmp.Or(message, "no reason given"), taskPrefix(text(s.def["id"])))
 	switch {
 	case why.Attribute == "memory":
 		why.Text += fmt.Sprintf(" at %gMB", needs(s.def, "mem"))
@@ -146,13 +155,15 @@ func (s shown) progress(o app.Observer) app.Reason {
 		task, age := "the task on "+o.Host(t.Host), app.Age(o.Now.Sub(t.since()))
 		switch {
 		case t.State == "TASK_STAGING", t.State == "TASK_STARTING":
-			return s.starting(fmt.Sprintf("%s has been starting for %s", task, age))
+			why := s.starting(fmt.Sprintf("%s has been starting for %s", task, age))
+			why.Lacks = []string{app.HostService(o.Host(t.Host))}
+			return why
 		case t.State == "TASK_KILLING":
-			return app.Reason{Text: task + " is being stopped",
+			return app.Reason{Text: task + " is being stopped", Lacks: []string{app.HostService(o.Host(t.Host))},
 				Advice: "Make the app exit on SIGTERM, or lower", Attribute: "taskKillGracePeriodSeconds"}
 		case t.State == "TASK_RUNNING" && !s.ready(t):
 			failed, _ := providers.First(t.Health, func(r result) bool { return !r.Alive })
-			return app.Reason{Text: fmt.Sprintf("%s doesn't pass its health check after %s", task, age),
+			return app.Reason{Text: fmt.Sprintf("%s started %s ago, and awaits a passed health check", task, age),
 				Quote: failed.LastFailureCause, Logged: sandbox.FailedCheck,
 				Advice: "If that lasts, repair the app, or change", Attribute: "health"}
 		}

@@ -152,10 +152,12 @@ func (s shown) failureOf(t sandbox.Task) string {
 	// Marathon kills for its own health checks without telling Mesos why, and remembers only the last time.
 	last := s.Failure
 	checked := last.State == "TASK_KILLED" && t.Started.Before(timeOf(last.Timestamp)) && !t.Outdated && t.Reason == ""
+	scaled := timeOf(s.Version)
+	scaledDown := t.Started.Before(scaled) && t.Changed.Before(scaled.Add(time.Minute))
 	switch {
 	case t.Finished && s.pod == nil:
 		return "its command exits with status 0, but must keep running"
-	case checked && t.Changed.After(timeOf(s.Version).Add(time.Minute)), t.ID == last.TaskID:
+	case checked && !scaledDown, t.ID == last.TaskID:
 		return last.Message
 	}
 	return ""

@@ -105,7 +105,7 @@ func (a App) declined(f plan.Facts, def object) (why app.Reason) {
 }
 
 // obstacle says why the next task of an app finds no place. Marathon knows only the offers that it gets, so the reasons
-// of the masters come first.
+// of the masters come first. It returns the zero value if neither knows one.
 func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 	why := a.declined(f, now.def)
 	role := cmp.Or(text(now.def["role"]), a.role())
@@ -136,11 +136,13 @@ func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 		why.Text += "; reserved for other roles: " + reserved
 	}
 	if why.Text == "" {
-		why.Text = "Marathon has had no offer for the role " + role
-		why.Advice = "Test whether the agents are offered: clusterform verify"
+		return why
 	}
 	if market.LacksAgents(demand) || len(agents) < a.declared.Count {
 		why.Lacks = a.agentService()
+	}
+	if why.Attribute == "disk" && hasPersistent(now.def) {
+		why.Advice, why.Attribute = "Add disk to the agents, or declare the app under a new name with a smaller", "volume"
 	}
 	why.Text, why.Advice = "waiting: "+why.Text, cmp.Or(why.Advice, "Add agents, or end other tasks")
 	return why

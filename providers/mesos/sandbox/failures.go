@@ -1,6 +1,9 @@
 package sandbox
 
 import (
+	"cmp"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/lazy"
@@ -28,19 +31,40 @@ var failures = []struct {
 		Advice: "Speed up its downloads, or raise executor_registration_timeout in flags of the agents"}},
 	{lazy.Compile(`^Container exited with status 137`), app.Reason{Text: "killed by SIGKILL, usually for lack of memory",
 		Advice: "If dmesg on the host confirms that, raise", Attribute: "memory"}},
+	{lazy.Compile(`^Abnormal executor termination|^Failed to launch container`), app.Reason{
+		Text: "its container doesn't start", Logged: `for executor 'TASK.* failed to start: (?P<quote>.+)`,
+		Daemons: []string{"mesos-slave", "mesos-agent"},
+		Advice:  "Give the agents what it needs, such as a containerizer or a network, or correct", Attribute: "container"}},
+}
+
+// notItsFault matches the reasons for which a task is lost with its agent or its master, as in a drain.
+var notItsFault = lazy.Compile(`^REASON_(AGENT_|SLAVE_|MASTER_|RECONCILIATION|INVALID_OFFERS|FRAMEWORK_REMOVED)`)
+
+// rejection says why Mesos has refused or lost a task for the task's own fault; "" if it hasn't.
+func rejection(t message.Task) string {
+	if len(t.Statuses) == 0 || !slices.Contains([]string{"TASK_ERROR", "TASK_DROPPED", "TASK_LOST"}, t.State) {
+		return ""
+	}
+	last := t.Statuses[len(t.Statuses)-1]
+	if notItsFault.MatchString(last.Reason) {
+		return ""
+	}
+	return cmp.Or(last.Message, last.Reason, t.State)
 }
 
 // FailedCheck matches what an executor logs about a health check that fails.
 const FailedCheck = `health check for task .* failed: (?P<quote>.+)`
 
-// Explain returns the reason behind the message of a failed task. An unknown message is its own reason.
-func Explain(text string) app.Reason {
+// Explain returns the reason behind the message of a failed task. An unknown message is its own reason. prefix
+// begins the ids of the tasks of its app.
+func Explain(text, prefix string) app.Reason {
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n") // statistics follow
 	for _, row := range failures {
 		if row.message.MatchString(first) {
 			if first != message.Unhealthy {
 				row.Quote = first
 			}
+			row.Logged = strings.Replace(row.Logged, "TASK", regexp.QuoteMeta(prefix), 1)
 			return row.Reason
 		}
 	}

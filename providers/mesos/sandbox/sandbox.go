@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -32,10 +33,10 @@ type Task struct {
 	Reason   string
 }
 
-// states has the states in which a task has a sandbox.
+// states has the states of tasks that run, or that have ended as asked.
 var states = map[string]app.InstanceState{
 	"TASK_RUNNING": app.Running, "TASK_KILLING": app.Running,
-	"TASK_FINISHED": app.Stopped, "TASK_KILLED": app.Stopped, "TASK_FAILED": app.Failed,
+	"TASK_FINISHED": app.Stopped, "TASK_KILLED": app.Stopped,
 }
 
 // AskAgents is the first request of Tasks.
@@ -56,14 +57,14 @@ func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
 		return nil, err
 	}
 	for _, t := range slices.Concat(view.Get.Completed, view.Get.Tasks) {
-		state, hasSandbox := states[t.State]
-		agent, listed := agents[t.Agent.Value]
-		if !hasSandbox || !listed || len(t.Statuses) == 0 {
-			continue
-		}
-		failure := message.Failure(t.State, t.Statuses)
+		state, known := states[t.State]
+		failure := cmp.Or(message.Failure(t.State, t.Statuses), rejection(t))
 		if failure != "" {
-			state = app.Failed
+			state, known = app.Failed, true
+		}
+		agent, listed := agents[t.Agent.Value]
+		if !known || !listed || len(t.Statuses) == 0 {
+			continue
 		}
 		at := func(i int) time.Time { return time.UnixMicro(int64(t.Statuses[i].Timestamp * 1e6)) }
 		last := len(t.Statuses) - 1
