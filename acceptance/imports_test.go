@@ -36,6 +36,7 @@ var layers = []struct {
 	{"steps", 50},
 	{"plan/plantest", 28},
 	{"plan/apply", 26},
+	{"plan/overview", 25},
 	{"plan/planner", 24},
 	{"plan/fleet", 22},
 	{"plan/depend", 21},

@@ -253,8 +253,8 @@ func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 			g.Name, strings.Join(missing, ", "), d.NoOrder))}}
 }
 
-// disturbed returns the groups whose members the items of the plan disturb.
-func (p *Plan) disturbed() []*plan.Group {
+// Disturbed returns the groups whose members the items of the plan disturb.
+func (p *Plan) Disturbed() []*plan.Group {
 	return slices.DeleteFunc(slices.Clone(p.Desired.Groups), func(g *plan.Group) bool {
 		return !slices.ContainsFunc(p.Items, func(it *Item) bool {
 			return it.Disturbs() && slices.Contains(it.Groups(), g.Name)

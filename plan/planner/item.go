@@ -69,12 +69,24 @@ func (it *Item) Path() string {
 	return id
 }
 
-// claim names the object that an item changes. The ledger knows it even if the spec only goes back, or removes it.
-func (it *Item) claim() plan.Claim {
+// Object names the object that an item changes. The ledger knows it even if the spec only goes back, or removes it.
+func (it *Item) Object() plan.Claim {
 	if it.New {
 		return it.Spec.Claim()
 	}
 	return it.Entry.Claim
+}
+
+// Input returns that of its diff, nil if it doesn't change.
+func (it *Item) Input() *plan.Input { return it.input }
+
+// Successor returns the key of the resource that its block declares instead of a removed object, "" for none.
+func (it *Item) Successor() string { return it.successor }
+
+// LeavesObject reports whether an object remains when its claim is forgotten.
+func (it *Item) LeavesObject() bool {
+	f, _ := it.Spec.(forget)
+	return !it.gone && f.why != blockRemoved
 }
 
 // forgetGone also drops something from the ledger when it is to be removed but is already gone.

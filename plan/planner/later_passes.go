@@ -10,6 +10,21 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
+// Ahead is what the passes after a plan will do.
+type Ahead struct {
+	// Restarts are the groups that they disturb.
+	Restarts []string
+	// Last has the last pass of each block with passes, planned from the present facts.
+	Last    []*Plan
+	Leaving []Leaver
+}
+
+// Leaver is a member whose removal waits for a later pass.
+type Leaver struct {
+	Instance    plan.Addr
+	Lane, Group string
+}
+
 // provePasses refuses the first of several passes if a later one would be refused: a system that
 // stops halfway may be worse off than at either end.
 //
@@ -27,15 +42,15 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 		now.Resources, now.Groups = pass.Resources, pass.Groups
 		trial := &Plan{Name: p.Name, Options: p.Options, declared: p.declared, Desired: &now, Read: p.Read}
 		trial.planApply(rs, nil)
-		if more, sds := trial.readShared(ctx, trial.disturbed()); more {
+		if more, sds := trial.readShared(ctx, trial.Disturbed()); more {
 			ds = append(ds, sds...)
 			trial.planApply(rs, nil)
 		}
-		for _, g := range trial.disturbed() {
-			p.laterRestarts = append(p.laterRestarts, g.Name)
+		for _, g := range trial.Disturbed() {
+			p.Ahead.Restarts = append(p.Ahead.Restarts, g.Name)
 		}
 		if pass.Title == asDeclared {
-			p.lastPasses = append(p.lastPasses, trial)
+			p.Ahead.Last = append(p.Ahead.Last, trial)
 		}
 		found := slices.Concat(trial.consents(), trial.harmsApps())
 		for _, it := range trial.Items {
@@ -56,7 +71,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 // harmsApps returns the refusals of rollouts for the sake of the apps on their members.
 func (p *Plan) harmsApps() (ds diag.List) {
 	groups := p.groupMembers()
-	for _, g := range p.disturbed() {
+	for _, g := range p.Disturbed() {
 		ds = append(ds, groups[g.Name].decide(p.Read.Facts).Problems...)
 	}
 	return slices.DeleteFunc(ds, func(d diag.Diagnostic) bool { return d.Severity != diag.Error })

@@ -37,6 +37,7 @@ type Plan struct {
 	// Passes are set when this plan is not for the declared state but for a
 	// pass on the way there; an entry for each block concerned.
 	Passes []planfile.PassNote
+	Ahead  Ahead
 	// Last is the rollout that this plan takes back, with Options.Rollback; nil
 	// when there is none.
 	Last *planfile.LastRollout
@@ -83,9 +84,6 @@ type Plan struct {
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
-	laterRestarts []string       // the groups that later passes disturb
-	lastPasses    []*Plan        // of each block with passes, from the present facts
-	leaveLater    []shareKey     // the members whose removal waits for a later pass
 	former        []*formerEntry // see inherited
 }
 
@@ -145,7 +143,7 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		for again := true; again; again = p.dropBaselines() {
 			p.planApply(kept, orphans)
 		}
-		if more, sds := p.readShared(ctx, p.orMaintained(p.disturbed())); more {
+		if more, sds := p.readShared(ctx, p.orMaintained(p.Disturbed())); more {
 			ds = append(ds, sds...)
 			p.planApply(kept, orphans)
 		}
@@ -313,6 +311,8 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	}
 }
 
+func isDifference(d plan.Delta) bool { return !d.Effect }
+
 // inherits reports whether a change only follows other blocks.
 func inherits(c plan.Change) bool {
 	return len(c.Deltas) > 0 && !slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool { return !d.Inherited })
@@ -362,3 +362,14 @@ func (p *Plan) Schedule() *rollout.Schedule {
 
 // Node returns the item of a node of the schedule.
 func (p *Plan) Node(n int) *Item { return p.item[n] }
+
+// Declared returns what the configuration asks for after the last pass.
+func (p *Plan) Declared() *plan.Desired { return p.declared }
+
+// Leader returns the host that leads a group, "" for none.
+func (p *Plan) Leader(group string) string { return p.leaders[group] }
+
+// Rollout returns the schedule of a group that the plan changes.
+func (p *Plan) Rollout(group string) *rollout.Group {
+	return p.groups[slices.IndexFunc(p.groups, func(g *rollout.Group) bool { return g.Name == group })]
+}

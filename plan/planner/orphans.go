@@ -67,7 +67,7 @@ func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
 			if p.stay[e.Group] {
 				p.waits[lane] = true
 				if !member[plan.MemberKey(e.Group, lane)] {
-					p.leaveLater = append(p.leaveLater, shareKey{plan.Addr(a).Instance(), lane, e.Group, ""})
+					p.Ahead.Leaving = append(p.Ahead.Leaving, Leaver{plan.Addr(a).Instance(), lane, e.Group})
 				}
 				continue
 			}

@@ -121,7 +121,7 @@ func (p *Plan) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) 
 		if !it.Change.IsChange() || len(it.Change.Ops) == 0 || len(parts[it.Lane]) == 0 {
 			continue
 		}
-		claim, change := it.claim(), plan.Planned{Resource: it.Resource, Change: it.Change}
+		claim, change := it.Object(), plan.Planned{Resource: it.Resource, Change: it.Change}
 		for _, part := range parts[it.Lane] {
 			same := claim.Kind == part.Kind && claim.ID == part.ID
 			isPath, restarts := strings.HasPrefix(part.ID, "/"), it.Change.Risk.Level >= plan.Restart

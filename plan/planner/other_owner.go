@@ -112,7 +112,7 @@ func (p *Plan) spareNeighbour(it *Item) {
 	if !it.Removal && !undoes || len(it.Change.Ops) == 0 {
 		return
 	}
-	c, claim := &it.Change, it.claim()
+	c, claim := &it.Change, it.Object()
 	object := fmt.Sprintf("the %s %s", claim.Kind, claim.ID)
 	name := p.neighbours[claimKey{it.Lane, claim.Kind, claim.ID}]
 	why := fmt.Sprintf("the configuration %q also declares it", name)

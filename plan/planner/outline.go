@@ -6,35 +6,28 @@ import (
 	"github.com/clusterform/clusterform/plan/planfile"
 )
 
-// Outline is the plan as data.
-func (p *Plan) Outline() *planfile.Outline {
-	out, items := p.outline()
-	if p.Options.Maintenance == "" {
-		out.Overview = p.overview(items, out)
+// Listed returns the items of the outline: those that do something, or have notes.
+func (p *Plan) Listed() (items []*Item) {
+	for _, it := range p.Items {
+		if it.isListed() {
+			items = append(items, it)
+		}
 	}
-	if out.Overview != nil && out.Omitted() != "" { // views then show every resource
-		out.Overview = nil
-	}
-	return out
+	return items
 }
 
-// outline returns the outline without its overview, and the items that it has.
-func (p *Plan) outline() (_ *planfile.Outline, items []*Item) {
+func (it *Item) isListed() bool { return it.Change.Action != plan.None || len(it.Change.Notes) > 0 }
+
+// Outline is the plan as data. The package overview completes it for people.
+func (p *Plan) Outline() *planfile.Outline {
 	o := p.Options
 	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback,
 		Allow: o.Allow, Force: o.Force, Last: p.Last, Maintenance: o.Maintenance,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
 		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes}
 	out.Clusters = p.clusters()
-	shown := func(c *plan.Change) bool { return c.Action != plan.None || len(c.Notes) > 0 }
-	n := 0
-	for _, it := range p.Items {
-		if shown(&it.Change) {
-			n++
-		}
-	}
-	out.Items = make([]planfile.OutlineItem, 0, n)
-	guessed := guesses{}
+	out.Items = make([]planfile.OutlineItem, 0, len(p.Listed()))
+	guessed := Guesses{}
 	for _, it := range p.Items {
 		c := &it.Change
 		if it.New && p.Records(it) {
@@ -43,7 +36,7 @@ func (p *Plan) outline() (_ *planfile.Outline, items []*Item) {
 		if c.Left {
 			out.Left++
 		}
-		if !shown(c) {
+		if !it.isListed() {
 			continue
 		}
 		x := planfile.OutlineItem{Addr: it.Addr, Lane: it.Lane, Source: it.Source, Within: it.Within, Action: c.Action,
@@ -54,25 +47,29 @@ func (p *Plan) outline() (_ *planfile.Outline, items []*Item) {
 			x.Effects = c.Effects
 			x.Cluster = c.Cluster
 		}
-		x.Deltas = p.shownDeltas(it, guessed)
+		x.Deltas = p.ShownDeltas(it, guessed)
 		for _, op := range c.Ops {
 			x.Ops = append(x.Ops, describe(op))
 		}
-		out.Items, items = append(out.Items, x), append(items, it)
+		out.Items = append(out.Items, x)
 	}
-	return out, items
+	return out
 }
 
 // Summary counts what the plan does.
 func (p *Plan) Summary() planfile.Summary {
-	out, _ := p.outline()
-	return out.Summary()
+	return p.Outline().Summary()
 }
 
 // Redacted returns the outline in a form that may be stored and shared; see Outline.Redact. dir is
 // the directory of the configuration.
 func (p *Plan) Redacted(dir string, redact func(string) string, ds diag.List) *planfile.Outline {
-	s, prints := p.Outline(), p.Fingerprints()
+	return p.Seal(p.Outline(), dir, redact, ds)
+}
+
+// Seal is Redacted for an outline of the plan that the caller has completed.
+func (p *Plan) Seal(s *planfile.Outline, dir string, redact func(string) string, ds diag.List) *planfile.Outline {
+	prints := p.Fingerprints()
 	s.Directory, s.ConfigDigest = dir, prints.Sealed(prints.Items).Config
 	s.Blocks = p.declared.Blocks()
 	for i, it := range s.Items {

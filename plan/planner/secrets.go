@@ -18,7 +18,7 @@ import (
 func (p *Plan) sensitiveFields(it *Item) ledger.Fields {
 	fields := slices.Concat(ledger.Sensitive(&it.Entry), ledger.Sensitive(it.Inherited))
 	if len(p.foreignSecrets) > 0 {
-		fields = slices.Concat(fields, p.foreignSecrets[secretKey(it.Lane, it.claim())])
+		fields = slices.Concat(fields, p.foreignSecrets[secretKey(it.Lane, it.Object())])
 	}
 	// After an unfinished run, the object may be in its state from before the last rollout.
 	if l := p.Read.Ledgers[it.Lane]; l != nil && (p.Options.Rollback || l.Unsettled) {
@@ -54,10 +54,11 @@ func secretKey(lane string, c plan.Claim) claimKey {
 	return keyOf(lane, c)
 }
 
-// guesses has the verdicts on deltas. Most of a plan's texts are the same on many hosts.
-type guesses map[plan.Delta]bool
+// Guesses has the verdicts on deltas. Most of a plan's texts are the same on many hosts.
+type Guesses map[plan.Delta]bool
 
-func (g guesses) secret(d plan.Delta) bool {
+// Secret is LikelySecret, with each delta examined once.
+func (g Guesses) Secret(d plan.Delta) bool {
 	verdict, known := g[d]
 	if !known {
 		verdict = LikelySecret(d)
@@ -71,12 +72,12 @@ func LikelySecret(d plan.Delta) bool {
 	return guess.Setting(d.Field, d.Before) || guess.Setting(d.Field, d.After)
 }
 
-// shownDeltas returns the deltas of an item as the person who makes the plan may see them.
-func (p *Plan) shownDeltas(it *Item, g guesses) (shown []plan.Delta) {
+// ShownDeltas returns the deltas of an item as the person who makes the plan may see them.
+func (p *Plan) ShownDeltas(it *Item, g Guesses) (shown []plan.Delta) {
 	sensitive := p.sensitiveFields(it)
 	for _, d := range it.Change.Deltas {
 		if !d.Secret && !d.Hidden {
-			d.Hidden = !d.Effect && sensitive.Has(d.Field) || g.secret(d)
+			d.Hidden = !d.Effect && sensitive.Has(d.Field) || g.Secret(d)
 		}
 		shown = append(shown, d.Shown())
 	}

@@ -26,6 +26,9 @@ type Stage struct {
 	nodes map[string][]int // by host
 }
 
+// Name tells it from the other stages, and from groups.
+func (s *Stage) Name() string { return s.name }
+
 // Hosts returns those of the first n batches.
 func (s *Stage) Hosts(n int) []string { return slices.Concat(s.Batches[:n]...) }
 
@@ -77,7 +80,7 @@ func (p *Plan) phaseOf(n int, after phase) phase {
 		return phase{after.n + 2, it.Lane}
 	case after.isStage():
 		return phase{n: after.n + 1}
-	case after.n == 0 && (p.tenants[it.Lane] != nil || it.claim().Shared || it.Group != "" && !p.rows[n].Preinstall):
+	case after.n == 0 && (p.tenants[it.Lane] != nil || it.Object().Shared || it.Group != "" && !p.rows[n].Preinstall):
 		return phase{n: 2}
 	}
 	return after

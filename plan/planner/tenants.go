@@ -26,7 +26,7 @@ type tenant struct {
 // ChangesHost reports whether an item has operations that change its host, and not an API.
 func (it *Item) ChangesHost() bool {
 	return it.Change.IsChange() && len(it.Change.Ops) > 0 && !it.Gate && !it.NotAHost && len(it.Via) == 0 &&
-		!it.claim().Shared
+		!it.Object().Shared
 }
 
 // findTenants fills p.tenants. Only a plan with -target has to read them first.

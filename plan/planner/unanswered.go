@@ -12,7 +12,7 @@ import (
 )
 
 // A finder that gets no answer assumes the worst. That is no reason to ask for consent: users would learn to give it
-// always. So a plan that can't rule out a loss fails like one with an unreachable host, and doesn't show its guesses.
+// always. So a plan that can't rule out a loss fails like one with an unreachable host, and doesn't show its Guesses.
 // With Options.AllowUnreachable the user goes on without the answers, and an assumed loss counts like any other.
 
 // silence says why a lane that a finder asked in vain didn't answer. It is "" if the plan leaves the lane out, or if

@@ -48,7 +48,7 @@ func (l slowLane) Read(ctx context.Context, qs []Query) (Reading, error) {
 	return r, err
 }
 
-// guess finds a volume and unknown users on a lane unless it is known to be empty. It doesn't say that it guesses,
+// guess finds a volume and unknown users on a lane unless it is known to be empty. It doesn't say that it Guesses,
 // and all its callers share one answer.
 type guess struct{ lane string }
 

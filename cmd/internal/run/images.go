@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
@@ -142,7 +143,7 @@ func (v *imageValues) read(h *image.Handle) images.StatusFact {
 
 // outline is a plan as it is shown, with words in place of the placeholders for digests.
 func (o *opened) outline(p *planner.Plan) *planfile.Outline {
-	out := p.Outline()
+	out := overview.Outline(p)
 	if len(o.pending) == 0 {
 		return out
 	}
@@ -174,7 +175,8 @@ func (o *opened) words() *strings.Replacer {
 func (s *Session) Kept(p *planner.Plan, dir string, ds diag.List) *planfile.Outline {
 	o := s.current()
 	words := o.words()
-	return p.Redacted(dir, func(text string) string { return o.config.Secrets.RedactPlan(words.Replace(text)) }, ds)
+	redact := func(text string) string { return o.config.Secrets.RedactPlan(words.Replace(text)) }
+	return p.Seal(overview.Outline(p), dir, redact, ds)
 }
 
 // withoutStandins makes outputs unknown that contain a placeholder for a digest.

@@ -9,13 +9,14 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // RenderOverview shows what the default view says of a plan: its edits, effects and order.
 func RenderOverview(p *planner.Plan) string {
-	v := p.Outline().Overview
+	v := overview.Outline(p).Overview
 	if v == nil {
 		return "no overview\n"
 	}

@@ -1,4 +1,8 @@
-package planner
+// Package overview sums up a finished plan in the words of its configuration. It reads changes and the words of their
+// resources, and never the texts of reasons, notes or operations. It decides nothing, and reads no host.
+//
+// Start reading at Outline. edits.go has the lines, impacts.go the effects, and turns.go the order.
+package overview
 
 import (
 	"cmp"
@@ -7,12 +11,12 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
-// overview sums up a plan in the words of its configuration. It reads changes and the words of their resources, and
-// never the texts of reasons, notes or operations. edits.go has its lines, impacts.go and turns.go the rest.
+// overview is a plan with its changes arranged by blocks and hosts.
 type overview struct {
-	*Plan
+	*planner.Plan
 	changes   []*shownItem // with the gates, in the plan's order
 	instances map[plan.Addr]plan.Instance
 	shares    map[shareKey]*share
@@ -24,9 +28,9 @@ type overview struct {
 
 // shownItem is an item of the outline.
 type shownItem struct {
-	*Item
+	*planner.Item
 	index  int
-	deltas []plan.Delta // as shownDeltas returns them
+	deltas []plan.Delta // as ShownDeltas returns them
 	share  *share
 }
 
@@ -71,39 +75,48 @@ func (k shareKey) block() plan.Addr {
 	return plan.Addr(strings.ReplaceAll(string(k.instance), `["`+k.lane+`"]`, ""))
 }
 
-// overview returns nil for a plan without changes. items are those of the outline.
-func (p *Plan) overview(items []*Item, out *planfile.Outline) *planfile.Overview {
-	if p.Empty() {
-		return nil
+// Outline returns the outline of a plan with its overview. A plan without changes has none.
+func Outline(p *planner.Plan) *planfile.Outline {
+	out := p.Outline()
+	if p.Empty() || p.Options.Maintenance != "" {
+		return out
 	}
-	v := p.newOverview(items, out)
+	v := newOverview(p, p.Listed(), out)
 	blocks := withLater(v.edits(), v.laterDepartures())
-	for _, last := range p.lastPasses {
-		later, items := last.outline()
-		blocks = withLater(blocks, last.newOverview(items, later).edits())
+	for _, last := range p.Ahead.Last {
+		blocks = withLater(blocks, newOverview(last, last.Listed(), last.Outline()).edits())
 	}
-	return &planfile.Overview{Blocks: blocks, Impacts: v.impacts(), Order: v.turns()}
+	return completed(out, &planfile.Overview{Blocks: blocks, Impacts: v.impacts(), Order: v.turns()})
 }
 
-func (p *Plan) newOverview(items []*Item, out *planfile.Outline) *overview {
+// completed gives an outline its overview, unless that lacks a change. Views then show every resource.
+func completed(out *planfile.Outline, v *planfile.Overview) *planfile.Outline {
+	if out.Overview = v; out.Omitted() != "" {
+		out.Overview = nil
+	}
+	return out
+}
+
+// newOverview begins the overview of some items, which are those of the outline.
+func newOverview(p *planner.Plan, items []*planner.Item, out *planfile.Outline) *overview {
 	v := &overview{Plan: p, instances: map[plan.Addr]plan.Instance{}, shares: map[shareKey]*share{},
 		members: map[shareKey][]*share{}, lanes: map[partKey]map[string]bool{}}
-	for _, x := range p.declared.Instances {
+	for _, x := range p.Declared().Instances {
 		v.instances[x.Addr] = x
 	}
-	for _, r := range p.declared.Resources {
+	for _, r := range p.Declared().Resources {
 		if !p.Options.Destroy {
 			v.declare(r)
 		}
 	}
 	for _, it := range p.Items {
 		if !it.Removal && !it.Gate {
-			v.shareOf(it.Resource, it.claim()).count(it, p.Options.Rollback)
+			v.shareOf(it.Resource, it.Object()).count(it, p.Options.Rollback)
 		}
 	}
 	for n, it := range items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait {
-			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.claim())})
+			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.Object())})
 		}
 	}
 	for _, x := range v.changes {
@@ -127,7 +140,8 @@ func (v *overview) withMember(s *share) *share {
 // laterDepartures returns a line for each group whose members leave in a later pass.
 func (v *overview) laterDepartures() (blocks []planfile.Block) {
 	at := map[string]int{} // by group
-	for _, k := range slices.Compact(v.leaveLater) {
+	for _, m := range v.Ahead.Leaving {
+		k := shareKey{instance: m.Instance, lane: m.Lane, group: m.Group}
 		if _, known := at[k.group]; !known {
 			line := planfile.Line{Action: plan.Delete, Delta: plan.Delta{Field: (&share{shareKey: k}).hostsName()}}
 			block := planfile.Block{Addr: k.block(), Source: v.instances[k.instance].Source}
@@ -190,7 +204,7 @@ func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
 	return v.shares[k]
 }
 
-func (s *share) count(it *Item, goesBack bool) {
+func (s *share) count(it *planner.Item, goesBack bool) {
 	made := it.Change.Action == plan.Create && !it.Drift && !goesBack
 	s.existed = s.existed || !made && !it.New || it.Change.IsChange() && !made
 	s.recorded = s.recorded || !it.New

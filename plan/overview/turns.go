@@ -1,4 +1,4 @@
-package planner
+package overview
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planfile"
-	"github.com/clusterform/clusterform/plan/rollout"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // actor is what changes as one: a member of a group, or an app or a service outside of groups.
@@ -20,7 +20,7 @@ type actor struct {
 	// first is the step of the timeline at which it is disturbed, or else at which it starts.
 	first int
 	// stage is set for the changes of a host that no group orders.
-	stage *Stage
+	stage *planner.Stage
 }
 
 // role tells actors apart that don't share a row.
@@ -74,13 +74,13 @@ func (x *shownItem) joins() bool { return x.Words.Joins != "" && x.Change.Action
 
 // actors returns those of the plan that matter for its order, as they begin.
 func (v *overview) actors() (all []*actor) {
-	step := map[*Item]int{}
+	step := map[*planner.Item]int{}
 	for _, s := range v.Timeline {
 		for _, node := range s.Nodes {
-			step[v.item[node]] = s.N
+			step[v.Node(node)] = s.N
 		}
 	}
-	stages := map[*Item]*Stage{}
+	stages := map[*planner.Item]*planner.Stage{}
 	for _, s := range v.Stages {
 		for _, it := range s.Items {
 			stages[it] = s
@@ -89,12 +89,12 @@ func (v *overview) actors() (all []*actor) {
 	byKey := map[string]*actor{}
 	for _, x := range v.changes {
 		name, lane := x.Group, x.Lane
-		var stage *Stage
+		var stage *planner.Stage
 		switch {
 		case v.Rules(name) != nil:
 		case stages[x.Item] != nil:
 			stage = stages[x.Item]
-			name = stage.name
+			name = stage.Name()
 		default:
 			name, lane = string(x.share.block()), ""
 		}
@@ -303,7 +303,7 @@ func (x *shownItem) verb() string {
 		return restart
 	case level >= plan.Restart && x.Change.Risk.Tasks == 0:
 		return "change " + cmp.Or(x.name(), string(x.share.block()))
-	case x.IsProcess() && x.Group != "" && !x.Served && x.input != nil && len(x.input.Changed) == 0:
+	case x.IsProcess() && x.Group != "" && !x.Served && x.Input() != nil && len(x.Input().Changed) == 0:
 		return "start"
 	}
 	return ""
@@ -312,7 +312,7 @@ func (x *shownItem) verb() string {
 // remark adds what the rules of its group say of a turn.
 func (v *overview) remark(t *planfile.Turn) {
 	name := t.Names[0]
-	group := v.groups[slices.IndexFunc(v.groups, func(g *rollout.Group) bool { return g.Name == name })]
+	group := v.Rollout(name)
 	others := map[string]bool{}
 	var waits time.Duration
 	for n, lane := range t.Hosts {
@@ -328,7 +328,7 @@ func (v *overview) remark(t *planfile.Turn) {
 		}
 	}
 	t.Seconds = waits.Seconds()
-	if len(t.Hosts) > t.AtOnce && t.Hosts[len(t.Hosts)-1] == v.leaders[name] {
+	if len(t.Hosts) > t.AtOnce && t.Hosts[len(t.Hosts)-1] == v.Leader(name) {
 		t.Remarks = append(t.Remarks, "the leader last")
 	}
 	if down := v.allDown(name); len(down) > 0 && slices.Contains(t.Hosts, down[0]) && v.Rules(name).Outage != "" {

@@ -1,4 +1,4 @@
-package planner
+package overview
 
 import (
 	"bytes"
@@ -38,7 +38,7 @@ func (e *editor) written(instance plan.Addr) []plan.Delta {
 	all, known := e.facts[instance]
 	if block := e.instances[instance].Block; !known && block != nil {
 		for _, d := range block.MainFacts() {
-			if e.guessed.secret(d) {
+			if e.guessed.Secret(d) {
 				d.After = secret.Redacted
 			}
 			all = append(all, d)
@@ -81,9 +81,9 @@ const partlyCompared = "-expand shows all its settings"
 // succeed adds the lines of an object that replaces one with another name or path: that move, and all other edits.
 func (e *editor) succeed(b *block, x *shownItem, move plan.Delta, old plan.Orphan) {
 	text, edited := lineText{action: plan.Update, Delta: move}, *x.Item
-	if spec, compares := x.Spec.(plan.Renamed); compares && x.input != nil {
+	if spec, compares := x.Spec.(plan.Renamed); compares && x.Input() != nil {
 		var complete bool
-		if edited.Change.Deltas, complete = spec.Since(*x.input, old); !complete {
+		if edited.Change.Deltas, complete = spec.Since(*x.Input(), old); !complete {
 			text.remark = partlyCompared
 		}
 		edited.Change.Action = plan.Update
@@ -93,6 +93,6 @@ func (e *editor) succeed(b *block, x *shownItem, move plan.Delta, old plan.Orpha
 		edited.Entry = removal.Entry // it names the fields that had secrets
 	}
 	if !e.isGenerated(x) && (x.share.group == "" || x.name() == "") { // a daemon's settings have its edits
-		e.explain(b, &shownItem{&edited, x.index, e.shownDeltas(&edited, e.guessed), x.share})
+		e.explain(b, &shownItem{&edited, x.index, e.ShownDeltas(&edited, e.guessed), x.share})
 	}
 }

@@ -1,4 +1,4 @@
-package planner_test
+package overview_test
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/plantest"
 )
@@ -23,7 +24,7 @@ func TestOverviewNamesMembersThatLeaveInALaterPass(t *testing.T) {
 	two.Sequences = []*plan.Sequence{{Block: "thing.svcm1", Passes: readersFirst}}
 
 	var lines []planfile.Line
-	for _, b := range plantest.MustMake(t, two, w, plan.Options{}).Outline().Overview.Blocks {
+	for _, b := range overview.Outline(plantest.MustMake(t, two, w, plan.Options{})).Overview.Blocks {
 		lines = append(lines, b.Lines...)
 	}
 	leaves := func(l planfile.Line) bool {

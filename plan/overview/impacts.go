@@ -1,4 +1,4 @@
-package planner
+package overview
 
 import (
 	"fmt"
@@ -34,9 +34,9 @@ func (v *overview) impacts() (all []planfile.Impact) {
 		all[n].Hosts = hosts[n].list
 	}
 	all = slices.Concat(all, v.appImpacts(apps), v.outages())
-	for _, group := range slices.Compact(slices.Sorted(slices.Values(v.laterRestarts))) {
+	for _, group := range slices.Compact(slices.Sorted(slices.Values(v.Ahead.Restarts))) {
 		when := inLaterPass
-		if slices.Contains(v.disturbed(), v.Rules(group)) {
+		if slices.Contains(v.Disturbed(), v.Rules(group)) {
 			when = "now, and again " + inLaterPass
 		}
 		all = append(all, impact(plan.Restarts, group, when))
@@ -61,7 +61,7 @@ type appBlocks map[string][]plan.Addr
 
 func (v *overview) apps() appBlocks {
 	blocks := appBlocks{}
-	for _, r := range v.declared.Resources {
+	for _, r := range v.Declared().Resources {
 		if r.Words.Name != "" {
 			blocks[r.Words.Name] = append(blocks[r.Words.Name], r.Addr)
 		}

@@ -1,4 +1,4 @@
-package planner
+package overview
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
+	"github.com/clusterform/clusterform/plan/planner"
 )
 
 // editor gives each change of a plan at least one line of the overview.
@@ -20,10 +21,10 @@ type editor struct {
 	// successors has the lines of objects that replace others, by the ids of those.
 	successors map[string]*line
 	// formerPaths has, by the key of a resource, the removal of the path that it had until now.
-	formerPaths map[string]*Item
-	removals    map[*plan.Resource]*Item
+	formerPaths map[string]*planner.Item
+	removals    map[*plan.Resource]*planner.Item
 	facts       map[plan.Addr][]plan.Delta // see written
-	guessed     guesses
+	guessed     planner.Guesses
 }
 
 type block struct {
@@ -62,15 +63,15 @@ const (
 
 func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
-		successors: map[string]*line{}, formerPaths: map[string]*Item{}, removals: map[*plan.Resource]*Item{},
-		facts: map[plan.Addr][]plan.Delta{}, guessed: guesses{}}
+		successors: map[string]*line{}, formerPaths: map[string]*planner.Item{}, removals: map[*plan.Resource]*planner.Item{},
+		facts: map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}}
 	running := v.running()
 	for _, x := range v.changes {
 		if x.Change.IsChange() {
 			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
 		}
-		if x.Removal && x.successor != "" {
-			e.formerPaths[x.successor] = x.Item
+		if x.Removal && x.Successor() != "" {
+			e.formerPaths[x.Successor()] = x.Item
 		}
 		if x.Removal {
 			e.removals[x.Resource] = x.Item
@@ -158,12 +159,12 @@ func (e *editor) join(l *line, x *shownItem) {
 func (e *editor) place(x *shownItem) bool {
 	b, action := e.blocks[x.share.block()], x.Change.Action
 	switch {
-	case x.Removal && (x.Replacement != nil || x.successor != "" || action == plan.Forget):
+	case x.Removal && (x.Replacement != nil || x.Successor() != "" || action == plan.Forget):
 		return false
 	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
 	case len(x.Predecessors) > 0 && action == plan.Create:
-		move := plan.Delta{Field: "runs as", Before: x.Predecessors[0].ID, After: x.claim().ID}
+		move := plan.Delta{Field: "runs as", Before: x.Predecessors[0].ID, After: x.Object().ID}
 		e.succeed(b, x, move, x.Predecessors[0])
 	case e.formerPaths[x.Key()] != nil && action == plan.Create:
 		old := e.formerPaths[x.Key()]
@@ -261,11 +262,11 @@ func (e *editor) departure(x *shownItem) lineText {
 
 // cause returns the line of a change that x only reacts to, nil if x has a reason of its own.
 func (e *editor) cause(x *shownItem) *line {
-	if x.input == nil || len(x.input.Late) > 0 {
+	if x.Input() == nil || len(x.Input().Late) > 0 {
 		return nil
 	}
 	var first *line
-	for _, trigger := range x.input.Changed {
+	for _, trigger := range x.Input().Changed {
 		if l := e.causes[trigger]; l != nil && (first == nil || l.block.Addr == x.share.block()) {
 			first = l
 		}
@@ -273,7 +274,7 @@ func (e *editor) cause(x *shownItem) *line {
 	if first == nil {
 		return nil
 	}
-	alone := *x.input
+	alone := *x.Input()
 	alone.Changed = nil
 	if slices.ContainsFunc(x.deltas, isDifference) && x.Compare(alone).IsChange() {
 		return nil
@@ -318,8 +319,8 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 		}
 		var edits []plan.Edit
 		explained := false
-		if x.Words.Explain != nil && x.input != nil && !e.Options.Rollback { // its words are those of the declaration
-			edits, explained = x.Words.Explain(*x.input, x.Change.Deltas[n])
+		if x.Words.Explain != nil && x.Input() != nil && !e.Options.Rollback { // its words are those of the declaration
+			edits, explained = x.Words.Explain(*x.Input(), x.Change.Deltas[n])
 		}
 		if !explained {
 			edits = []plan.Edit{{Delta: shown}}
@@ -343,7 +344,7 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	text := lineText{action: plan.Update, Delta: edit.Delta}
 	text.Closed = text.Closed || from.Closed
 	switch {
-	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.secret(text.Delta)):
+	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.Secret(text.Delta)):
 		text.Delta = plan.Delta{Field: text.Field, Secret: true}
 		if x.Change.Action == plan.Create || x.Change.Action == plan.Delete {
 			text.action = x.Change.Action
@@ -375,7 +376,7 @@ func (e *editor) follow(x *shownItem) {
 	switch cause := e.cause(x); {
 	case x.Removal && leaves >= 0 && e.departs(x):
 		e.join(b.lines[leaves], x)
-		if f, _ := x.Spec.(forget); !x.gone && f.why != blockRemoved {
+		if x.LeavesObject() {
 			b.note(strings.TrimPrefix(x.Path()+": "+strings.Join(x.Change.Why, "; "), ": "), x.share)
 		}
 	case x.Removal && e.departs(x):
