@@ -9,7 +9,7 @@ import (
 
 // reach assigns resources of APIs to lanes that were read, and reads them there. That costs
 // nothing while the first lane of each API is reachable.
-func (p *Plan) reach(ctx context.Context, kept []*plan.Resource) ([]*plan.Resource, diag.List) {
+func (p *draft) reach(ctx context.Context, kept []*plan.Resource) ([]*plan.Resource, diag.List) {
 	now := *p.declared
 	now.Resources = plan.AssignReachableLanes(now.Resources, p.Read.Planned)
 	p.Desired = &now
@@ -23,7 +23,7 @@ func (p *Plan) reach(ctx context.Context, kept []*plan.Resource) ([]*plan.Resour
 // postpone leaves a removal to the next plan when the API says nothing about the object: the
 // ledger keeps its entry, and the other ledgers keep naming its host. A full destroy forgets
 // the entry instead, because it removes the API too and nobody could ask it later.
-func (p *Plan) postpone(it *Item) {
+func (p *draft) postpone(it *Item) {
 	c := &it.Change
 	switch {
 	case !it.Removal || c.Action != plan.Unknown || len(c.Notes) == 0:

@@ -15,7 +15,7 @@ var settingDropped = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
 
 // audit names the found settings that the configuration lacks: as effects that need consent if the
 // item's change replaces them, and otherwise in notes.
-func (p *Plan) audit(it *Item, in plan.Input) {
+func (p *draft) audit(it *Item, in plan.Input) {
 	if it.Audit == nil || it.Removal || p.Options.Rollback || p.Options.Destroy {
 		return
 	}

@@ -21,7 +21,7 @@ func (p *Plan) Uncompared() (addresses []string) {
 
 // differ records what the items would change. Differences that the baseline covers aren't among
 // them.
-func (p *Plan) differ() {
+func (p *draft) differ() {
 	if p.differs == nil {
 		p.differs = plan.Baseline{}
 	}
@@ -34,7 +34,7 @@ func (p *Plan) differ() {
 
 // dropBaselines drops the baseline of everything that a changed resource reacts to: a daemon that
 // restarts picks up its whole declared configuration. It reports whether it dropped any.
-func (p *Plan) dropBaselines() bool {
+func (p *draft) dropBaselines() bool {
 	if p.Options.Baseline {
 		p.differ()
 	}

@@ -23,7 +23,7 @@ var copiedLedger = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 
 // doubtCopiedLedger asks for consent to a removal that rests on the ledger of another cluster. Tools that copy
 // namespaces also copy ledgers.
-func (p *Plan) doubtCopiedLedger(it *Item) {
+func (p *draft) doubtCopiedLedger(it *Item) {
 	l := p.Read.Ledgers[it.Lane]
 	if it.Change.Action != plan.Delete || l == nil || l.Cluster == "" {
 		return

@@ -37,7 +37,7 @@ func declaringAddr(r *plan.Resource) plan.Addr {
 }
 
 // consents refuses the changes that lack consent. It asks for none while facts are missing: the next plan knows better.
-func (p *Plan) consents() diag.List {
+func (p *draft) consents() diag.List {
 	if ds := p.unanswered(); ds != nil {
 		return ds
 	}
@@ -80,11 +80,11 @@ func spreadAddrs(items []*Item) map[plan.Addr]bool {
 }
 
 // howToAccept ends a refusal. It says how to accept dangers for an item in one run, and in its block if that exists.
-func (p *Plan) howToAccept(it *Item, dangers ...string) string {
+func (p *draft) howToAccept(it *Item, dangers ...string) string {
 	return p.acceptWith(p.Flags(it, dangers...), it.Addr.Block(), dangers...)
 }
 
-func (p *Plan) acceptWith(flags, block string, dangers ...string) string {
+func (p *draft) acceptWith(flags, block string, dangers ...string) string {
 	text := "To accept this for one run, add:\n\n  " + flags
 	if _, exists := p.declared.Allowed[block]; exists {
 		text += fmt.Sprintf("\n\nTo accept it in every run, add to the block %s:\n\n  lifecycle { allow = [\"%s\"] }",
@@ -95,7 +95,7 @@ func (p *Plan) acceptWith(flags, block string, dangers ...string) string {
 
 // unmatchedConsents warns of targets that name nothing. That is no error, so that a command can be repeated after
 // it has removed the target.
-func (p *Plan) unmatchedConsents() (ds diag.List) {
+func (p *draft) unmatchedConsents() (ds diag.List) {
 	for _, text := range p.Options.Allow {
 		c := plan.ParseConsent(text)
 		if c.Target == "" {

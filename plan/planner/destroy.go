@@ -14,7 +14,7 @@ import (
 
 // planDestroy turns every declared resource into its removal, in the reverse
 // order of how they are made; what only the ledger knows comes first.
-func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans []*Item) diag.List {
+func (p *draft) planDestroy(ctx context.Context, kept []*plan.Resource, orphans []*Item) diag.List {
 	forward := depend.New(kept)
 	n := len(kept)
 	items := make([]*Item, 0, n+len(orphans))
@@ -83,7 +83,7 @@ func (p *Plan) planDestroy(ctx context.Context, kept []*plan.Resource, orphans [
 
 // parts refuses to destroy only some members of a group. To remove them in a safe order, the
 // user applies a configuration without them.
-func (p *Plan) parts(kept []*plan.Resource) diag.List {
+func (p *draft) parts(kept []*plan.Resource) diag.List {
 	if len(p.Options.Targets)+len(p.Options.Limit) == 0 {
 		return nil
 	}

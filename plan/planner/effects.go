@@ -23,7 +23,7 @@ func (it *Item) findEffects(q *plan.Inquiry) []plan.Effect {
 
 // watchEffects is like findEffects, and marks the effects of finders that missed answers. It also returns the
 // lanes that they have asked in vain.
-func (p *Plan) watchEffects(q *plan.Inquiry, it *Item) (all []plan.Effect, unread []string) {
+func (p *draft) watchEffects(q *plan.Inquiry, it *Item) (all []plan.Effect, unread []string) {
 	unread = q.Unanswered(func() {
 		for _, finder := range it.Change.Finders {
 			var found []plan.Effect
@@ -36,7 +36,7 @@ func (p *Plan) watchEffects(q *plan.Inquiry, it *Item) (all []plan.Effect, unrea
 }
 
 // unchecked returns the note for a change whose finders got no answer from some lanes.
-func (p *Plan) unchecked(lanes []string) []string {
+func (p *draft) unchecked(lanes []string) []string {
 	hosts := slices.DeleteFunc(lanes, func(lane string) bool {
 		_, isHost := p.declared.Members[lane]
 		return !isHost
@@ -68,7 +68,7 @@ func (p *Plan) planned() (out []plan.Planned) {
 }
 
 // jointEffects returns the effects that no change has alone, and the lanes that their finders missed, both by key.
-func (p *Plan) jointEffects(q *plan.Inquiry) (map[string][]plan.Effect, map[string]map[string]string) {
+func (p *draft) jointEffects(q *plan.Inquiry) (map[string][]plan.Effect, map[string]map[string]string) {
 	all, missed := map[string][]plan.Effect{}, map[string]map[string]string{}
 	for _, find := range p.declared.Effects {
 		var found map[string][]plan.Effect
@@ -84,7 +84,7 @@ func (p *Plan) jointEffects(q *plan.Inquiry) (map[string][]plan.Effect, map[stri
 }
 
 // losses refuses changes with effects that need a consent which the run doesn't give.
-func (p *Plan) losses() diag.List {
+func (p *draft) losses() diag.List {
 	var ds diag.List
 	for _, it := range p.Items {
 		if len(it.Change.Effects) == 0 || it.Change.Refusal != nil {
@@ -119,7 +119,7 @@ func indented(texts []string, hint string) string {
 }
 
 // remedies says how to avoid effects, and how to accept them.
-func (p *Plan) remedies(it *Item, effects []plan.Effect) string {
+func (p *draft) remedies(it *Item, effects []plan.Effect) string {
 	var sentences, dangers []string
 	for i, e := range effects {
 		if i < listedEffects && e.Remedy != "" && !slices.Contains(sentences, e.Remedy) {

@@ -34,7 +34,7 @@ type member struct {
 
 // rollouts orders the members of every group into batches, ties the batches
 // together in the graph, and simulates the whole run.
-func (p *Plan) rollouts() diag.List {
+func (p *draft) rollouts() diag.List {
 	var ds diag.List
 	groups, order := p.groupMembers(), hostOrder{}
 	p.freeGates()
@@ -105,7 +105,7 @@ func (p *Plan) Shared(it *Item) (out []*plan.Resource) {
 }
 
 // groupMembers returns the members of every group, by its name.
-func (p *Plan) groupMembers() map[string]*members {
+func (p *draft) groupMembers() map[string]*members {
 	groups := map[string]*members{}
 	for _, g := range p.Desired.Groups {
 		groups[g.Name] = &members{Group: g, lane: map[string]*member{}}
@@ -167,7 +167,7 @@ func (ms *members) add(m plan.Member) *member {
 // collectAway adds former members that weren't read: the ledgers of other hosts name them, but
 // the configuration doesn't, and they were unreachable or outside a partial plan. They may
 // still run, so their group must take them into account.
-func (p *Plan) collectAway(groups map[string]*members) {
+func (p *draft) collectAway(groups map[string]*members) {
 	for _, from := range p.Read.Lanes {
 		known := p.Read.Ledgers[from].Listed()
 		for _, lane := range slices.Sorted(maps.Keys(known)) {
@@ -263,7 +263,7 @@ func (p *Plan) Disturbed() []*plan.Group {
 }
 
 // readShared reads the Shared resources of groups, and reports whether there are any.
-func (p *Plan) readShared(ctx context.Context, groups []*plan.Group) (bool, diag.List) {
+func (p *draft) readShared(ctx context.Context, groups []*plan.Group) (bool, diag.List) {
 	var shared []*plan.Resource
 	for _, g := range groups {
 		shared = append(shared, plan.AssignReachableLanes(g.Shared, p.Read.Answered)...)

@@ -15,7 +15,7 @@ type formerEntry struct {
 }
 
 // inherited returns the entry that the object of a resource has under another claim, or nil; see plan.Heir.
-func (p *Plan) inherited(r *plan.Resource) *formerEntry {
+func (p *draft) inherited(r *plan.Resource) *formerEntry {
 	heir, is := r.Spec.(plan.Heir)
 	if !is {
 		return nil
@@ -32,7 +32,7 @@ func (p *Plan) inherited(r *plan.Resource) *formerEntry {
 }
 
 // formerEntries doesn't return nil.
-func (p *Plan) formerEntries(ledgers map[string]*ledger.Ledger) []*formerEntry {
+func (p *draft) formerEntries(ledgers map[string]*ledger.Ledger) []*formerEntry {
 	declared := map[claimKey]bool{}
 	for _, r := range p.declared.Resources {
 		declared[keyOf(r.Lane, r.Spec.Claim())] = true
@@ -58,7 +58,7 @@ func keyOf(lane string, c plan.Claim) claimKey {
 }
 
 // sameCluster reports whether two lanes reach one cluster, or are both hosts.
-func (p *Plan) sameCluster(a, b string) bool {
+func (p *draft) sameCluster(a, b string) bool {
 	first, _ := plan.Identity{}.In(p.Read.Facts[a])
 	second, _ := plan.Identity{}.In(p.Read.Facts[b])
 	return first == second || first.ID != "" && first.ID == second.ID

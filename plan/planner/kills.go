@@ -15,7 +15,7 @@ import (
 // Destroying everything implies consent.
 
 // kills refuses changes that would kill tasks without consent.
-func (p *Plan) kills() diag.List {
+func (p *draft) kills() diag.List {
 	var ds diag.List
 	for _, it := range p.Items {
 		c := it.Change
@@ -46,7 +46,7 @@ func (p *Plan) kills() diag.List {
 
 // stepOf is the step of the timeline in which an item's member is disturbed, 0 when
 // there is none.
-func (p *Plan) stepOf(it *Item) int {
+func (p *draft) stepOf(it *Item) int {
 	for _, t := range p.Timeline {
 		for _, g := range t.Groups {
 			if g.Group == it.Group && g.Kills > 0 && slices.Contains(g.Working, it.Lane) {

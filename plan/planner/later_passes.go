@@ -31,7 +31,7 @@ type Leaver struct {
 // The facts after a pass aren't known before it. So each later pass is compared with today's
 // facts, and only what the earlier passes can't put right counts: the problems of resources that
 // react to no change, such as a package that doesn't exist, and what it would do to tasks and apps.
-func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
+func (p *draft) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 	var ds diag.List
 	said := map[string]bool{}
 	for _, pass := range later {
@@ -40,7 +40,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 		ds = append(ds, p.Read.ReadMore(ctx, rs)...)
 		now := *p.Desired
 		now.Resources, now.Groups = pass.Resources, pass.Groups
-		trial := &Plan{Name: p.Name, Options: p.Options, declared: p.declared, Desired: &now, Read: p.Read}
+		trial := &draft{Plan: &Plan{Name: p.Name, Options: p.Options, declared: p.declared, Desired: &now, Read: p.Read}}
 		trial.planApply(rs, nil)
 		if more, sds := trial.readShared(ctx, trial.Disturbed()); more {
 			ds = append(ds, sds...)
@@ -50,7 +50,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 			p.Ahead.Restarts = append(p.Ahead.Restarts, g.Name)
 		}
 		if pass.Title == asDeclared {
-			p.Ahead.Last = append(p.Ahead.Last, trial)
+			p.Ahead.Last = append(p.Ahead.Last, trial.Plan)
 		}
 		found := slices.Concat(trial.consents(), trial.harmsApps())
 		for _, it := range trial.Items {
@@ -69,7 +69,7 @@ func (p *Plan) provePasses(ctx context.Context, later []plan.Pass) diag.List {
 }
 
 // harmsApps returns the refusals of rollouts for the sake of the apps on their members.
-func (p *Plan) harmsApps() (ds diag.List) {
+func (p *draft) harmsApps() (ds diag.List) {
 	groups := p.groupMembers()
 	for _, g := range p.Disturbed() {
 		ds = append(ds, groups[g.Name].decide(p.Read.Facts).Problems...)
@@ -85,7 +85,7 @@ type laterRefusal struct {
 
 // refusedLater returns the refusals of later passes, except for blocks and hosts for which this
 // pass is already refused in the same way.
-func (p *Plan) refusedLater(now diag.List) (out diag.List) {
+func (p *draft) refusedLater(now diag.List) (out diag.List) {
 	for _, r := range p.laterRefusals {
 		if !slices.ContainsFunc(now, func(d diag.Diagnostic) bool {
 			return d.Summary == r.Summary && d.Within == r.Within && d.Host == r.Host

@@ -29,7 +29,7 @@ func madePaths(l *ledger.Ledger) (paths []string) {
 }
 
 // keepParts lets the daemons that survive a destroy keep their parts.
-func (p *Plan) keepParts(removals []*Item) {
+func (p *draft) keepParts(removals []*Item) {
 	survivors := map[string]plan.Survivor{}
 	for _, it := range removals {
 		if s, ok := it.Spec.(plan.Survivor); ok {

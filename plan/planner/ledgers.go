@@ -122,7 +122,7 @@ func withdraws(declared, recorded plan.Claim) bool {
 
 // late returns the triggers of an item that earlier runs changed and that the item hasn't
 // reacted to.
-func (p *Plan) late(it *Item) []string {
+func (p *draft) late(it *Item) []string {
 	if len(p.pending) == 0 || it.Removal || p.Options.Rollback {
 		return nil
 	}

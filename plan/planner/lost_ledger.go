@@ -17,7 +17,7 @@ import (
 // reruns refuses to run commands a second time on hosts that lost their ledger. It recognizes
 // such a host by two signs: another host's ledger names it, from a run that ended well, and
 // objects declared for it already exist.
-func (p *Plan) reruns() diag.List {
+func (p *draft) reruns() diag.List {
 	if p.Options.Destroy || p.Options.Rollback {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (p *Plan) reruns() diag.List {
 
 // knownBy returns another lane whose ledger names a lane without a ledger, from a run that
 // ended well; "" for none.
-func (p *Plan) knownBy(lane string) string {
+func (p *draft) knownBy(lane string) string {
 	if l := p.Read.Ledgers[lane]; l == nil || l.Run != "" || l.Unusable {
 		return ""
 	}

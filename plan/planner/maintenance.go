@@ -15,7 +15,7 @@ var maintainsForeignMember = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTa
 
 // orMaintained returns all groups for maintenance that has work to do, and otherwise the given ones. The gates of one
 // group use what others share: a master is tested with a task on an agent.
-func (p *Plan) orMaintained(groups []*plan.Group) []*plan.Group {
+func (p *draft) orMaintained(groups []*plan.Group) []*plan.Group {
 	if p.Options.Maintenance != "" && !p.Empty() {
 		return p.Desired.Groups
 	}
@@ -24,7 +24,7 @@ func (p *Plan) orMaintained(groups []*plan.Group) []*plan.Group {
 
 // guardMaintenance refuses to take down the members of other configurations. Consent overrides that, because two
 // configurations with members on one host would otherwise block each other.
-func (p *Plan) guardMaintenance() {
+func (p *draft) guardMaintenance() {
 	if p.Options.Maintenance == "" || p.Options.Maintenance == plan.Undrain {
 		return
 	}
@@ -49,7 +49,7 @@ func (p *Plan) guardMaintenance() {
 }
 
 // hasMember reports whether this configuration rolls the same member, as it does after it got a new name.
-func (p *Plan) hasMember(step *Item, part memberPart) bool {
+func (p *draft) hasMember(step *Item, part memberPart) bool {
 	return slices.Contains(step.Groups(), part.group) &&
 		slices.ContainsFunc(p.foreignParts[step.Lane], func(other memberPart) bool {
 			own, listed := p.Read.Ledgers[step.Lane].EntryOf(step.Resource, other.Claim)

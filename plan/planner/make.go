@@ -55,7 +55,6 @@ type Plan struct {
 	forgets  bool            // hosts are forgotten
 	ix       *depend.Graph   // over the resources of Items, with the edges of the rollouts
 	item     []*Item         // by node of ix
-	stay     map[string]bool // groups that nobody leaves in this pass
 	waits    map[string]bool // lanes with removals that wait for a later plan
 
 	// neighbours has, for objects on hosts, another configuration that declares them.
@@ -79,8 +78,14 @@ type Plan struct {
 	pending map[string][]string // who has to react to earlier runs, see pendingTriggers
 	differs plan.Baseline       // see Plan.Baseline
 	spread  map[plan.Addr]bool  // see narrowest
-	silent  map[string]string   // the reasons that unanswered has reported
 
+}
+
+// draft is a plan while it is made. It has the methods that decide and prove, and the state that only they need.
+type draft struct {
+	*Plan
+	stay          map[string]bool          // groups that nobody leaves in this pass
+	silent        map[string]string        // the reasons that unanswered has reported
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
@@ -91,23 +96,40 @@ type Plan struct {
 // when there are errors, as far as it got, so that it can be shown; it may be
 // walked only when there are none.
 func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options) (*Plan, diag.List) {
-	p := &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
+	p := &draft{stay: map[string]bool{}}
+	p.Plan = &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
-		stay: map[string]bool{}, waits: map[string]bool{}}
-	ds := append(diag.List(nil), d.Checks...)
+		waits: map[string]bool{}}
+	kept, ds, ok := p.read(ctx, lanes)
+	if !ok {
+		return p.Plan, ds
+	}
+	if o.Rollback {
+		ds = append(ds, p.decideBack(ctx, kept)...)
+	} else {
+		ds = append(ds, p.decide(ctx, kept)...)
+	}
+	ds = append(ds, p.guard(ctx)...)
+	return p.Plan, p.prove(ds)
+}
+
+// read selects the resources of the plan, and reads their lanes. Without ok, nothing can be decided.
+func (p *draft) read(ctx context.Context, lanes plan.Lanes) (kept []*plan.Resource, ds diag.List, ok bool) {
+	d, o := p.declared, p.Options
+	ds = append(diag.List(nil), d.Checks...)
 	kept, unknown := depend.Select(o, d.Resources)
 	if len(unknown) > 0 {
-		return p, append(ds, depend.Unmatched(o, d.Resources, unknown))
+		return nil, append(ds, depend.Unmatched(o, d.Resources, unknown)), false
 	}
 	ds = append(ds, depend.AlsoExcluded(o, d.Resources)...)
 	if c := depend.New(kept).Cycle(); c != nil {
-		return p, append(ds, c...)
+		return nil, append(ds, c...), false
 	}
 	var rds diag.List
 	p.Read, rds = fleet.Read(ctx, d, kept, lanes, o)
 	ds = append(ds, rds...)
 	if ctx.Err() != nil {
-		return p, append(ds, fleet.Interrupted(ctx))
+		return nil, append(ds, fleet.Interrupted(ctx)), false
 	}
 	p.pending = ledger.Pending(p.Read.Ledgers)
 	kept, rds = p.reach(ctx, kept)
@@ -115,17 +137,19 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 
 	ds = append(ds, p.claimed(kept)...)
 	ds = append(ds, p.namesakes()...)
-	if o.Rollback {
-		ds = append(ds, p.settle(ctx)...)
-		_, sds := p.readShared(ctx, p.Desired.Groups)
-		ds = append(ds, sds...)
-		ds = append(ds, p.planBack(ctx, kept)...)
-		ds = append(ds, p.findTenants(ctx)...)
-		ds = append(ds, p.guardMembers(ctx)...)
-		ds = append(ds, p.inquire(ctx)...)
-		ds = append(ds, p.guardNewerRuns(ctx)...)
-		return p, p.prove(ds)
-	}
+	return kept, ds, true
+}
+
+// decideBack makes the items of a rollback.
+func (p *draft) decideBack(ctx context.Context, kept []*plan.Resource) diag.List {
+	ds := p.settle(ctx)
+	_, sds := p.readShared(ctx, p.Desired.Groups)
+	return slices.Concat(ds, sds, p.planBack(ctx, kept))
+}
+
+// decide makes the items of any other plan.
+func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List) {
+	o := p.Options
 	if !o.Destroy {
 		ds = append(ds, p.settle(ctx)...)
 		var pds diag.List
@@ -150,17 +174,22 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
 		p.checkPredecessors(ctx)
 	}
-	ds = append(ds, p.findTenants(ctx)...)
+	return ds
+}
+
+// guard adds what the decided changes do to members, to their users, and to the work of others.
+func (p *draft) guard(ctx context.Context) diag.List {
+	ds := p.findTenants(ctx)
 	ds = append(ds, p.guardMembers(ctx)...)
 	ds = append(ds, p.inquire(ctx)...)
 	ds = append(ds, p.guardNewerRuns(ctx)...)
 	p.guardMaintenance()
-	return p, p.prove(ds)
+	return ds
 }
 
 // prove checks the whole plan once its items are decided: it refuses what must not happen, and
 // simulates the rollouts step by step. It adds to the diagnostics so far.
-func (p *Plan) prove(ds diag.List) diag.List {
+func (p *draft) prove(ds diag.List) diag.List {
 	for lane, err := range p.Read.Errs {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
@@ -196,7 +225,7 @@ func (p *Plan) prove(ds diag.List) diag.List {
 	return ds
 }
 
-func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
+func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
 	p.Items = make([]*Item, 0, cap(all))
 	all = append(all, gateOtherGroups(kept)...)
@@ -246,7 +275,7 @@ func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 }
 
 // diff decides one item.
-func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
+func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	if _, lost := p.Read.Errs[it.Lane]; lost {
 		it.Change = plan.Change{Action: plan.Unknown}
 		return

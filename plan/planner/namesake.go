@@ -15,7 +15,7 @@ import (
 // other's work as no longer declared. Ledgers record where the files of their last run came from.
 
 // namesakes refuses a configuration without a name if its ledgers list the work of another one.
-func (p *Plan) namesakes() diag.List {
+func (p *draft) namesakes() diag.List {
 	if !p.mayHaveNamesake() {
 		return nil
 	}
@@ -72,7 +72,7 @@ type overlap struct {
 	kept, removed, added int
 }
 
-func (p *Plan) overlap() overlap {
+func (p *draft) overlap() overlap {
 	o := overlap{atRisk: map[string][]string{}}
 	if !slices.ContainsFunc(p.Read.Lanes, p.ownsOn) {
 		return o

@@ -21,7 +21,7 @@ var removesNewerWork = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 
 // guardNewerRuns names the last run whose commit the checkout lacks, and asks for consent to delete the data and the
 // apps of all such runs. It needs the effects of the changes.
-func (p *Plan) guardNewerRuns(ctx context.Context) diag.List {
+func (p *draft) guardNewerRuns(ctx context.Context) diag.List {
 	if p.Options.Lacks == nil || p.Empty() {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (p *Plan) guardNewerRuns(ctx context.Context) diag.List {
 
 // newerRuns returns the applies whose commits the checkout lacks, the newest first. It looks no further back than the
 // last complete apply of a commit that it has: that run has declared or removed all earlier work.
-func (p *Plan) newerRuns(ctx context.Context) (newer []ledger.Run) {
+func (p *draft) newerRuns(ctx context.Context) (newer []ledger.Run) {
 	lacks := map[string]bool{}
 	for _, r := range ledger.Runs(p.Read.AllLedgers(ctx)) {
 		if r.Operation != ledger.Apply || r.Commit == "" {
@@ -80,7 +80,7 @@ func (it *Item) deletesDataOrApp() bool {
 	return isApp || deletes && (it.Entry.Shared || it.Change.Risk.Level == plan.Irreversible)
 }
 
-func (p *Plan) destroysDeclared(it *Item) bool {
+func (p *draft) destroysDeclared(it *Item) bool {
 	return p.Options.Destroy && slices.ContainsFunc(p.Desired.Resources, func(r *plan.Resource) bool {
 		return r.Addr == it.Addr && r.Lane == it.Lane
 	})

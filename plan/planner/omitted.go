@@ -18,7 +18,7 @@ var dataElsewhere = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss
 	When: "A new app with volumes starts while another platform, on which it may have data, doesn't answer."}
 
 // checkPredecessors guards the start of objects whose predecessors the plan leaves out or can't read.
-func (p *Plan) checkPredecessors(ctx context.Context) {
+func (p *draft) checkPredecessors(ctx context.Context) {
 	starting := slices.DeleteFunc(slices.Clone(p.Items), func(it *Item) bool { return !it.startsBeside() })
 	if len(starting) == 0 {
 		return
@@ -64,7 +64,7 @@ func (it *Item) blindSpot(predecessors []plan.Orphan, facts map[string]plan.Fact
 }
 
 // factsOfOmitted returns the plan's facts, and those that the removal of omitted predecessors needs.
-func (p *Plan) factsOfOmitted(ctx context.Context, omitted map[*Item][]plan.Orphan) map[string]plan.Facts {
+func (p *draft) factsOfOmitted(ctx context.Context, omitted map[*Item][]plan.Orphan) map[string]plan.Facts {
 	var removals []*plan.Resource
 	for _, it := range p.Items {
 		for _, old := range omitted[it] {
@@ -77,7 +77,7 @@ func (p *Plan) factsOfOmitted(ctx context.Context, omitted map[*Item][]plan.Orph
 }
 
 // peekInto adds answers to facts, without making them a part of the plan.
-func (p *Plan) peekInto(ctx context.Context, facts map[string]plan.Facts, queries map[string][]plan.Query) {
+func (p *draft) peekInto(ctx context.Context, facts map[string]plan.Facts, queries map[string][]plan.Query) {
 	for lane, more := range p.Read.Peek(ctx, queries).Facts {
 		facts[lane] = fleet.Merged(facts[lane], more)
 	}
@@ -90,7 +90,7 @@ func (it *Item) startsBeside() bool {
 }
 
 // platformLedgers returns the plan's ledgers with those of all other platforms, and the unreachable lanes of platforms.
-func (p *Plan) platformLedgers(ctx context.Context, items []*Item) (map[string]*ledger.Ledger, []string) {
+func (p *draft) platformLedgers(ctx context.Context, items []*Item) (map[string]*ledger.Ledger, []string) {
 	unread := map[string][]plan.Query{}
 	for _, lane := range p.declared.Platforms {
 		ownPlatform := slices.ContainsFunc(items, func(it *Item) bool { return slices.Contains(it.Via, lane) })
@@ -107,7 +107,7 @@ func (p *Plan) platformLedgers(ctx context.Context, items []*Item) (map[string]*
 }
 
 // omittedPredecessors searches ledgers for the objects that items replace, and that the plan doesn't remove.
-func (p *Plan) omittedPredecessors(ledgers map[string]*ledger.Ledger, items []*Item) map[*Item][]plan.Orphan {
+func (p *draft) omittedPredecessors(ledgers map[string]*ledger.Ledger, items []*Item) map[*Item][]plan.Orphan {
 	byAddr, found := map[string]*Item{}, map[*Item][]plan.Orphan{}
 	for _, it := range items {
 		byAddr[string(it.Addr)] = it
@@ -128,7 +128,7 @@ func (p *Plan) omittedPredecessors(ledgers map[string]*ledger.Ledger, items []*I
 
 // dependsOn reports whether a predecessor makes a whole plan refuse the change of an item, add operations to it, or
 // ask for a consent that the run doesn't give.
-func (p *Plan) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
+func (p *draft) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
 	in := plan.Input{Facts: facts[it.Lane], Lanes: facts, Force: p.Options.Force, Predecessors: []plan.Orphan{old}}
 	if !it.New {
 		it.Entry.Fill(&in)
@@ -141,7 +141,7 @@ func (p *Plan) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts)
 
 // losesData reports whether the finders of a predecessor's removal find data that the item would go on without, and
 // the run doesn't allow that. It adds what they need to facts.
-func (p *Plan) losesData(ctx context.Context, it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
+func (p *draft) losesData(ctx context.Context, it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
 	removal := &Item{Resource: old.Removal, Change: it.removalOf(old, facts)}
 	if len(removal.Change.Finders) == 0 || p.OptionsFor(old.Removal).Allows(plan.AllowDataLoss) {
 		return false

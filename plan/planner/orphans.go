@@ -19,7 +19,7 @@ type claimKey struct{ lane, kind, id string }
 
 // orphans returns the removals of owned objects that no block declares any more, in the reverse
 // order of their creation. Reading their facts costs one more round trip on their lanes.
-func (p *Plan) orphans(ctx context.Context) ([]*Item, diag.List) {
+func (p *draft) orphans(ctx context.Context) ([]*Item, diag.List) {
 	if len(p.Options.Targets) > 0 {
 		return nil, nil // a targeted plan leaves everything else alone
 	}
@@ -128,7 +128,7 @@ func removedFrom(addr string, e plan.Entry, lane string) []string {
 
 // shared returns the lanes from which shared objects are declared, nil if no ledger has such
 // objects.
-func (p *Plan) shared() map[claimKey]string {
+func (p *draft) shared() map[claimKey]string {
 	some := false
 	for _, l := range p.Read.Ledgers {
 		for _, e := range l.Owned {
@@ -149,7 +149,7 @@ func (p *Plan) shared() map[claimKey]string {
 
 // readFor runs the queries of removals and adds the answers to what was read: one more round
 // trip on the lanes that have removals.
-func (p *Plan) readFor(ctx context.Context, items []*Item) diag.List {
+func (p *draft) readFor(ctx context.Context, items []*Item) diag.List {
 	more := map[string][]plan.Query{}
 	for _, it := range items {
 		if _, lost := p.Read.Errs[it.Lane]; lost {
@@ -195,7 +195,7 @@ func (f forget) Diff(plan.Input) plan.Change {
 	return c
 }
 
-func (p *Plan) removeDiff(it *Item) {
+func (p *draft) removeDiff(it *Item) {
 	if _, lost := p.Read.Errs[it.Lane]; lost {
 		it.Change = plan.Change{Action: plan.Unknown}
 		return
@@ -226,7 +226,7 @@ func protects(d *plan.Desired, a plan.Addr) *plan.Protected {
 }
 
 // gone adds the resources that clean up after forgotten hosts.
-func (p *Plan) gone(kept []*plan.Resource) []*plan.Resource {
+func (p *draft) gone(kept []*plan.Resource) []*plan.Resource {
 	if p.declared.Gone == nil || p.Options.Partial() {
 		return kept
 	}

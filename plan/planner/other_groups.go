@@ -37,7 +37,7 @@ func gateOtherGroups(rs []*plan.Resource) []*plan.Resource {
 // freeGates lets the gates of a member wait only for its changes, if all of these have OtherGroups.
 // A master's gate usually comes after the whole ZooKeeper ensemble, whose next server must wait for
 // that gate here.
-func (p *Plan) freeGates() {
+func (p *draft) freeGates() {
 	shared, own := map[string]bool{}, map[string]bool{} // by member
 	for _, it := range p.item {
 		for _, name := range it.Groups() {
@@ -70,7 +70,7 @@ func (p *Plan) freeGates() {
 
 // freeReturns lets a member that only returns to service do so before its peers change: they need it for their tasks.
 // A depends_on of its block can make it wait for all of them.
-func (p *Plan) freeReturns(groups map[string]*members) {
+func (p *draft) freeReturns(groups map[string]*members) {
 	var before *graph.Graph
 	for n, it := range p.item {
 		ms := groups[it.Group]

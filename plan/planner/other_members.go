@@ -50,7 +50,7 @@ type disturbance struct {
 }
 
 // guardMembers asks for consent to each disturbance. Finding out what a name stands for may cost a round trip.
-func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
+func (p *draft) guardMembers(ctx context.Context) (ds diag.List) {
 	parts, tried := p.memberParts(), map[string]bool{}
 	for {
 		q := &plan.Inquiry{Name: p.Name, Known: p.Read.Facts, Missing: map[string][]plan.Query{}}
@@ -68,7 +68,7 @@ func (p *Plan) guardMembers(ctx context.Context) (ds diag.List) {
 }
 
 // refuseUnordered refuses disturbances that could take down several members of a group at once.
-func (p *Plan) refuseUnordered() {
+func (p *draft) refuseUnordered() {
 	unordered := slices.DeleteFunc(slices.Clone(p.disturbances), func(d disturbance) bool { return !p.unordered(d) })
 	atOnce := map[string][]string{} // hosts, by the name of the group
 	for _, d := range unordered {
@@ -87,7 +87,7 @@ func (p *Plan) refuseUnordered() {
 }
 
 // memberParts returns the parts of all members on the hosts that the plan changes, by host.
-func (p *Plan) memberParts() map[string][]memberPart {
+func (p *draft) memberParts() map[string][]memberPart {
 	parts := map[string][]memberPart{}
 	for _, it := range p.Items {
 		if it.Change.IsChange() {
@@ -107,7 +107,7 @@ func (p *Plan) memberParts() map[string][]memberPart {
 }
 
 // noteMembers records the parts of members that another configuration's ledger lists.
-func (p *Plan) noteMembers(lane string, l ledger.Ledger) {
+func (p *draft) noteMembers(lane string, l ledger.Ledger) {
 	for _, addr := range slices.Sorted(maps.Keys(l.Owned)) {
 		if e := l.Owned[addr]; e.Group != "" && !e.Shared {
 			part := memberPart{Claim: e.Claim, group: e.Group, owner: l.Name}
@@ -116,7 +116,7 @@ func (p *Plan) noteMembers(lane string, l ledger.Ledger) {
 	}
 }
 
-func (p *Plan) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) (found []disturbance) {
+func (p *draft) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) (found []disturbance) {
 	for _, it := range p.Items {
 		if !it.Change.IsChange() || len(it.Change.Ops) == 0 || len(parts[it.Lane]) == 0 {
 			continue
@@ -141,7 +141,7 @@ func (p *Plan) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) 
 
 // rolls reports whether the plan already changes an item by the rules of a part's group. same says that both are
 // the same object.
-func (p *Plan) rolls(it *Item, part memberPart, same bool) bool {
+func (p *draft) rolls(it *Item, part memberPart, same bool) bool {
 	if part.owner == "" {
 		// Removals and maintenance are ordered by the groups that their hosts leave or have.
 		return same || it.Removal || p.Options.Maintenance != "" ||
@@ -161,7 +161,7 @@ func (it *Item) made() bool { return !it.New && !it.Entry.Adopted && !it.Entry.E
 
 // unordered reports whether the member may go down before another one is back. A stage sees that only for the members
 // of this configuration. A destroy of its own group has no order to keep.
-func (p *Plan) unordered(d disturbance) bool {
+func (p *draft) unordered(d disturbance) bool {
 	it := d.item
 	switch {
 	case !d.down, it.Removal && it.Entry.Group != "", it.Group == d.part.group:
@@ -173,7 +173,7 @@ func (p *Plan) unordered(d disturbance) bool {
 }
 
 // allServe reports whether all members of a group were read, and serve.
-func (p *Plan) allServe(group string) bool {
+func (p *draft) allServe(group string) bool {
 	g := p.Rules(group)
 	if g == nil {
 		return false

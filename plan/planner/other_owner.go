@@ -14,7 +14,7 @@ import (
 // configuration under another name: a second checkout, named after its directory, has its own
 // ledgers and locks, and would make everything again. It also fills p.OtherOwners, p.neighbours,
 // p.foreignParts, p.foreignSecrets and p.damaged.
-func (p *Plan) claimed(kept []*plan.Resource) diag.List {
+func (p *draft) claimed(kept []*plan.Resource) diag.List {
 	if len(p.Read.Others) == 0 {
 		return nil
 	}
@@ -107,7 +107,7 @@ var (
 // A member of a group can't just stay, because the others no longer count it, so it needs consent.
 // So does every removal on a host where it is unknown what the others declare.
 // A rollback needs consent for each change of such an object.
-func (p *Plan) spareNeighbour(it *Item) {
+func (p *draft) spareNeighbour(it *Item) {
 	undoes := p.Options.Rollback && it.Change.IsChange()
 	if !it.Removal && !undoes || len(it.Change.Ops) == 0 {
 		return

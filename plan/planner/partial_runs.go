@@ -12,7 +12,7 @@ import (
 
 // keptByEarlierRuns names the hosts that got a change in the partial runs just before the last rollout. Each of these
 // was a rollout of its own, so a rollback leaves the hosts different. undone is by key.
-func (p *Plan) keptByEarlierRuns(undone map[string]plan.Snapshot) diag.List {
+func (p *draft) keptByEarlierRuns(undone map[string]plan.Snapshot) diag.List {
 	onAnyHost := func(a plan.Addr) string { return plan.WithoutKeys(a.Parts()) }
 	goesBack := map[string]bool{}
 	for key := range undone {
@@ -39,7 +39,7 @@ func (p *Plan) keptByEarlierRuns(undone map[string]plan.Snapshot) diag.List {
 }
 
 // partialRunsBefore returns the partial applies between a run and the last whole apply or rollback before it.
-func (p *Plan) partialRunsBefore(id string) (partial []ledger.Run) {
+func (p *draft) partialRunsBefore(id string) (partial []ledger.Run) {
 	earlier := false
 	for _, r := range ledger.Runs(p.Read.Ledgers) {
 		switch {

@@ -17,7 +17,7 @@ const asDeclared = "as declared"
 
 // pass replaces the declared resources of every sequence with those of its next pass, and reads
 // what else these need.
-func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resource, diag.List) {
+func (p *draft) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resource, diag.List) {
 	d := p.Desired
 	instead := map[string]*plan.Resource{}
 	held := map[string]bool{} // blocks whose declared resources wait for a later pass
@@ -78,7 +78,7 @@ func (p *Plan) pass(ctx context.Context, kept []*plan.Resource) ([]*plan.Resourc
 
 // readBlocks reads the rest of the blocks that a partial plan changes: which pass is next
 // depends on all their resources.
-func (p *Plan) readBlocks(ctx context.Context, d *plan.Desired, kept []*plan.Resource) diag.List {
+func (p *draft) readBlocks(ctx context.Context, d *plan.Desired, kept []*plan.Resource) diag.List {
 	if !p.Options.Partial() {
 		return nil
 	}
@@ -106,12 +106,12 @@ func (p *Plan) readBlocks(ctx context.Context, d *plan.Desired, kept []*plan.Res
 func ofBlock(r *plan.Resource, block plan.Addr) bool { return slices.Contains(r.In, string(block)) }
 
 // othersChange reports whether anything would change that is not of a block.
-func (p *Plan) othersChange(block plan.Addr, kept []*plan.Resource) bool {
+func (p *draft) othersChange(block plan.Addr, kept []*plan.Resource) bool {
 	return p.changes(kept, func(r *plan.Resource) bool { return !ofBlock(r, block) })
 }
 
 // changes reports whether anything would change of what is asked for.
-func (p *Plan) changes(kept []*plan.Resource, asked func(*plan.Resource) bool) bool {
+func (p *draft) changes(kept []*plan.Resource, asked func(*plan.Resource) bool) bool {
 	return slices.ContainsFunc(kept, func(r *plan.Resource) bool {
 		f, known := p.Read.Facts[r.Lane]
 		if !known || !asked(r) {

@@ -21,7 +21,7 @@ import (
 
 // orderRemovals ties removals to their successors and to each other. They are sorted by lane, and
 // within a lane in the reverse of the order in which their objects were made.
-func (p *Plan) orderRemovals(removals []*Item) {
+func (p *draft) orderRemovals(removals []*Item) {
 	if len(removals) == 0 {
 		return
 	}
@@ -88,7 +88,7 @@ func (p *Plan) orderRemovals(removals []*Item) {
 
 // releaseDependentGroups lets nothing wait for the departure from a group that depends on it. A proxy that leaves a
 // node needs that node's platform for its new host.
-func (p *Plan) releaseDependentGroups(removals []*Item) {
+func (p *draft) releaseDependentGroups(removals []*Item) {
 	index := sync.OnceValue(func() *depend.Graph { return depend.New(p.Desired.Resources) })
 	dependent := map[string]map[string]bool{} // by lane
 	for _, it := range removals {
@@ -128,7 +128,7 @@ func (it *Item) lingers() bool { return it.Replacement != nil || it.Entry.Shared
 
 // findRetainers makes the removal of an object of an API wait for those that retain it. One that is
 // replaced has its own order.
-func (p *Plan) findRetainers(it *Item, retainers []*plan.Resource) {
+func (p *draft) findRetainers(it *Item, retainers []*plan.Resource) {
 	if !it.Entry.Shared && !it.NotAHost || it.Replacement != nil {
 		return
 	}
@@ -141,7 +141,7 @@ func (p *Plan) findRetainers(it *Item, retainers []*plan.Resource) {
 
 // afterDependents makes the removals of replaced objects also wait for everything that depends on
 // their successors. A proxy sends requests to the old app until its own change is done.
-func (p *Plan) afterDependents(removals []*Item) {
+func (p *draft) afterDependents(removals []*Item) {
 	ix := depend.New(p.Desired.Resources)
 	for _, it := range removals {
 		if it.Replacement == nil {
@@ -164,7 +164,7 @@ func (p *Plan) afterDependents(removals []*Item) {
 
 // findSuccessors makes a removal wait for those resources with its address that replace its
 // object on another lane or in an API.
-func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
+func (p *draft) findSuccessors(it *Item, declared []*plan.Resource) {
 	for _, r := range declared {
 		switch c := r.Spec.Claim(); {
 		case it.Entry.Shared && c.Declared.Coexists:
@@ -187,7 +187,7 @@ func (p *Plan) findSuccessors(it *Item, declared []*plan.Resource) {
 }
 
 // refuseBlindStart refuses to create an exclusive object in a plan that may miss its predecessor.
-func (p *Plan) refuseBlindStart(it *Item) {
+func (p *draft) refuseBlindStart(it *Item) {
 	if it.Change.Action == plan.Create && !p.whole() && it.Spec.Claim().Declared.Exclusive {
 		it.Change.Refusal = plan.Unsafe("It must never run twice, and this plan can't see whether it still runs " +
 			"elsewhere. Apply without -target and -limit, when all hosts are reachable.")
@@ -196,7 +196,7 @@ func (p *Plan) refuseBlindStart(it *Item) {
 
 // arrives reports whether a resource is new on its lane or unfinished, or may be so on a lane that
 // is unreachable.
-func (p *Plan) arrives(res *plan.Resource, c plan.Claim) bool {
+func (p *draft) arrives(res *plan.Resource, c plan.Claim) bool {
 	l := p.Read.Ledgers[res.Lane]
 	if _, lost := p.Read.Errs[res.Lane]; lost || l == nil {
 		return lost
@@ -206,7 +206,7 @@ func (p *Plan) arrives(res *plan.Resource, c plan.Claim) bool {
 }
 
 // await leaves a removal to a later plan if this one can't tell that its successor works.
-func (p *Plan) await(it *Item) {
+func (p *draft) await(it *Item) {
 	for _, key := range it.awaits {
 		if n, planned := p.ix.Node[key]; !planned || p.item[n].Change.Action == plan.Unknown {
 			at := strings.LastIndexByte(key, '@')
@@ -274,7 +274,7 @@ func (r *removing) add(it *Item) {
 // handOver lets the successor of a removed object do the removal itself, right after it is in
 // place: a service that reacts to it then never finds both. A directory is removed separately,
 // after everything in it.
-func (p *Plan) handOver(it *Item) {
+func (p *draft) handOver(it *Item) {
 	if it.successor == "" {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 // repairsFirst moves changes with Repairs ahead of the rollouts, if these end tasks. An app depends
 // on its cluster, so it would come last. A repair keeps its place if it needs a change outside the
 // rollouts, such as an image.
-func (p *Plan) repairsFirst() {
+func (p *draft) repairsFirst() {
 	repairs := func(it *Item) bool { return it.Change.Repairs }
 	if !slices.ContainsFunc(p.item, (*Item).endsTasks) || !slices.ContainsFunc(p.item, repairs) {
 		return
@@ -33,13 +33,13 @@ func (p *Plan) repairsFirst() {
 }
 
 // needsOtherChange reports whether one of the marked nodes is a change that belongs to no group.
-func (p *Plan) needsOtherChange(earlier []bool) bool {
+func (p *draft) needsOtherChange(earlier []bool) bool {
 	return len(p.nodes(func(n int, it *Item) bool { return earlier[n] && it.Group == "" && it.Change.IsChange() })) > 0
 }
 
 // departuresFirst orders deployments after the members that leave with tasks. Each of them counts
 // on the whole budget of an app, so they can't run at the same time.
-func (p *Plan) departuresFirst() {
+func (p *draft) departuresFirst() {
 	leaving := p.nodes(func(_ int, it *Item) bool { return it.Removal && it.endsTasks() && p.Rules(it.Group) != nil })
 	if len(leaving) == 0 {
 		return
@@ -56,7 +56,7 @@ func (p *Plan) departuresFirst() {
 
 func (it *Item) endsTasks() bool { return it.Disturbs() && it.Change.Risk.Level >= plan.Drains }
 
-func (p *Plan) nodes(fits func(int, *Item) bool) (out []int) {
+func (p *draft) nodes(fits func(int, *Item) bool) (out []int) {
 	for n, it := range p.item {
 		if fits(n, it) {
 			out = append(out, n)

@@ -79,7 +79,7 @@ func (p *Plan) RestoreQueries(way WayBack) []plan.Query {
 func (p *Plan) Restore(way WayBack, facts plan.Facts, l *ledger.Ledger) *Plan {
 	back := &Plan{Name: p.Name, Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
 		Desired: p.Desired, Read: p.Read.With(way.Lane, facts, l), neighbours: p.neighbours, damaged: p.damaged}
-	back.planApply(p.resourcesOf(way), nil)
+	(&draft{Plan: back}).planApply(p.resourcesOf(way), nil)
 	return back
 }
 

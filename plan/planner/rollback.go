@@ -20,7 +20,7 @@ import (
 // are the same as in any plan.
 
 // planBack makes the items that take the last rollout back.
-func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
+func (p *draft) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 	p.ix = depend.New(nil)
 	last := ledger.Latest(p.Read.Ledgers)
 	if last == nil || last.Back {
@@ -85,7 +85,7 @@ func (p *Plan) planBack(ctx context.Context, kept []*plan.Resource) diag.List {
 
 // returns reports whether a rollback creates a removed object of an API again. It doesn't if another
 // object has replaced it, or another block declares it.
-func (p *Plan) returns(addr string, past plan.Snapshot) bool {
+func (p *draft) returns(addr string, past plan.Snapshot) bool {
 	return past.Entry != nil && past.Entry.Shared && !strings.Contains(addr, ledger.WasSuffix) &&
 		!slices.ContainsFunc(p.declared.Resources, func(r *plan.Resource) bool {
 			return string(r.Addr) == addr || past.Entry.IsAbout(r.Spec.Claim())
@@ -93,7 +93,7 @@ func (p *Plan) returns(addr string, past plan.Snapshot) bool {
 }
 
 // replaced reports whether the rollout removed an object of an API for another one, as a move does.
-func (p *Plan) replaced(addr string, past plan.Snapshot) bool {
+func (p *draft) replaced(addr string, past plan.Snapshot) bool {
 	if past.Entry == nil || !past.Entry.Shared || p.returns(addr, past) {
 		return false
 	}
@@ -108,7 +108,7 @@ func (p *Plan) replaced(addr string, past plan.Snapshot) bool {
 }
 
 // refuseDangling refuses a way back after which a resource would use an object that doesn't return.
-func (p *Plan) refuseDangling(rs []*plan.Resource, gone []plan.Claim) diag.List {
+func (p *draft) refuseDangling(rs []*plan.Resource, gone []plan.Claim) diag.List {
 	for _, r := range rs {
 		s, retains := r.Spec.(plan.PastRetainer)
 		for _, c := range gone {

@@ -29,7 +29,7 @@ func (p *Plan) sensitiveFields(it *Item) ledger.Fields {
 }
 
 // noteSecrets records the sensitive fields of another configuration's objects.
-func (p *Plan) noteSecrets(lane string, l ledger.Ledger) {
+func (p *draft) noteSecrets(lane string, l ledger.Ledger) {
 	note := func(e *plan.Entry) {
 		if fields := ledger.Sensitive(e); len(fields) > 0 {
 			key := secretKey(lane, e.Claim)

@@ -21,7 +21,7 @@ const (
 
 // settle reads unsettled groups again until they settle or the time is up, and warns of those
 // that don't settle.
-func (p *Plan) settle(ctx context.Context) diag.List {
+func (p *draft) settle(ctx context.Context) diag.List {
 	var ds diag.List
 	for _, g := range p.declared.Groups {
 		if g.Decide == nil || g.Ask == nil {
@@ -52,7 +52,7 @@ func (p *Plan) settle(ctx context.Context) diag.List {
 }
 
 // readMembers are the declared members of a group that were read.
-func (p *Plan) readMembers(g *plan.Group) []plan.Member {
+func (p *draft) readMembers(g *plan.Group) []plan.Member {
 	var out []plan.Member
 	seen := map[string]bool{}
 	for _, r := range p.declared.Resources {

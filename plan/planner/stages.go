@@ -54,7 +54,7 @@ func later(a, b phase) phase {
 
 // phases returns the nodes of the items that run, by phase. Each runs as early as it can. A gated item may repair what
 // a rollout needs, so stages come first.
-func (p *Plan) phases() map[int][]int {
+func (p *draft) phases() map[int][]int {
 	order, _ := p.ix.Edges.Topo()
 	after, nodes := make([]phase, len(order)), map[int][]int{}
 	for _, n := range order {
@@ -70,7 +70,7 @@ func (p *Plan) phases() map[int][]int {
 	return nodes
 }
 
-func (p *Plan) phaseOf(n int, after phase) phase {
+func (p *draft) phaseOf(n int, after phase) phase {
 	switch it := p.item[n]; {
 	case it.Gated && !after.isStage():
 		return phase{after.n + 1, it.Lane}
@@ -87,7 +87,7 @@ func (p *Plan) phaseOf(n int, after phase) phase {
 }
 
 // tieStages puts the gated items into stages. All its edges lead to a later phase or batch, so they close no cycle.
-func (p *Plan) tieStages() {
+func (p *draft) tieStages() {
 	if !slices.ContainsFunc(p.item, func(it *Item) bool { return it.Gated }) {
 		return
 	}
@@ -109,7 +109,7 @@ func (p *Plan) tieStages() {
 }
 
 // tieBatches puts a check before each batch, and returns the one after the last.
-func (p *Plan) tieBatches(s *Stage, earlier []int) int {
+func (p *draft) tieBatches(s *Stage, earlier []int) int {
 	for i := 0; ; i++ {
 		check := int(p.ix.Barrier(fmt.Sprintf("%s check %d", s.name, i)))
 		s.Checks = append(s.Checks, check)
@@ -125,7 +125,7 @@ func (p *Plan) tieBatches(s *Stage, earlier []int) int {
 	}
 }
 
-func (p *Plan) tie(before, after []int) {
+func (p *draft) tie(before, after []int) {
 	for _, a := range before {
 		for _, b := range after {
 			p.ix.Edges.Edge(a, b)
@@ -148,7 +148,7 @@ const mostTested = 2
 
 // newStage divides the hosts of some items into batches. A batch has at most one host more than have passed before it,
 // in all and of each kind. passed counts them by kind, over all stages.
-func (p *Plan) newStage(nodes []int, passed map[string]int) *Stage {
+func (p *draft) newStage(nodes []int, passed map[string]int) *Stage {
 	s := &Stage{name: fmt.Sprint("stage ", len(p.Stages)+1), nodes: map[string][]int{}}
 	var lanes []string
 	for _, n := range slices.Sorted(slices.Values(nodes)) {
@@ -200,9 +200,9 @@ func (h stagedHost) joins(taken map[string]int) bool {
 	return true
 }
 
-func (p *Plan) restarts(n int) bool { return p.rows[n].Disturbs || p.disturbs(p.item[n]) }
+func (p *draft) restarts(n int) bool { return p.rows[n].Disturbs || p.disturbs(p.item[n]) }
 
-func (p *Plan) stagedHost(lane string, nodes []int) stagedHost {
+func (p *draft) stagedHost(lane string, nodes []int) stagedHost {
 	h := stagedHost{lane: lane, limits: map[string]int{}}
 	var kind []string
 	for _, n := range nodes {
@@ -228,4 +228,4 @@ func (p *Plan) stagedHost(lane string, nodes []int) stagedHost {
 	return h
 }
 
-func (p *Plan) spare(g *plan.Group) int { return p.groups[slices.Index(p.Desired.Groups, g)].Spare() }
+func (p *draft) spare(g *plan.Group) int { return p.groups[slices.Index(p.Desired.Groups, g)].Spare() }

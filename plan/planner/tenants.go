@@ -30,7 +30,7 @@ func (it *Item) ChangesHost() bool {
 }
 
 // findTenants fills p.tenants. Only a plan with -target has to read them first.
-func (p *Plan) findTenants(ctx context.Context) (ds diag.List) {
+func (p *draft) findTenants(ctx context.Context) (ds diag.List) {
 	changed := map[string]bool{}
 	for _, it := range p.Items {
 		if it.ChangesHost() && !p.Read.Drained[it.Lane] {
@@ -63,7 +63,7 @@ func (p *Plan) findTenants(ctx context.Context) (ds diag.List) {
 	return ds
 }
 
-func (p *Plan) groupsWithGates() map[string]bool {
+func (p *draft) groupsWithGates() map[string]bool {
 	gates := map[string]bool{}
 	for _, r := range p.Desired.Resources {
 		if r.Gate && r.Group != "" {
@@ -75,7 +75,7 @@ func (p *Plan) groupsWithGates() map[string]bool {
 
 // addForeignTenants adds the members of other configurations. Ledgers don't say which groups are quorums, so all small
 // ones count as such.
-func (p *Plan) addForeignTenants(changed map[string]bool) {
+func (p *draft) addForeignTenants(changed map[string]bool) {
 	hosts := map[string][]string{} // by group
 	for _, lane := range p.Read.Lanes {
 		for _, part := range p.foreignParts[lane] {
@@ -94,7 +94,7 @@ func (p *Plan) addForeignTenants(changed map[string]bool) {
 }
 
 // markGated sets Item.Gated, and notes what blocks exempt from it.
-func (p *Plan) markGated() {
+func (p *draft) markGated() {
 	if len(p.tenants) == 0 || p.Options.Maintenance != "" {
 		return
 	}

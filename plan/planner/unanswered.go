@@ -17,7 +17,7 @@ import (
 
 // silence says why a lane that a finder asked in vain didn't answer. It is "" if the plan leaves the lane out, or if
 // the finder only rejected the answer: another plan wouldn't know more.
-func (p *Plan) silence(q *plan.Inquiry, lane string) string {
+func (p *draft) silence(q *plan.Inquiry, lane string) string {
 	switch {
 	case p.Read.Beside[lane], p.Read.Paused[lane], !slices.Contains(p.Read.Lanes, lane):
 		return ""
@@ -30,7 +30,7 @@ func (p *Plan) silence(q *plan.Inquiry, lane string) string {
 }
 
 // watch calls find, and returns the silence of each lane that should have answered it.
-func (p *Plan) watch(q *plan.Inquiry, find func()) map[string]string {
+func (p *draft) watch(q *plan.Inquiry, find func()) map[string]string {
 	silent := map[string]string{}
 	for _, lane := range q.Unanswered(find) {
 		if why := p.silence(q, lane); why != "" {
@@ -64,7 +64,7 @@ func assumed(effects []plan.Effect, silent map[string]string) []plan.Effect {
 func isAssumed(e plan.Effect) bool { return e.Unread != "" }
 
 // doubts returns the reasons why it is unknown whether an item needs a consent that it lacks, by lane or address.
-func (p *Plan) doubts(it *Item) map[string]string {
+func (p *draft) doubts(it *Item) map[string]string {
 	if it.Change.Refusal != nil || len(it.Change.Effects)+len(it.silent) == 0 {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (p *Plan) doubts(it *Item) map[string]string {
 }
 
 // unanswered returns one error for all changes with doubts, and takes the assumed effects out of these changes.
-func (p *Plan) unanswered() diag.List {
+func (p *draft) unanswered() diag.List {
 	if p.Options.AllowUnreachable {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (p *Plan) unanswered() diag.List {
 }
 
 // withoutRepeats drops the errors about single hosts that the error of unanswered already names.
-func (p *Plan) withoutRepeats(ds diag.List) diag.List {
+func (p *draft) withoutRepeats(ds diag.List) diag.List {
 	return slices.DeleteFunc(ds, func(d diag.Diagnostic) bool {
 		return d.Kind == diag.Unreachable && p.silent[d.Host] != ""
 	})

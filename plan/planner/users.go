@@ -18,7 +18,7 @@ import (
 
 // inquire fills in Change.UsedBy, and completes Change.Effects. It costs a round trip on the lanes
 // that finders ask about, and another one if the answers lead to further questions.
-func (p *Plan) inquire(ctx context.Context) diag.List {
+func (p *draft) inquire(ctx context.Context) diag.List {
 	var ending []*Item
 	for _, it := range p.Items {
 		if it.Change.IsChange() && len(it.Change.Ends)+len(it.Change.Finders)+len(it.Change.NoteFinders) > 0 {
@@ -101,7 +101,7 @@ func (p *Plan) inquiry(f fates, planned []plan.Planned) *plan.Inquiry {
 }
 
 // users are those of everything that the item ends; notes say which are unknown.
-func (p *Plan) users(q *plan.Inquiry, it *Item) (all []plan.User, notes []string) {
+func (p *draft) users(q *plan.Inquiry, it *Item) (all []plan.User, notes []string) {
 	for _, e := range it.Change.Ends {
 		if e.Users == nil {
 			continue
@@ -186,7 +186,7 @@ func (f fates) name(it *Item, users []plan.User) {
 }
 
 // inUse refuses changes that would end something in use without consent, with one error for each block.
-func (p *Plan) inUse() (ds diag.List) {
+func (p *draft) inUse() (ds diag.List) {
 	var blocks []string
 	refused := map[string][]*Item{}
 	for _, it := range p.Items {
@@ -205,7 +205,7 @@ func (p *Plan) inUse() (ds diag.List) {
 	return ds
 }
 
-func (p *Plan) stillInUse(items []*Item) diag.Diagnostic {
+func (p *draft) stillInUse(items []*Item) diag.Diagnostic {
 	first := items[0]
 	d := diag.Diagnostic{Kind: diag.Refused, Summary: "Still in use", Within: first.Within, Host: first.HostName(),
 		Subject: first.Source.Ptr(), Detail: first.use() + " "}

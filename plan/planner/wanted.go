@@ -8,7 +8,7 @@ import (
 )
 
 // readWanted reads the facts in Change.Wants, and decides again, until the diffs want nothing new.
-func (p *Plan) readWanted(ctx context.Context, decide func()) (ds diag.List) {
+func (p *draft) readWanted(ctx context.Context, decide func()) (ds diag.List) {
 	tried := map[string]bool{}
 	for {
 		q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
