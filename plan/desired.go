@@ -14,6 +14,8 @@ type Desired struct {
 	Instances []Instance
 	// Reporters are no part of a plan: status only asks them about things that no block declares.
 	Reporters []*Resource
+	// Base is the configuration from which a command such as reboot has made this; nil if this is the configuration.
+	Base *Desired
 	// Origin says where the files come from. It may take some time, and is nil for commands that
 	// don't apply the configuration.
 	Origin func() Origin

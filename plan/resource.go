@@ -4,6 +4,7 @@
 //	fleet     reads all lanes
 //	depend    is the graph of resources
 //	planner   compares, orders and proves
+//	overview  sums a finished plan up for people
 //	rollout   schedules the members of groups, for the proof and for the run
 //	planfile  is a plan as data, shown or saved
 //	apply     carries a plan out

@@ -1,6 +1,10 @@
 package plan
 
-import "github.com/clusterform/clusterform/plan/diag"
+import (
+	"strings"
+
+	"github.com/clusterform/clusterform/plan/diag"
+)
 
 // Words say how the overview of a plan speaks of a resource. They change nothing that is done.
 type Words struct {
@@ -15,13 +19,20 @@ type Words struct {
 	// Generated says that all of it follows from attributes that other resources explain. It only has a line of its own
 	// if it has drifted, or if nothing else of its block changes.
 	Generated bool
+	// Command is set for a step of a command, such as reboot. Its line is under that name, and Verb says what it does.
+	Command string
 	// Explain may be nil.
 	Explain Explainer
+	// Undo returns the explainer of a rollback that has these deltas. It may be nil.
+	Undo func([]Delta) Explainer
 }
 
 // Explainer returns the edits that a delta stands for. There are none if the delta only follows from other edits. With
 // ok false, the overview shows the delta itself. It is pure.
 type Explainer func(Input, Delta) (edits []Edit, ok bool)
+
+// Undo is the Words.Undo of an explainer that needs only one delta at a time.
+func (e Explainer) Undo([]Delta) Explainer { return e }
 
 // Attributes explains the deltas with these fields by the attributes that they map to. The values stay.
 func Attributes(byField map[string]string) Explainer {
@@ -39,6 +50,8 @@ type Edit struct {
 	Of Addr
 	// Public says that its values have no secret, although its delta or its name suggests one.
 	Public bool
+	// Removes is the path of a file whose removal belongs to this edit. Without a Field, the edit says only that.
+	Removes string
 }
 
 // Edited returns one edit.
@@ -59,7 +72,23 @@ type Instance struct {
 	Source diag.Range
 	// Block has its values.
 	Block interface {
-		// MainFacts returns its plain attributes, each with Field and After.
+		// MainFacts returns its attributes and nested blocks, each with Field and After, and without secrets.
 		MainFacts() []Delta
 	}
+}
+
+// Omitted stands for a value that only the list of resources shows.
+const Omitted = "…"
+
+// Listed returns the values of something new on one line.
+func Listed(facts []Delta) string {
+	var list []string
+	for _, d := range facts {
+		isNested := strings.HasPrefix(d.After, "{") || strings.HasPrefix(d.After, "[")
+		if d.After == "" || strings.ContainsAny(d.After, " ,") && !isNested {
+			d.After = `"` + d.After + `"`
+		}
+		list = append(list, d.Field+" "+d.After)
+	}
+	return strings.Join(list, ", ")
 }

@@ -30,6 +30,7 @@ type Schema struct {
 	names   []string // of the attributes, in order
 	// labels and ranges are the indexes of the fields that take the labels and the place of a nested block.
 	labels, ranges [][]int
+	settings       []Setting // in the order of their fields
 }
 
 // AttrSchema is one attribute of a schema.
@@ -139,6 +140,7 @@ func schemaOf(t reflect.Type) *Schema {
 		if former := f.Tag.Get("was"); former != "" {
 			s.Renamed[former] = name
 		}
+		s.settings = append(s.settings, settingsOf(name, f)...)
 		switch {
 		case opts["label"]:
 			s.labels = append(s.labels, f.Index)

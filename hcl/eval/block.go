@@ -222,7 +222,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 		}
 		x = providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred}
 	}
-	values := providers.Decoded{Fields: v}
+	values := b.schema.Facts(b.body)
 	s.run.expanded = append(s.run.expanded, plan.Instance{Addr: addr, Source: it.at, Block: values})
 	b.adopt(in, addr, s.withoutResources(addr, x))
 	return !ds.HasErrors(), true

@@ -25,7 +25,11 @@ type editor struct {
 	removals    map[*plan.Resource]*planner.Item
 	facts       map[plan.Addr][]plan.Delta // see written
 	guessed     planner.Guesses
+	// explainedRemovals has the files in plan.Edit.Removes.
+	explainedRemovals map[hostPath]bool
 }
+
+type hostPath struct{ lane, path string }
 
 type block struct {
 	planfile.Block
@@ -34,6 +38,8 @@ type block struct {
 	notes  map[string]*hostSet
 	// whole says that nothing of it is set up yet.
 	whole bool
+	// command says that it stands for a command, not for a block; see plan.Words.
+	command bool
 	// first is the first line of its changes. Another block may have it.
 	first *line
 }
@@ -63,12 +69,14 @@ const (
 
 func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
-		successors: map[string]*line{}, formerPaths: map[string]*planner.Item{}, removals: map[*plan.Resource]*planner.Item{},
-		facts: map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}}
+		successors: map[string]*line{}, formerPaths: map[string]*planner.Item{},
+		removals: map[*plan.Resource]*planner.Item{},
+		facts:    map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}, explainedRemovals: map[hostPath]bool{}}
 	running := v.running()
 	for _, x := range v.changes {
 		if x.Change.IsChange() {
-			e.block(x.share.block(), x.share.instance).whole = !running[x.share.block()]
+			b := e.block(x.share.block(), x.share.instance)
+			b.whole, b.command = !running[b.Addr], x.Words.Command != ""
 		}
 		if x.Removal && x.Successor() != "" {
 			e.formerPaths[x.Successor()] = x.Item
@@ -112,6 +120,11 @@ func (v *overview) running() map[plan.Addr]bool {
 	for _, s := range v.shares {
 		isDefault := s.object != "" && !s.recorded && hasDaemons[s.block()]
 		running[s.block()] = running[s.block()] || s.declared && !s.isNew() && !isDefault
+	}
+	for _, x := range v.changes {
+		if len(x.Predecessors) > 0 { // it runs under another name
+			running[x.share.block()] = true
+		}
 	}
 	return running
 }
@@ -159,10 +172,15 @@ func (e *editor) join(l *line, x *shownItem) {
 func (e *editor) place(x *shownItem) bool {
 	b, action := e.blocks[x.share.block()], x.Change.Action
 	switch {
+	case x.Words.Command != "":
+		e.add(b, x, lineText{action: plan.Update}).members = true
+		e.explain(b, x)
 	case x.Removal && (x.Replacement != nil || x.Successor() != "" || action == plan.Forget):
 		return false
 	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
+	case x.Removal && x.share.group != "" && x.Path() != "": // an edit of its daemon may explain it
+		return false
 	case len(x.Predecessors) > 0 && action == plan.Create:
 		move := plan.Delta{Field: "runs as", Before: x.Predecessors[0].ID, After: x.Object().ID}
 		e.succeed(b, x, move, x.Predecessors[0])
@@ -174,6 +192,8 @@ func (e *editor) place(x *shownItem) bool {
 		e.add(b, x, e.arrival(b, x)).members = true
 		if b.whole {
 			e.detailBlock(b, x)
+		} else {
+			e.detailPart(b, x)
 		}
 	case e.isGenerated(x):
 		return false
@@ -192,7 +212,7 @@ func (e *editor) describe(b *block, x *shownItem) bool {
 	switch cause, action := e.cause(x), x.Change.Action; {
 	case x.Change.Blind && len(x.deltas) == 0:
 		e.add(b, x, lineText{action: plan.Unknown, remark: strings.Join(x.Change.Why, "; ")})
-	case cause != nil && cause.block == b:
+	case cause != nil && (cause.block == b || cause.block.command):
 		e.join(cause, x)
 		return !cause.pending
 	case cause != nil, x.Removal, !slices.ContainsFunc(x.deltas, isDifference):
@@ -299,81 +319,14 @@ func (x *shownItem) whole() lineText {
 	return text
 }
 
-// attribute names a field of an item that no attribute of its block explains.
-func (x *shownItem) attribute(field string) string {
-	if strings.HasPrefix(field, "/") {
-		return field
-	}
-	if x.name() != "" && field == "content" {
-		field = ""
-	}
-	names := []string{x.share.part, x.name(), field}
-	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return name == "" }), ".")
-}
-
-// explain adds a line for each edit that the deltas of a change stand for, and reports whether there is any.
-func (e *editor) explain(b *block, x *shownItem) (placed bool) {
-	for n, shown := range x.deltas {
-		if shown.Effect {
-			continue
-		}
-		var edits []plan.Edit
-		explained := false
-		if x.Words.Explain != nil && x.Input() != nil && !e.Options.Rollback { // its words are those of the declaration
-			edits, explained = x.Words.Explain(*x.Input(), x.Change.Deltas[n])
-		}
-		if !explained {
-			edits = []plan.Edit{{Delta: shown}}
-			edits[0].Field = x.attribute(shown.Field)
-		}
-		shown.Inherited = x.Change.Deltas[n].Inherited
-		for _, edit := range edits {
-			e.edit(b, x, edit, shown)
-			placed = true
-		}
-	}
-	if x.Change.Drifted && !x.Drift {
-		e.add(b, x, lineText{plan.Update, plan.Delta{Field: x.Path()}, overwritesDrift})
-		placed = true
-	}
-	return placed
-}
-
-// edit adds the line of an edit. It is hidden like the delta that it comes from.
-func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
-	text := lineText{action: plan.Update, Delta: edit.Delta}
-	text.Closed = text.Closed || from.Closed
-	switch {
-	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.Secret(text.Delta)):
-		text.Delta = plan.Delta{Field: text.Field, Secret: true}
-		if x.Change.Action == plan.Create || x.Change.Action == plan.Delete {
-			text.action = x.Change.Action
-		}
-	case text.Before == "" && !text.Text:
-		text.action = plan.Create
-	case text.After == "" && !text.Text:
-		text.action = plan.Delete
-	}
-	if x.Drift && !from.Inherited {
-		text.remark = undoesDrift
-	}
-	if edit.Of == "" {
-		e.add(b, x, text)
-		return
-	}
-	b = e.block(edit.Of, edit.Of)
-	if b.whole && text.action == plan.Create { // the line of the new block says enough
-		text = lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(edit.Of)}}
-	}
-	e.join(b.line(text), x)
-}
-
 // follow places a change that has no edit of its own. It belongs to the other lines of its block, if there are any.
 func (e *editor) follow(x *shownItem) {
 	b := e.blocks[x.share.block()]
 	leaves := slices.IndexFunc(b.lines, func(l *line) bool { return l.action == plan.Delete && l.members })
 	namesake := slices.IndexFunc(b.lines, func(l *line) bool { return l.Field != "" && l.Field == x.attribute("") })
 	switch cause := e.cause(x); {
+	case x.Removal && b.first != nil && e.explainedRemovals[hostPath{x.Lane, x.Path()}]:
+		e.join(b.first, x)
 	case x.Removal && leaves >= 0 && e.departs(x):
 		e.join(b.lines[leaves], x)
 		if x.LeavesObject() {
@@ -432,7 +385,10 @@ func (e *editor) finish(b *block) planfile.Block {
 		if !l.members {
 			done.Hosts = e.unlessAll(l.hosts)
 		}
-		if edited && !b.whole && l.members && l.Field == "" && done.Hosts != nil { // one heading is enough
+		if b.command && !l.members && len(l.hosts.list) == len(b.first.hosts.list) {
+			done.Hosts = nil
+		}
+		if edited && !b.whole && !b.command && l.members && l.Field == "" && done.Hosts != nil { // one heading is enough
 			done.Delta = plan.Delta{Field: "on"}
 		}
 		first := slices.IndexFunc(b.Lines, func(x planfile.Line) bool { return x.Field == "" })

@@ -3,10 +3,10 @@ package overview
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/secret"
 )
 
 // This file has the lines of new objects. It leaves no value out for its length: views shorten, after redaction.
@@ -20,41 +20,47 @@ func isShort(d plan.Delta) bool {
 
 // facts lists the short values of something new.
 func facts(deltas []plan.Delta) string {
-	var list []string
-	for _, d := range deltas {
-		switch {
-		case d.After == "" || !isShort(d):
-		case strings.ContainsAny(d.After, " ,"):
-			list = append(list, d.Field+` "`+d.After+`"`)
-		default:
-			list = append(list, d.Field+" "+d.After)
-		}
-	}
-	return strings.Join(list, ", ")
+	unfit := func(d plan.Delta) bool { return d.After == "" || !isShort(d) }
+	return plan.Listed(slices.DeleteFunc(slices.Clone(deltas), unfit))
 }
 
-// written returns the facts of a block, without the values that look like secrets.
+// written returns the facts of a block. It leaves out the content of a file, which its change has, and a part, such
+// as masters, that has nothing but hosts.
 func (e *editor) written(instance plan.Addr) []plan.Delta {
 	all, known := e.facts[instance]
 	if block := e.instances[instance].Block; !known && block != nil {
-		for _, d := range block.MainFacts() {
-			if e.guessed.Secret(d) {
-				d.After = secret.Redacted
-			}
-			all = append(all, d)
-		}
+		all = slices.DeleteFunc(block.MainFacts(), func(d plan.Delta) bool {
+			return d.Field == "content" || d.After == "{}" && e.lanes[partKey{instance, d.Field}] != nil
+		})
 		e.facts[instance] = all
 	}
 	return all
 }
 
-func (e *editor) mainFacts(instance plan.Addr) string { return facts(e.written(instance)) }
+// detailPart adds the facts of a part that is new on all its hosts, such as a further group of agents.
+func (e *editor) detailPart(b *block, x *shownItem) {
+	for _, d := range e.written(x.share.instance) {
+		if d.Field == x.share.part && !e.runningParts[partKey{x.share.block(), d.Field}] {
+			e.add(b, x, lineText{action: plan.Create, Delta: withoutPEM(d)})
+		}
+	}
+}
+
+func (e *editor) mainFacts(instance plan.Addr) string {
+	ownLine := func(d plan.Delta) bool { return e.hasOwnLine(instance, d) }
+	return facts(slices.DeleteFunc(slices.Clone(e.written(instance)), ownLine))
+}
+
+// hasOwnLine reports whether a fact is long, or about a part. The line of the block has the hosts of parts.
+func (e *editor) hasOwnLine(instance plan.Addr, d plan.Delta) bool {
+	return !isShort(d) || e.lanes[partKey{instance, d.Field}] != nil
+}
 
 // detailBlock adds the facts of a new block that don't fit on its line, and the content of a file.
 func (e *editor) detailBlock(b *block, x *shownItem) {
 	for _, d := range e.written(x.share.instance) {
-		if !isShort(d) {
-			e.add(b, x, lineText{action: plan.Create, Delta: d})
+		if e.hasOwnLine(x.share.instance, d) {
+			e.add(b, x, lineText{action: plan.Create, Delta: withoutPEM(d)})
 		}
 	}
 	if x.name() == "" && x.Path() != "" {
@@ -71,7 +77,7 @@ func (e *editor) detail(b *block, x *shownItem, name string) {
 				d.After = dense.String() // the first lines of generated JSON say little
 			}
 			d.Field = strings.TrimPrefix(name+"."+d.Field, ".")
-			e.add(b, x, lineText{action: plan.Create, Delta: d})
+			e.add(b, x, lineText{action: plan.Create, Delta: withoutPEM(d)})
 		}
 	}
 }
@@ -80,6 +86,11 @@ const partlyCompared = "-expand shows all its settings"
 
 // succeed adds the lines of an object that replaces one with another name or path: that move, and all other edits.
 func (e *editor) succeed(b *block, x *shownItem, move plan.Delta, old plan.Orphan) {
+	if x.Object().Kind == "directory" {
+		if edits, explained := e.explainer(x)(plan.Delta{Field: "path"}); explained && len(edits) == 1 {
+			move.Field = edits[0].Field
+		}
+	}
 	text, edited := lineText{action: plan.Update, Delta: move}, *x.Item
 	if spec, compares := x.Spec.(plan.Renamed); compares && x.Input() != nil {
 		var complete bool

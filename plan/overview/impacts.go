@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,7 +62,7 @@ type appBlocks map[string][]plan.Addr
 
 func (v *overview) apps() appBlocks {
 	blocks := appBlocks{}
-	for _, r := range v.Declared().Resources {
+	for _, r := range cmp.Or(v.Declared().Base, v.Declared()).Resources {
 		if r.Words.Name != "" {
 			blocks[r.Words.Name] = append(blocks[r.Words.Name], r.Addr)
 		}
@@ -129,10 +130,14 @@ func (v *overview) tidiesUp(x *shownItem, e plan.Effect) bool {
 // tells it. killed are the tasks of its whole block.
 func (v *overview) risk(x *shownItem, killed int) planfile.Impact {
 	risk, block, rolled := x.Change.Risk, string(x.share.block()), v.Rules(x.Group) != nil
+	tasks := "tasks of " + block
+	if x.Words.Command != "" {
+		tasks = "tasks"
+	}
 	several := len(v.lanes[partKey{x.share.block(), x.share.part}]) > 1
 	switch {
 	case risk.Tasks > 0 && risk.Level >= plan.Kills && (rolled || x.share.lane != ""):
-		return impact(planfile.Kills, "tasks of "+block, plan.CountTasks(killed)+" in all")
+		return impact(planfile.Kills, tasks, plan.CountTasks(killed)+" in all")
 	case risk.Level == plan.Kills && x.Change.Action == plan.Delete && x.Replacement == nil:
 		return impact(plan.Stops, block, "it has "+plan.CountTasks(risk.Tasks))
 	case risk.Level == plan.Kills && x.Change.Action != plan.Delete:
@@ -159,30 +164,42 @@ func (v *overview) appImpacts(apps appBlocks) (out []planfile.Impact) {
 	for _, g := range v.Groups {
 		for _, a := range g.Apps {
 			if a.Why != "" {
-				out = append(out, appImpact(apps.of(a.Name), a))
+				out = append(out, v.appImpact(apps.of(a.Name), a))
 			}
 		}
 	}
 	return out
 }
 
-func appImpact(name string, a rollout.AppCost) planfile.Impact {
+func (v *overview) appImpact(name string, a rollout.AppCost) planfile.Impact {
 	why := a.Why
 	if a.Remedy != "" {
 		why += ". " + a.Remedy
 	}
 	if a.Least == 0 {
-		return impact(planfile.Downtime, name, "while its agent changes, because "+why)
+		when := "while its agent changes"
+		if v.Options.Maintenance != "" {
+			when = "while its host is out of service"
+		}
+		return impact(planfile.Downtime, name, when+", because "+why)
 	}
 	return impact(planfile.Weakens, name, fmt.Sprintf("%d of %d tasks serve, because %s", a.Least, a.Wanted, why))
 }
 
 // outages names the groups of which no member serves at some moment, if that is downtime for their users.
 func (v *overview) outages() (out []planfile.Impact) {
-	for _, g := range v.Desired.Groups {
-		if down := v.allDown(g.Name); down != nil && g.Outage == "" {
-			one := impact(planfile.Downtime, g.Name, "no other host serves while it restarts")
-			one.Hosts = down
+	if v.Options.Drain != nil { // no daemon stops
+		return nil
+	}
+	for _, g := range cmp.Or(v.Desired.Base, v.Desired).Groups {
+		one := impact(planfile.Downtime, g.Name, "no other host serves while it restarts")
+		one.Hosts = v.allDown(g.Name)
+		switch {
+		case one.Hosts == nil:
+		case g.Outage == "":
+			out = append(out, one)
+		case v.Options.Maintenance != "": // the group has no row in the order, which would tell it
+			one.Kind, one.Detail = plan.Stops, "none serves meanwhile, "+g.Outage
 			out = append(out, one)
 		}
 	}

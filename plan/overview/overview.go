@@ -24,6 +24,9 @@ type overview struct {
 	members map[shareKey][]*share
 	// lanes has the hosts of each part of a block.
 	lanes map[partKey]map[string]bool
+	// runningParts has the parts that are set up on some host.
+	runningParts map[partKey]bool
+	onlyDrift    bool
 }
 
 // shownItem is an item of the outline.
@@ -78,7 +81,7 @@ func (k shareKey) block() plan.Addr {
 // Outline returns the outline of a plan with its overview. A plan without changes has none.
 func Outline(p *planner.Plan) *planfile.Outline {
 	out := p.Outline()
-	if p.Empty() || p.Options.Maintenance != "" {
+	if p.Empty() {
 		return out
 	}
 	v := newOverview(p, p.Listed(), out)
@@ -87,6 +90,23 @@ func Outline(p *planner.Plan) *planfile.Outline {
 		blocks = withLater(blocks, newOverview(last, last.Listed(), last.Outline()).edits())
 	}
 	return completed(out, &planfile.Overview{Blocks: blocks, Impacts: v.impacts(), Order: v.turns()})
+}
+
+// Drift returns the outline of what changed on the hosts since the last apply, and counts the other changes. The
+// effects and the order are those of the apply that undoes it, so they are left out if that would do more.
+func Drift(p *planner.Plan) (out *planfile.Outline, intended int) {
+	out, intended = p.Outline().OnlyDrift()
+	if !out.Summary().Changes() {
+		return out, intended
+	}
+	items := slices.DeleteFunc(p.Listed(), func(it *planner.Item) bool { return it.Change.IsChange() && !it.Drift })
+	v := newOverview(p, items, out)
+	v.onlyDrift = true
+	sum := &planfile.Overview{Blocks: v.edits()}
+	if intended == 0 {
+		sum.Impacts, sum.Order = v.impacts(), v.turns()
+	}
+	return completed(out, sum), intended
 }
 
 // completed gives an outline its overview, unless that lacks a change. Views then show every resource.
@@ -100,7 +120,7 @@ func completed(out *planfile.Outline, v *planfile.Overview) *planfile.Outline {
 // newOverview begins the overview of some items, which are those of the outline.
 func newOverview(p *planner.Plan, items []*planner.Item, out *planfile.Outline) *overview {
 	v := &overview{Plan: p, instances: map[plan.Addr]plan.Instance{}, shares: map[shareKey]*share{},
-		members: map[shareKey][]*share{}, lanes: map[partKey]map[string]bool{}}
+		members: map[shareKey][]*share{}, lanes: map[partKey]map[string]bool{}, runningParts: map[partKey]bool{}}
 	for _, x := range p.Declared().Instances {
 		v.instances[x.Addr] = x
 	}
@@ -112,6 +132,11 @@ func newOverview(p *planner.Plan, items []*planner.Item, out *planfile.Outline) 
 	for _, it := range p.Items {
 		if !it.Removal && !it.Gate {
 			v.shareOf(it.Resource, it.Object()).count(it, p.Options.Rollback)
+		}
+	}
+	for _, s := range v.shares {
+		if s.group != "" && s.existed && !s.isNew() {
+			v.runningParts[partKey{s.block(), s.part}] = true
 		}
 	}
 	for n, it := range items {
@@ -192,6 +217,9 @@ func (v *overview) declare(r *plan.Resource) {
 
 func (v *overview) shareOf(r *plan.Resource, c plan.Claim) *share {
 	k := shareKey{r.Addr.Instance(), r.HostName(), r.Group, ""}
+	if r.Words.Command != "" {
+		k.instance = plan.Addr(r.Words.Command)
+	}
 	if c.Shared {
 		k.lane, k.object = "", c.ID
 	}
@@ -218,6 +246,9 @@ func (s *share) count(it *planner.Item, goesBack bool) {
 
 // name returns the address of an item within its block, without its host.
 func (x *shownItem) name() string {
+	if x.Words.Command != "" {
+		return ""
+	}
 	now, _, _ := strings.Cut(string(x.Addr), " (was ")
 	parts := plan.Addr(now).Parts()[len(x.share.instance.Parts()):]
 	parts = slices.DeleteFunc(parts, func(part string) bool { return strings.HasSuffix(part, `["`+x.Lane+`"]`) })

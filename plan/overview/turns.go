@@ -50,7 +50,7 @@ func (a *actor) noticed() bool {
 			return false
 		}
 		return x.Change.Risk.Level > plan.Safe && (a.lane != "" || !x.Removal || x.IsProcess()) ||
-			x.Words.Name != "" || a.lane != "" && (x.IsProcess() || x.joins())
+			x.Words.Name != "" || a.lane != "" && (x.IsProcess() || x.joins() || x.Words.Command != "")
 	})
 }
 
@@ -91,6 +91,8 @@ func (v *overview) actors() (all []*actor) {
 		name, lane := x.Group, x.Lane
 		var stage *planner.Stage
 		switch {
+		case x.Gate && x.Words.Command != "" && len(x.OtherGroups) > 0: // the turn is that of the whole host
+			name = x.OtherGroups[0]
 		case v.Rules(name) != nil:
 		case stages[x.Item] != nil:
 			stage = stages[x.Item]
@@ -175,7 +177,7 @@ func (v *overview) turn(run []*actor) (t planfile.Turn) {
 			t.Remarks = append(t.Remarks, t.Hosts[0]+" first")
 		}
 	} else if run[0].lane != "" {
-		t.Restarts = slices.ContainsFunc(t.Verbs, func(verb string) bool {
+		t.Restarts = v.Options.Maintenance == "" && slices.ContainsFunc(t.Verbs, func(verb string) bool {
 			return strings.HasPrefix(verb, restart) || verb == recreate
 		})
 		v.remark(&t)
@@ -291,7 +293,7 @@ func (x *shownItem) verb() string {
 	switch level := x.Change.Risk.Level; {
 	case x.Words.Verb != "" && (level > plan.Safe || !x.IsProcess()):
 		return x.Words.Verb
-	case x.Gate:
+	case x.Gate, x.Words.Command != "":
 		return ""
 	case level == plan.Reload:
 		return "reload"

@@ -325,6 +325,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
 		it.digest = l.Digest(it.Spec)
 		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest && !inherits(it.Change)
+		it.Drift = it.Drift && !p.Options.Rollback // its goal isn't the declaration
 		if found := l.Keyed(it.Change.Content.Before); found != "" && it.Entry.Content != "" {
 			it.Change.Drifted = found != it.Entry.Content
 		}

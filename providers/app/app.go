@@ -163,7 +163,8 @@ func resource(in *providers.Instance, p Platform, spec plan.Spec) *plan.Resource
 	r := in.Resource("", hosts[0], spec)
 	r.Via, r.Needs, r.NotAHost = hosts[1:], []string{ready}, in.World.Hosts[hosts[0]] == nil
 	r.Audit = auditOf(spec)
-	r.Words = plan.Words{Name: WorkloadOf(r).Name(), Explain: explain(r)}
+	r.Words = plan.Words{Name: WorkloadOf(r).Name(), Explain: explain(r, nil)}
+	r.Words.Undo = func(all []plan.Delta) plan.Explainer { return explain(r, all) }
 	return r
 }
 

@@ -69,8 +69,8 @@ var (
 func address(rule string) string { return plainRule.ReplaceAllString(rule, "$1/$2") }
 
 // explain translates the deltas of a resource by the terms of its platform. Fields that the block has in the platform's
-// own words, such as those in json, keep their names.
-func explain(r *plan.Resource) plan.Explainer {
+// own words, such as those in json, keep their names. undone are the deltas of a rollback, nil for other plans.
+func explain(r *plan.Resource, undone []plan.Delta) plan.Explainer {
 	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 		block := WrittenOf(r)
 		if block == nil || block.hasLabel(d.Field) {
@@ -90,7 +90,9 @@ func explain(r *plan.Resource) plan.Explainer {
 		case attribute == Generated:
 			return nil, true
 		}
-		if term.Switch != "" {
+		if term.Switch != "" && undone != nil {
+			d = term.switched(d, undone)
+		} else if term.Switch != "" {
 			d = term.switched(d, WorkloadOf(r).Compare(in).Deltas)
 		}
 		return plan.Edited(attribute, term.written(d.Before), term.written(d.After)), true
@@ -157,14 +159,3 @@ func (d *Declaration) hasLabel(field string) bool {
 	_, has := all.AsValueMap()[name]
 	return has
 }
-
-// Written implements providers.Writable.
-func (i Image) Written() string {
-	if i.block != "" {
-		return i.block
-	}
-	return i.Ref
-}
-
-// Written implements providers.Writable.
-func (c Command) Written() string { return c.Line + strings.Join(c.Args, " ") }

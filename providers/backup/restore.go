@@ -229,6 +229,10 @@ func (r Restore) sequence(configuration string, service *plan.Resource, name str
 	return &sequence{service: service, progress: progress, run: r.Run}
 }
 
+// verbs are what the order of a plan says of the steps that users notice.
+var verbs = map[string]string{"stop": "stop with all others", "data": "replace the data",
+	"addresses": "correct the addresses", "join": "join"}
+
 // add adds a step after the previous one.
 func (q *sequence) add(name string, spec step, barrier string, needs ...string) *plan.Resource {
 	spec.progress = q.progress
@@ -237,6 +241,7 @@ func (q *sequence) add(name string, spec step, barrier string, needs ...string) 
 	of := q.service
 	res := &plan.Resource{Addr: plan.Addr(strings.TrimSuffix(string(of.Addr), ".service") + ".restore." + name),
 		Lane: of.Lane, Source: of.Source, Within: of.Within, Group: of.Group, Spec: spec, Needs: slices.Clone(needs)}
+	res.Words = plan.Words{Command: "restore", Verb: verbs[name]}
 	if len(q.list) > 0 {
 		res.Needs = append(res.Needs, q.last())
 	}

@@ -119,10 +119,7 @@ func unsafe(format string, args ...any) plan.Change {
 
 // returns shows a file that comes back: its text where everybody on the host may read it.
 func returns(path string, now, was steps.FileFact) plan.Delta {
-	open := func(f steps.FileFact) bool {
-		return f.Kind == steps.Absent || f.Kind == steps.Regular && !f.Truncated && !private(f.Mode) && isText(f.Content)
-	}
-	if !open(now) || !open(was) || string(now.Content) == string(was.Content) {
+	if !isOpen(now) || !isOpen(was) || string(now.Content) == string(was.Content) {
 		return plan.Delta{Field: path, Before: asLeft, After: asWas}
 	}
 	d := plan.Delta{Field: path, Before: strings.TrimSuffix(string(now.Content), "\n"), After: strings.TrimSuffix(string(was.Content), "\n")}
@@ -164,4 +161,19 @@ func since(f steps.FileFact) string {
 		return ""
 	}
 	return fmt.Sprintf(" (written at %s; %s:%s, mode %04o)", f.ModTime.UTC().Format(time.RFC3339), f.Owner, f.Group, f.Mode)
+}
+
+// Returning returns the texts of a file before and after the rollback that has this delta; "" stands for no file.
+// ok is false if the delta is about something else, or if not everybody on the host may read the texts.
+func Returning(d plan.Delta, f plan.Facts) (now, was string, ok bool) {
+	have, read := fileNow(d.Field).In(f)
+	if !read || d.After == asWas || !isOpen(have) {
+		return "", "", false
+	}
+	return string(have.Content), d.After, true
+}
+
+// isOpen reports whether a plan may show a file as text.
+func isOpen(f steps.FileFact) bool {
+	return f.Kind == steps.Absent || f.Kind == steps.Regular && !f.Truncated && !private(f.Mode) && isText(f.Content)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -142,8 +143,10 @@ func (h *host) active(f plan.Facts) bool {
 
 // evacuation combines what all members on the host need before it goes down.
 func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
+	all.Downtime = map[string]string{}
 	for _, x := range h.evacuators {
 		e := x.Evacuate(in)
+		maps.Copy(all.Downtime, e.Downtime)
 		all.Ops, all.Moved = append(all.Ops, e.Ops...), append(all.Moved, e.Moved...)
 		all.Started = append(all.Started, e.Started...)
 		all.Restarted = append(all.Restarted, e.Restarted...)

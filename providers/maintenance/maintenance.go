@@ -104,7 +104,7 @@ func (r Request) Desired(d *plan.Desired) *plan.Desired {
 		j.hosts[name] = &host{job: j, name: name}
 	}
 	out := &plan.Desired{Name: d.Name, Unnamed: d.Unnamed, Digest: d.Digest, Members: d.Members, APIs: d.APIs,
-		Checks: d.Checks, HostSource: d.HostSource}
+		Checks: d.Checks, HostSource: d.HostSource, Base: d}
 	for _, res := range d.Resources {
 		if !j.take(res) && res.Group != "" {
 			out.Resources = append(out.Resources, &plan.Resource{Addr: res.Addr, Lane: res.Lane, Via: res.Via,
@@ -173,6 +173,7 @@ func (h *host) resources() (list []*plan.Resource) {
 	add := func(name string, diff func(plan.Input) plan.Change) *plan.Resource {
 		r := &plan.Resource{Addr: plan.Addr(fmt.Sprintf("maintenance.%s[%q]", name, h.name)), Lane: h.name,
 			Within: h.Operation, Spec: step{h, diff}, Group: allHosts, OtherGroups: h.groups}
+		r.Words = plan.Words{Command: h.Operation, Verb: h.verb(name), Explain: h.explain}
 		if len(list) > 0 {
 			r.Needs = []string{list[len(list)-1].Key()}
 		}
@@ -200,7 +201,8 @@ func (h *host) resources() (list []*plan.Resource) {
 	for _, g := range append(stays, returns...) {
 		list = append(list, &plan.Resource{Addr: g.Addr, Lane: g.Lane, Source: g.Source, Within: g.Within,
 			Spec: triggered{g.Spec, h}, Gate: true, Return: g.Return, Group: g.Group, OtherGroups: []string{allHosts},
-			Needs: []string{list[len(list)-1].Key()}, Triggers: []string{started}})
+			Needs: []string{list[len(list)-1].Key()}, Triggers: []string{started},
+			Words: plan.Words{Command: h.Operation, Verb: g.Words.Verb}})
 	}
 	if h.Operation != Undrain {
 		done := add("done", h.finish)
@@ -210,6 +212,30 @@ func (h *host) resources() (list []*plan.Resource) {
 		tidy.Needs = []string{finished}
 	}
 	return list
+}
+
+// verb returns what the order of a plan says of a step, "" for nothing.
+func (h *host) verb(step string) string {
+	switch {
+	case step == "drain" && h.Operation == Drain:
+		return "take out of service"
+	case step == "services" && h.Operation == Undrain:
+		return "return to service"
+	case step == "reboot", step == "restart" && h.Reboot == Always:
+		return "reboot"
+	case step == "restart" && h.Reboot == Needed:
+		return "restart its services or reboot"
+	}
+	return map[string]string{"packages": "upgrade", "restart": "restart its services", "command": "run the command",
+		"services": "check"}[step]
+}
+
+// explain leaves out the deltas that only repeat the name of the command. Packages and command lines stay.
+func (h *host) explain(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	if d.Field == "rebooted" && h.Operation != Reboot {
+		return plan.Edited("reboot", "", "after the upgrade"), true
+	}
+	return nil, slices.Contains([]string{"in_service", "drained", "rebooted"}, d.Field)
 }
 
 // reading is a spec that only has queries: groups and gates judge by their answers.

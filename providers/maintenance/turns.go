@@ -31,6 +31,7 @@ func Turns(timeline []rollout.Step, declared *plan.Desired) (turns []rollout.Ste
 			s.N = len(turns) + 1
 			turns = append(turns, s)
 		default:
+			turns[last].Nodes = slices.Concat(turns[last].Nodes, s.Nodes)
 			turns[last].Seconds = max(turns[last].Seconds, s.Seconds)
 			for i := range turns[last].Groups {
 				join(&turns[last].Groups[i], s.Groups)

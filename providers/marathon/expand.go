@@ -47,16 +47,13 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 }
 
 func newMarathon(in *providers.Instance, b *Block) (*marathon, diag.List) {
-	f, ds := framework.New(in, &b.Block, software)
+	f, ds := framework.New(in, b, software)
 	m := &marathon{f, b.FormerRole.V}
 	if ds.HasErrors() {
 		return m, ds
 	}
 	f.API.Credentials = f.PasswordPath()
 	f.Migrates, f.Older, f.Former = m.migrates, m.older, m.formerRole
-	if b.LoggingLevel.Set {
-		f.Flags.Set("logging_level", b.LoggingLevel.V)
-	}
 	return m, append(ds, m.basicAuth(b.Auth)...)
 }
 

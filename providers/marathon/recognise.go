@@ -13,7 +13,6 @@ import (
 
 // own makes the arguments that other frameworks don't have.
 func own(r *framework.Running, b *providers.Body, at string) {
-	b.SetText("logging_level", framework.Take(r.Flags, "logging_level"), at)
 	if user, password, ok := strings.Cut(framework.Take(r.Flags, "http_credentials"), ":"); ok {
 		var auth providers.Body
 		auth.SetText("user", user, at)

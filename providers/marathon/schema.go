@@ -17,9 +17,9 @@ func Provider() providers.Provider {
 type Block struct {
 	framework.Block
 	FormerRole   providers.Attr[string] `cf:"former_role" doc:"the role until now, as consent to changing it: all apps outside of groups get it in one deployment, which replaces their tasks"`
-	LoggingLevel providers.Attr[string] `cf:"logging_level" doc:"off, error, warn, info, debug, trace or all"`
+	LoggingLevel providers.Attr[string] `cf:"logging_level" sets:"logging_level" doc:"off, error, warn, info, debug, trace or all"`
 
-	Auth *authBlock `cf:"login,block" was:"basic_auth" doc:"user and password that the API asks for"`
+	Auth *authBlock `cf:"login,block" feeds:"http_credentials" was:"basic_auth" doc:"user and password that the API asks for"`
 }
 
 type authBlock struct {

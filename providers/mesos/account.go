@@ -57,15 +57,19 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 			switch {
 			case spec.Path == defaults, spec.Path == process.DefaultsPath:
 				a.File(r, spec, shell)
+			case spec.Path == process.ZooKeeperPath:
+				r.Words.Explain = daemon.ExplainContent(explainEnsemble)
 			case spec.Path == cluster.CredentialsPath:
 				r.Words.Explain = explainCredentials(c.Cluster, spec)
 			case spec.Path == cluster.CredentialPath:
 				r.Words.Explain = explainCredential(ro.Daemons, spec)
+			default:
+				explainFile(c.Cluster, ro.Daemons, r, spec)
 			}
 		case process.FlagDir:
 			if spec.Dir == flags.Dir {
 				a.Directory(r, spec.Dir, m.inDirectory)
-				r.Words.Explain = explainFlags(ro.Daemons, running)
+				explainFlags(ro.Daemons, r, &running)
 			}
 		case process.Unit:
 			if spec.Service == ro.Service && m.ownUnit {

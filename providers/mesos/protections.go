@@ -44,7 +44,7 @@ func (m account) presentRules() (query steps.File, read func(plan.Facts) setting
 	for _, x := range m.files {
 		ok = ok || x.File.Path == strings.TrimPrefix(m.Want["acls"], "file://")
 	}
-	query = steps.File{Path: strings.TrimPrefix(m.Want["acls"], "file://"), Content: 1 << 20}
+	query = document(strings.TrimPrefix(m.Want["acls"], "file://"))
 	return query, func(f plan.Facts) setting.List {
 		have, _ := query.In(f)
 		return settings.Documents(setting.List{setting.Flag("acls", string(have.Content))}, nil)

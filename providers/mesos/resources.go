@@ -78,7 +78,11 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 // removed with its contents; Keeps is for data (see linux.Directory).
 func (r *hostResources) directory(d *daemon.Daemon, name string, dir linux.Directory) string {
 	if dir.RemoveAll = true; r.dirs[dir.Path] == "" {
-		r.dirs[dir.Path] = d.Add(name, dir, r.programs).Key()
+		res := d.Add(name, dir, r.programs)
+		if name == "log_dir" { // an attribute of the whole cluster
+			res.Words.Explain = plan.Attributes(map[string]string{"path": name, "mode": name + ".mode"})
+		}
+		r.dirs[dir.Path] = res.Key()
 	}
 	return r.dirs[dir.Path]
 }
@@ -173,7 +177,7 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	case test != nil:
 		gate = ro.d.Gate("task", trial(test), ro.ready, gate.Key())
 	}
-	if gate.Return = window != nil || test != nil; test != nil {
+	if gate.Return = window != nil || test != nil; test != nil && c.Untestable(g) == "" {
 		gate.Words.Verb = "test"
 	}
 	if e := ro.engine; e != nil {

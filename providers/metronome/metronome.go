@@ -8,6 +8,8 @@
 package metronome
 
 import (
+	"strconv"
+
 	version "github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -33,6 +35,10 @@ func Kind() app.Kind {
 			app.Means(`run\.(docker\.image|ucr\.image\.id)`, "image", nil),
 			app.Means(`run\.mem`, "memory", providers.InMegabytes),
 			app.Means(`run\.disk`, "disk", providers.InMegabytes),
+			app.Means(`schedule\.startingDeadlineSeconds`, "schedule.starting_deadline", app.Seconds),
+			app.Means(`schedule\.concurrencyPolicy`, "schedule.concurrent", func(policy string) string {
+				return strconv.FormatBool(policy == "ALLOW")
+			}),
 			app.Means(`run\.(cpus|env\..*)`, "$1", nil),
 		},
 		Runs: app.Jobs, Block: "metronome", Schema: &nativeBlock{}, Recognise: recognise, Left: abandoned,
@@ -72,7 +78,7 @@ func (h *Handle) Reach() ([]string, string) { return h.Hosts, h.Ready }
 var lost, _ = version.NewConstraint(">= 0.6.41, < 0.6.48")
 
 func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
-	f, ds := framework.New(in, &b.Block, software)
+	f, ds := framework.New(in, b, software)
 	if ds.HasErrors() {
 		return providers.Expansion{}, ds
 	}

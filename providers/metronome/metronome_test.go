@@ -2,7 +2,6 @@ package metronome
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -104,7 +103,7 @@ func TestRefusedBlocks(t *testing.T) {
 // Each name that the table of software stands for is a variable of Metronome.
 func TestNames(t *testing.T) {
 	v := version.Must(version.NewVersion(software.Newest))
-	for _, name := range slices.AppendSeq(slices.Collect(maps.Values(software.Names)), maps.Keys(software.Elsewhere)) {
+	for _, name := range software.Names {
 		if _, found := table().Lookup(software.Component, name, v); !found.Accepted() {
 			t.Error(found.Problem())
 		}

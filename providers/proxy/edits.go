@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -25,17 +26,26 @@ var routeAttributes = []struct {
 	{name: "networks", of: func(r table.Route) string { return strings.Join(r.Allow, ", ") }},
 	{name: "login.user", of: func(r table.Route) string { return loginPart(r, 1) }},
 	{name: "login.password_hash", secret: true, of: func(r table.Route) string { return loginPart(r, 2) }},
+	{name: "login.realm", of: func(r table.Route) string {
+		return when(!slices.Contains(r.Hosts, loginPart(r, 0)), loginPart(r, 0)) // its default is the host
+	}},
+	{name: "task_tls.ca", of: func(r table.Route) string { return r.TaskTLS.CA }},
+	{name: "task_tls.server_name", of: func(r table.Route) string { return r.TaskTLS.Name }},
 	{name: "https_only", of: func(r table.Route) string { return strconv.FormatBool(r.HTTPSOnly) }},
 	{name: "hsts", of: func(r table.Route) string { return strconv.FormatBool(r.HSTS) }},
 	{name: "sticky", of: func(r table.Route) string { return strconv.FormatBool(r.Sticky) }},
 	{name: "repeat", of: func(r table.Route) string { return strconv.FormatBool(!r.Once) }},
 	{name: "strip_prefix", of: func(r table.Route) string { return r.Strip }},
+	{name: "timeout", of: func(r table.Route) string {
+		return when(r.Timeout != 0, providers.Duration{Duration: time.Duration(r.Timeout) * time.Second}.Written())
+	}},
+	{name: "port_index", of: func(r table.Route) string { return strconv.Itoa(r.Backends[0].Index) }},
 	{name: "limited by", of: func(r table.Route) string {
 		return strings.Join(slices.Sorted(maps.Keys(r.Backends[0].Labels)), ", ")
 	}},
 	// The rest has no attribute of its own: back ends and their shares, above all.
 	{of: func(r table.Route) string {
-		rest := table.Route{Hosts: []string{"any.example"}, Timeout: r.Timeout, TaskTLS: r.TaskTLS}
+		rest := table.Route{Hosts: []string{"any.example"}}
 		rest.Backends = table.WithoutLabels(r.Backends)
 		return summaries([]table.Route{rest})[rest.Name()]
 	}},
@@ -131,8 +141,11 @@ func (c routeChange) edits(named bool) (edits []plan.Edit) {
 	if nameOf(c.before) != nameOf(c.after) {
 		edits = plan.Edited("route", nameOf(c.before), nameOf(c.after))
 	}
-	if c.before.Backends == nil || c.after.Backends == nil {
+	if c.after.Backends == nil {
 		return edits
+	}
+	if c.before.Backends == nil { // a new route shows how it differs from a plain one
+		c.before.Backends = c.after.Backends
 	}
 	block := "route"
 	if named {
@@ -146,4 +159,10 @@ func (c routeChange) edits(named bool) (edits []plan.Edit) {
 		}
 	}
 	return edits
+}
+
+// explainProgram explains another content of the program that follows the platforms.
+func explainProgram(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	edit := plan.Delta{Field: "follower", Before: "another build", After: "that of this clusterform"}
+	return []plan.Edit{{Delta: edit, Public: true}}, d.Field == "content"
 }

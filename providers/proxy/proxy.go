@@ -320,17 +320,23 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	lines := haproxyLines
 	if p.settings.AccessLog {
 		lines += "\nStandardOutput=append:" + accessLog + "\nStandardError=journal"
+		others := len(d.Resources())
 		describeLog(d)
+		for _, r := range d.Resources()[others:] {
+			r.Words.Generated = true
+		}
 	}
 
 	h := d.Fork("haproxy_", d.Group, haproxyService)
 	base := h.Settings("config", linux.File{Path: table.ConfigDir + "/haproxy.cfg", Content: []byte(haproxyConfig)})
-	h.Unit(unit(haproxyService, "HAProxy of clusterform", haproxyUser, lines))
+	h.Unit(unit(haproxyService, "HAProxy of clusterform", haproxyUser, lines)).Words.Generated = true
 	h.Reads(pkg.Key())
 	h.Service.ReloadOn, h.Service.ReloadWatch, h.Service.Watch = []string{pkg.Key(), base.Key()}, h.Service.Watch, nil
 	haproxy := h.Run("")
 
-	d.Reads(d.Add("program", onhost.File{Path: followerPath}).Key(), followerPath)
+	program := d.Add("program", onhost.File{Path: followerPath})
+	program.Words.Explain = explainProgram
+	d.Reads(program.Key(), followerPath)
 	settings := d.Settings("settings", linux.File{Path: settingsPath, Content: jsonOf(p.settings)})
 	platforms := d.Settings("platforms", linux.File{Path: platformsPath,
 		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})

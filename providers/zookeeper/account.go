@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/steps"
@@ -62,12 +63,11 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 func (b *Block) implies(s setting.Setting) bool {
 	_, admin := b.Config.V.Values["admin.enableServer"]
 	set, hasDefault := map[string]bool{
-		setting.Heap: b.Heap.Set, "tickTime": b.TickTime.Set, "initLimit": b.InitLimit.Set, "syncLimit": b.SyncLimit.Set,
-		"dataDir": b.DataDir.Set, "clientPort": b.ClientPort.Set, "maxClientCnxns": b.MaxConnections.Set,
-		"autopurge.snapRetainCount": b.PurgeRetain.Set, "autopurge.purgeInterval": b.PurgeInterval.Set,
-		"peer_port": b.PeerPort.Set, "election_port": b.ElectionPort.Set, "admin.enableServer": admin,
+		setting.Heap: b.Heap.Set,
+		"peer_port":  b.PeerPort.Set, "election_port": b.ElectionPort.Set, "admin.enableServer": admin,
 	}[s.Name]
-	return hasDefault && !set
+	isUsual := func(a providers.Assignment) bool { return a.Name == s.Name && !a.Written }
+	return hasDefault && !set || slices.ContainsFunc(providers.Assignments(b), isUsual)
 }
 
 // zooCfgSettings reads a zoo.cfg. The members of the ensemble aren't settings: rollouts change them.

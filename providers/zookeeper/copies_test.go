@@ -39,7 +39,7 @@ func TestOlderCopyNeedsConsent(t *testing.T) {
 		in := plan.Input{Changed: []string{"zoo.cfg"}, Lanes: map[string]plan.Facts{}}
 		for _, s := range e.servers {
 			in.Lanes[s.host] = plan.Facts{
-				e.running().Key():    steps.FileFact{Kind: steps.Regular, Content: was.render("main", was.servers)},
+				e.running().Key():    steps.FileFact{Kind: steps.Regular, Content: was.withPlaces().render("main", was.servers)},
 				srvr(s.client).Key(): steps.TCPFact{Open: c.running, Answer: []byte("Mode: follower\n")},
 			}
 		}

@@ -41,25 +41,26 @@ type Block struct {
 
 	Source  providers.Attr[providers.Ref] `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
 	Package providers.Attr[string]        `cf:"package" doc:"name of the package; default: zookeeper, or mesosphere-zookeeper from a yum or rpm source"`
-	User    providers.Attr[string]        `cf:"user" doc:"user that the server runs as; default: zookeeper, or for mesosphere-zookeeper the owner of its data"`
+	User    providers.Attr[string]        `cf:"user" feeds:"User" implies:"Group" doc:"user that the server runs as; default: zookeeper, or for mesosphere-zookeeper the owner of its data"`
 	Version providers.Attr[string]        `cf:"version" doc:"version of the package, exact or as constraints"`
 	Service providers.Attr[string]        `cf:"service" doc:"unit (a systemd unit written by clusterform) or package (the package's own service)"`
 
 	Installed *installedBlock `cf:"installed,block" doc:"servers that are installed without a known package, such as from an archive: clusterform manages their zoo.cfg, data and restarts, and leaves their programs and Java options alone"`
 
-	DataDir        providers.Attr[string]               `cf:"data_dir" doc:"directory of snapshots and myid; default: /var/lib/zookeeper"`
-	DataLogDir     providers.Attr[string]               `cf:"data_log_dir" doc:"directory of the transaction log, if separate"`
-	ClientPort     providers.Attr[int]                  `cf:"client_port" doc:"port for clients; default: 2181"`
-	PeerPort       providers.Attr[int]                  `cf:"peer_port" doc:"port of the leader for followers; default: 2888"`
-	ElectionPort   providers.Attr[int]                  `cf:"election_port" doc:"port for elections; default: 3888"`
-	TickTime       providers.Attr[providers.Duration]   `cf:"tick_time" doc:"base unit of time; default: 2s"`
-	InitLimit      providers.Attr[int]                  `cf:"init_limit" doc:"ticks that a follower may take for its first sync; default: 10"`
-	SyncLimit      providers.Attr[int]                  `cf:"sync_limit" doc:"ticks that a follower may lag behind; default: 5"`
-	MaxConnections providers.Attr[int]                  `cf:"max_client_connections" doc:"connections per client address, 0 for no limit; default: 60"`
+	// zoo.cfg has the keys in this order. Another order would restart all servers.
+	TickTime       providers.Attr[providers.Duration]   `cf:"tick_time" sets:"tickTime" in:"ms" usual:"2000" doc:"base unit of time; default: 2s"`
+	InitLimit      providers.Attr[int]                  `cf:"init_limit" sets:"initLimit" usual:"10" doc:"ticks that a follower may take for its first sync; default: 10"`
+	SyncLimit      providers.Attr[int]                  `cf:"sync_limit" sets:"syncLimit" usual:"5" doc:"ticks that a follower may lag behind; default: 5"`
+	DataDir        providers.Attr[string]               `cf:"data_dir" sets:"dataDir" usual:"/var/lib/zookeeper" doc:"directory of snapshots and myid; default: /var/lib/zookeeper"`
+	DataLogDir     providers.Attr[string]               `cf:"data_log_dir" sets:"dataLogDir" doc:"directory of the transaction log, if separate"`
+	ClientPort     providers.Attr[int]                  `cf:"client_port" sets:"clientPort" usual:"2181" doc:"port for clients; default: 2181"`
+	PeerPort       providers.Attr[int]                  `cf:"peer_port" feeds:"peer_port" doc:"port of the leader for followers; default: 2888"`
+	ElectionPort   providers.Attr[int]                  `cf:"election_port" feeds:"election_port" doc:"port for elections; default: 3888"`
+	MaxConnections providers.Attr[int]                  `cf:"max_client_connections" sets:"maxClientCnxns" usual:"60" doc:"connections per client address, 0 for no limit; default: 60"`
 	Heap           providers.Attr[providers.Size]       `cf:"heap" doc:"Java heap; default: 512MB"`
-	Words          providers.Attr[providers.StringList] `cf:"four_letter_words" doc:"allowed four-letter words"`
-	PurgeRetain    providers.Attr[int]                  `cf:"autopurge_retain" doc:"snapshots to keep, at least 3"`
-	PurgeInterval  providers.Attr[int]                  `cf:"autopurge_interval" doc:"hours between clean-ups, 0 for never; default: 1"`
+	Words          providers.Attr[providers.StringList] `cf:"four_letter_words" feeds:"4lw.commands.whitelist" doc:"allowed four-letter words"`
+	PurgeRetain    providers.Attr[int]                  `cf:"autopurge_retain" sets:"autopurge.snapRetainCount" usual:"3" doc:"snapshots to keep, at least 3"`
+	PurgeInterval  providers.Attr[int]                  `cf:"autopurge_interval" sets:"autopurge.purgeInterval" usual:"1" doc:"hours between clean-ups, 0 for never; default: 1"`
 	Config         providers.Attr[providers.StringMap]  `cf:"config" doc:"other keys of zoo.cfg; with a password or a sensitive value among them the file has mode 0600, and plans don't show it"`
 	StartTimeout   providers.Attr[providers.Duration]   `cf:"start_timeout" doc:"how long a server may take to start serving; default: 90s"`
 
@@ -203,12 +204,10 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 		name:    in.Label, pkg: b.Package.Or(pkg), heap: b.Heap.Or(512 << 20),
 		start: b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
 		settings: settings{
-			tickTime:  int(b.TickTime.Or(providers.Duration{Duration: 2 * time.Second}).Milliseconds()),
-			initLimit: b.InitLimit.Or(10), syncLimit: b.SyncLimit.Or(5),
+			plain:   providers.Assignments(b),
 			dataDir: b.DataDir.Or(defaultDataDir), dataLogDir: b.DataLogDir.V,
 			clientPort: b.ClientPort.Or(2181), peerPort: b.PeerPort.Or(2888), electionPort: b.ElectionPort.Or(3888),
-			maxClientConnections: b.MaxConnections.Or(60),
-			purgeRetain:          b.PurgeRetain.Or(3), purgeInterval: b.PurgeInterval.Or(1),
+			purgeRetain: b.PurgeRetain.Or(3), purgeInterval: b.PurgeInterval.Or(1),
 			words: b.Words.Or(usualWords),
 			extra: b.Config.V.Values, secret: b.Config.V.Sensitive || keys().hides(b.Config.V.Values),
 		},
@@ -269,7 +268,7 @@ func (e *ensemble) check(b *Block) diag.List {
 	if strings.HasPrefix(e.dataDir, "/tmp/") {
 		ds = append(ds, diag.Warnf(b.DataDir.At, "Data in a temporary directory", "/tmp is emptied at a reboot, and the state of the cluster would be lost. Choose a directory such as %s.", defaultDataDir)...)
 	}
-	if e.tickTime < 1 {
+	if b.TickTime.Set && b.TickTime.V.Milliseconds() < 1 {
 		ds = append(ds, diag.Errorf(b.TickTime.At, "Unsuitable time", "tick_time must be at least a millisecond.")...)
 	}
 	if e.purgeRetain < 3 {

@@ -293,11 +293,11 @@ func settingsOf(b *providers.Body, o server, at string) {
 	if o.peer != "" {
 		config["peer_port"], config["election_port"] = o.peer, o.electing
 	}
+	providers.SchemaOf(&Block{}).Adopt(b, config, func(string) string { return at })
 	extra := map[string]string{}
 	var lines setting.List
 	for _, k := range slices.Sorted(maps.Keys(config)) {
-		v, name := config[k], cmp.Or(typed[k], k)
-		n, err := strconv.ParseInt(v, 10, 64)
+		v := config[k]
 		switch {
 		case k == wordsKey:
 			words := wordsIn(v)
@@ -305,17 +305,11 @@ func settingsOf(b *providers.Body, o server, at string) {
 				words = append(words, "srvr") // servers always allow it (FourLetterCommands.java)
 			}
 			if !slices.Equal(words, usualWords) {
-				b.SetList(name, words, at)
+				b.SetList(typed()[k], words, at)
 			}
-		case k == "tickTime" && err == nil && n%1000 == 0:
-			b.SetText(name, strconv.FormatInt(n/1000, 10)+"s", at)
-		case k == "tickTime":
-			b.SetText(name, v+"ms", at)
-		case k == "autopurge.snapRetainCount" && v == "3", k == "admin.enableServer" && v == "false":
-		case err == nil && name != k, k == "peer_port", k == "election_port":
-			b.Set(name, cty.NumberIntVal(n), at)
-		case name != k:
-			b.SetText(name, v, at)
+		case k == "admin.enableServer" && v == "false":
+		case k == "peer_port", k == "election_port":
+			b.Set(k, cty.NumberIntVal(int64(number(v))), at)
 		case keys().has(k) && keys().checkValue(diag.Range{}, k, providers.StringMap{Values: config}) == nil:
 			extra[k] = v
 		default:

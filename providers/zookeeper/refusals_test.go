@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -37,7 +38,7 @@ func TestServerKeepsItsData(t *testing.T) {
 		{name: "a plain one in use", servers: 1, serving: 1, change: func(s *settings) { s.dataDir = "/tmp/zookeeper" }, plain: true, answer: "Zxid: 0x1f\n", refused: "copy the data by hand"},
 		{name: "another port", servers: 3, serving: 3, change: func(s *settings) { s.clientPort = 2182 }, refused: "Keep client_port = 2182"},
 		{name: "another port, stopped", servers: 3, change: func(s *settings) { s.clientPort = 2182 }},
-		{name: "something else", servers: 1, serving: 1, change: func(s *settings) { s.tickTime = 1 }},
+		{name: "something else", servers: 1, serving: 1, change: func(s *settings) { s.words = []string{"*"} }},
 	} {
 		e, now := declared(c.servers), declared(c.servers)
 		c.change(&now.settings)
@@ -48,7 +49,7 @@ func TestServerKeepsItsData(t *testing.T) {
 		facts := map[string]plan.Facts{}
 		for i, s := range e.servers {
 			f := plan.Facts{
-				e.running().Key():                           steps.FileFact{Kind: steps.Regular, Content: now.render("main", servers)},
+				e.running().Key():                           steps.FileFact{Kind: steps.Regular, Content: now.withPlaces().render("main", servers)},
 				srvr(s.client).Key():                        steps.TCPFact{Error: "connection refused"},
 				steps.Service{Name: "zookeeper"}.Key():      steps.ServiceFact{Active: "inactive"},
 				steps.Listing{Path: "/new/version-2"}.Key(): steps.ListingFact{Entries: entries(c.new)},
@@ -72,4 +73,12 @@ func entries(names []string) []steps.Entry {
 		out = append(out, steps.Entry{Name: n, Kind: steps.Regular})
 	}
 	return out
+}
+
+// withPlaces returns settings whose zoo.cfg has their directories and their port.
+func (s settings) withPlaces() settings {
+	s.plain = providers.Assignments(&Block{DataDir: providers.Attr[string]{V: s.dataDir, Set: true},
+		DataLogDir: providers.Attr[string]{V: s.dataLogDir, Set: s.dataLogDir != ""},
+		ClientPort: providers.Attr[int]{V: s.clientPort, Set: true}})
+	return s
 }

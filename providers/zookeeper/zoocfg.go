@@ -7,18 +7,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // settings are what zoo.cfg says besides the servers.
 type settings struct {
-	tickTime                   int // ms
-	initLimit, syncLimit       int // ticks
+	// plain are the keys of the attributes. The next fields repeat those that other code needs.
+	plain                      []providers.Assignment
 	dataDir, dataLogDir        string
 	clientPort                 int
 	peerPort, electionPort     int
-	maxClientConnections       int
 	purgeRetain, purgeInterval int // snapshots, hours
 	words                      []string
 	extra                      map[string]string
@@ -34,17 +35,9 @@ func (s settings) render(name string, servers []member) []byte {
 	var b strings.Builder
 	line := func(k string, v any) { fmt.Fprintf(&b, "%s=%v\n", k, v) }
 	fmt.Fprintf(&b, "%s%q.\n", cfgHeading, name)
-	line("tickTime", s.tickTime)
-	line("initLimit", s.initLimit)
-	line("syncLimit", s.syncLimit)
-	line("dataDir", s.dataDir)
-	if s.dataLogDir != "" {
-		line("dataLogDir", s.dataLogDir)
+	for _, a := range s.plain {
+		line(a.Name, a.Value)
 	}
-	line("clientPort", s.clientPort)
-	line("maxClientCnxns", s.maxClientConnections)
-	line("autopurge.snapRetainCount", s.purgeRetain)
-	line("autopurge.purgeInterval", s.purgeInterval)
 	line("4lw.commands.whitelist", strings.Join(s.words, ","))
 	if _, set := s.extra["admin.enableServer"]; !set {
 		line("admin.enableServer", "false")
@@ -84,12 +77,20 @@ const wildcard = "0.0.0.0"
 // because another one would restart each server.
 const listenOnAll = "quorumListenOnAllIPs"
 
-// typed are the keys that have an attribute of their own.
-var typed = map[string]string{
-	"tickTime": "tick_time", "initLimit": "init_limit", "syncLimit": "sync_limit",
-	"dataDir": "data_dir", "dataLogDir": "data_log_dir", "clientPort": "client_port",
-	"maxClientCnxns": "max_client_connections", "4lw.commands.whitelist": "four_letter_words",
-	"autopurge.snapRetainCount": "autopurge_retain", "autopurge.purgeInterval": "autopurge_interval",
+// ofAttributes has the settings that attributes stand for.
+var ofAttributes = sync.OnceValue(func() map[string]providers.Setting {
+	return providers.SchemaOf(&Block{}).Settings()
+})
+
+// typed returns the attributes by the keys of zoo.cfg that they become.
+func typed() map[string]string {
+	attributes := map[string]string{}
+	for key, s := range ofAttributes() {
+		if s.Plain || key == wordsKey {
+			attributes[key] = s.Attribute
+		}
+	}
+	return attributes
 }
 
 const (

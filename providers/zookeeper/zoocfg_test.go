@@ -12,9 +12,9 @@ import (
 )
 
 func TestRender(t *testing.T) {
-	s := settings{tickTime: 2000, initLimit: 10, syncLimit: 5, dataDir: "/var/lib/zookeeper", dataLogDir: "/log", clientPort: 2181, peerPort: 2888, electionPort: 3888,
-		maxClientConnections: 60, purgeRetain: 3, purgeInterval: 1, words: []string{"srvr", "mntr"}, extra: map[string]string{"snapCount": "1000", "forceSync": "yes"}}
-	got := string(s.render("main", []member{{id: 3, address: "10.0.0.3"}, {id: 11, address: "fd00::11"}}))
+	s := settings{dataDir: "/var/lib/zookeeper", dataLogDir: "/log", clientPort: 2181, peerPort: 2888, electionPort: 3888,
+		words: []string{"srvr", "mntr"}, extra: map[string]string{"snapCount": "1000", "forceSync": "yes"}}
+	got := string(s.withPlaces().render("main", []member{{id: 3, address: "10.0.0.3"}, {id: 11, address: "fd00::11"}}))
 	want := `# Made by clusterform from zookeeper "main".
 tickTime=2000
 initLimit=10

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
 )
@@ -233,7 +234,7 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	o.Events, o.Allow = s.view.Event, plan.Dangers() // nothing is carried out
 	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
 	ds = Ended(ctx, ds)
-	drift, intended := p.Outline().OnlyDrift()
+	drift, intended := overview.Drift(p)
 	if len(p.Items) > 0 || !ds.HasErrors() {
 		s.view.Plan(drift, view.PlanOptions{Expand: expand, Drift: true})
 		if intended == 1 {

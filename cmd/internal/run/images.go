@@ -148,6 +148,13 @@ func (o *opened) outline(p *planner.Plan) *planfile.Outline {
 		return out
 	}
 	words := o.words()
+	if out.Overview != nil {
+		for _, b := range out.Overview.Blocks {
+			for n, l := range b.Lines {
+				b.Lines[n].Before, b.Lines[n].After = words.Replace(l.Before), words.Replace(l.After)
+			}
+		}
+	}
 	for i := range out.Items {
 		it := &out.Items[i]
 		it.Deltas = slices.Clone(it.Deltas)

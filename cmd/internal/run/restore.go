@@ -122,7 +122,7 @@ func (s *Session) planRestore(ctx context.Context, f *backupfile.File, r backup.
 		return p, foreign
 	}
 	ds = Ended(ctx, slices.Concat(ds, s.lacking(ctx, p), r.Unsafe(s.config.Desired, p), r.Rejected(s.config.Desired)))
-	if s.show(p, ds, view.PlanOptions{Expand: how.Expand, Resources: true}); ds.HasErrors() {
+	if s.show(p, ds, view.PlanOptions{Expand: how.Expand}); ds.HasErrors() {
 		return p, ds
 	}
 	age := view.Age(r.Begun.Sub(f.Created))

@@ -39,7 +39,7 @@ func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	if o.Resources = o.Resources || h.Resources; !o.Repeated {
 		h.Out.show(h.Out.plan(p, o), (*secret.Set).RedactPlan)
 	}
-	if h.Out.TTY && o.overview(p) {
+	if h.Out.TTY && o.overview(p) && p.Maintenance == "" {
 		h.progress.follow(p)
 	}
 }

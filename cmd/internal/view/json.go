@@ -154,7 +154,7 @@ func (j *JSON) Plan(p *planfile.Outline, o PlanOptions) {
 	for _, h := range slices.Sorted(maps.Keys(p.Unreachable)) {
 		j.line("lane_lost", "warn", h+" was not reached", map[string]any{"host": h, "reason": p.Unreachable[h]})
 	}
-	if p.Overview != nil {
+	if p.Overview != nil && !o.Drift {
 		j.overview(p)
 	}
 	s := p.Summary()

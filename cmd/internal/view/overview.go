@@ -29,6 +29,9 @@ func (s *Stream) planOverview(b *strings.Builder, v *planfile.Overview) {
 		}
 		s.block(b, block)
 	}
+	if slices.ContainsFunc(blocks, omitsValues) {
+		b.WriteString(s.paint(dim, "("+plan.Omitted+" stands for a value that is left to -expand)") + "\n")
+	}
 	s.impacts(b, v.Impacts)
 	if len(v.Order) > 0 {
 		b.WriteString("\n" + s.paint(bold, "Order") + s.paint(dim, leastTime(v.Order)) + "\n")
@@ -139,7 +142,10 @@ func (s *Stream) editText(l planfile.Line) (value, aside string) {
 
 // foldedNotes joins the notes of several hosts that differ only in what follows their colon.
 func foldedNotes(notes []planfile.Note) (out []string) {
-	type fold struct{ hosts, ends []string }
+	type fold struct {
+		hosts, ends []string
+		said        map[string]bool
+	}
 	var starts []string
 	folds := map[string]*fold{}
 	for _, n := range notes {
@@ -148,10 +154,17 @@ func foldedNotes(notes []planfile.Note) (out []string) {
 			start, end = n.Text, ""
 		}
 		if folds[start] == nil {
-			folds[start], starts = &fold{}, append(starts, start)
+			folds[start], starts = &fold{said: map[string]bool{}}, append(starts, start)
 		}
 		f := folds[start]
-		f.hosts, f.ends = append(f.hosts, n.Hosts...), append(f.ends, end)
+		f.hosts = append(f.hosts, n.Hosts...)
+		news := slices.DeleteFunc(strings.Split(end, "; "), func(part string) bool { return f.said[part] })
+		for _, part := range news {
+			f.said[part] = true
+		}
+		if len(news) > 0 {
+			f.ends = append(f.ends, strings.Join(news, "; "))
+		}
 	}
 	for _, start := range starts {
 		f := folds[start]

@@ -45,6 +45,8 @@ func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	changed, noted := changedAndNoted(p, o.Expand)
 	if len(changed) > 0 {
 		switch {
+		case o.Drift && o.overview(p):
+			fmt.Fprintf(&b, "\n%s differs from its configuration. An apply would change it back:\n", p.Name)
 		case o.Drift:
 			fmt.Fprintf(&b, "\n%s differs from its configuration:\n", p.Name)
 		case p.Destroy:
@@ -388,7 +390,10 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		text += fmt.Sprintf(", %d to forget", sum.Forget)
 	}
 	text += " on " + plural(sum.Hosts, "host")
-	if o.overview(p) {
+	if o.overview(p) && p.Maintenance != "" {
+		text = p.Maintenance + " on " + plural(sum.Hosts, "host")
+	}
+	if o.overview(p) && !o.Drift {
 		text += firstPassText(p.Passes) + worstText(p.Overview)
 	} else if sum.Risk.Level > plan.Safe && !o.Drift {
 		text += "; highest risk: " + riskText(sum.Risk) + " (" + someOf(sum.At, 4) + ")"

@@ -27,6 +27,15 @@ func withoutMiddle(text string, most int) (short string, cut bool) {
 	return string(all[:most/2]) + " … " + string(all[len(all)-most/2:]), true
 }
 
+func omitsValues(b planfile.Block) bool {
+	return slices.ContainsFunc(b.Lines, func(l planfile.Line) bool {
+		return strings.Contains(l.After, " "+plan.Omitted) && !strings.Contains(l.After, shortenedMark)
+	})
+}
+
+// isNested reports whether a line has a whole nested block, or a map.
+func isNested(l planfile.Line) bool { return strings.HasPrefix(l.After, "{ ") && !l.Text }
+
 func isNewBlock(b planfile.Block) bool {
 	return len(b.Lines) > 0 && b.Lines[0].Field == "" && b.Lines[0].Action == plan.Create
 }
@@ -50,7 +59,7 @@ func (s *Stream) withValuesInHeading(lines []planfile.Line) []planfile.Line {
 	shown, shortened := map[string]bool{}, false
 	for _, l := range lines[1:] {
 		switch {
-		case l.Field == "" || l.Action != plan.Create || l.After == "" && !l.Secret:
+		case l.Field == "" || l.Action != plan.Create || l.After == "" && !l.Secret, isNested(l):
 			rest = append(rest, l)
 		case shown[l.Field]: // other hosts have other values
 			shortened = true

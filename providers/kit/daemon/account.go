@@ -96,6 +96,7 @@ func (a *Account) File(r *plan.Resource, file linux.File, read func(text string)
 	r.Words.Explain = ExplainContent(func(in plan.Input, _ plan.Delta) ([]plan.Edit, bool) {
 		return a.explain(x, in.Facts)
 	})
+	r.Words.Undo = func([]plan.Delta) plan.Explainer { return a.undo(x) }
 	a.part(r, file.Path, x.found, func(in plan.Input) bool { return asFound(in) || existed(in) && !x.ours(in.Facts) })
 }
 

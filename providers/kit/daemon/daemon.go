@@ -93,6 +93,9 @@ func (d *Daemon) Package(name string, from *source.Source, pkg linux.Package) *p
 func (d *Daemon) Install(from *source.Source, pkg linux.Package) *plan.Resource {
 	r := d.Package("package", from, pkg)
 	r.Words.Verb, r.Words.Explain = "install the package", explainVersion(pkg, d.Version)
+	if d.Version != "" {
+		r.Words.Undo = plan.Explainer(undoVersion).Undo
+	}
 	d.Needs = []string{r.Key()}
 	d.Service.WatchPackages = append(d.Service.WatchPackages, pkg.Name)
 	return d.RestartOn(r)

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -16,12 +17,25 @@ import (
 type Attribute struct {
 	Name string
 	Unit func(value string) string
+	// Implied says that the setting comes along with others, so its first value is no edit.
+	Implied bool
+}
+
+// AttributeOf returns the attribute that a schema has for a setting.
+func AttributeOf(s providers.Setting) Attribute {
+	if s.Implied {
+		return Attribute{}
+	}
+	return Attribute{Name: s.Attribute, Unit: s.AsWritten}
 }
 
 // Edit returns the edit that gives the attribute another value. "" stands for no value.
 func (a Attribute) Edit(before, after string) []plan.Edit {
-	if a.Name == "" {
+	if a.Name == "" || a.Implied && before == "" {
 		return nil
+	}
+	if a.Name == Ensemble && before != "" && after != "" {
+		return ensembleEdits(before, after)
 	}
 	if a.Unit != nil && before != "" {
 		before = a.Unit(before)
@@ -32,12 +46,26 @@ func (a Attribute) Edit(before, after string) []plan.Edit {
 	return plan.Edited(a.Name, before, after)
 }
 
-// Milliseconds is the Unit of a duration that a daemon takes in milliseconds.
-func Milliseconds(number string) string {
-	if seconds, whole := strings.CutSuffix(number, "000"); whole {
-		return seconds + "s"
+// Ensemble is the attribute behind an address in ZooKeeper. Its path has an attribute of its own.
+const Ensemble = "zookeeper"
+
+func ensembleEdits(before, after string) (edits []plan.Edit) {
+	split := func(address string) (servers, path string) {
+		address = strings.TrimPrefix(strings.TrimSpace(address), "zk://")
+		login := strings.LastIndex(address, "@") + 1
+		servers, path, _ = strings.Cut(address[login:], "/")
+		return address[:login] + servers, "/" + path
 	}
-	return number + "ms"
+	oldServers, oldPath := split(before)
+	servers, path := split(after)
+	if oldServers != servers {
+		edits = plan.Edited(Ensemble, oldServers, servers)
+		edits[0].Secret = strings.Contains(before+after, "@")
+	}
+	if oldPath != path {
+		edits = append(edits, plan.Edited("zk_path", oldPath, path)...)
+	}
+	return edits
 }
 
 // UsualAttribute returns the attribute of a setting that has none of its own, by the names that the blocks of daemons
@@ -45,7 +73,7 @@ func Milliseconds(number string) string {
 func UsualAttribute(s setting.Setting) (_ Attribute, ok bool) {
 	switch {
 	case s.Name == setting.Heap:
-		return Attribute{"heap", providers.InMegabytes}, true
+		return Attribute{Name: "heap", Unit: providers.InMegabytes}, true
 	case s.Kind == setting.OfJava:
 		return Attribute{Name: "java_options"}, true
 	case s.Kind == setting.OfEnv:
@@ -101,6 +129,26 @@ func (a *Account) explain(x accountedFile, f plan.Facts) (edits []plan.Edit, ok 
 	return edits, ok
 }
 
+// undo explains the return of a file that clusterform wrote in an earlier run.
+func (a *Account) undo(x accountedFile) plan.Explainer {
+	return func(in plan.Input, d plan.Delta) (edits []plan.Edit, ok bool) {
+		now, was, readable := linux.Returning(d, in.Facts)
+		if !readable || !strings.HasPrefix(was, madeMark) {
+			return nil, false
+		}
+		found, wanted := a.readText(x, now), a.readText(x, was)
+		dropped := found.Without(func(s setting.Setting) bool { return wanted.Has(s.Name) })
+		for _, s := range slices.Concat(wanted.Without(found.Contains), dropped) {
+			attribute, known := a.Attribute(s)
+			if !known {
+				return nil, false
+			}
+			edits = append(edits, attribute.Edit(valueOf(found.Last(s.Name)), valueOf(wanted.Last(s.Name)))...)
+		}
+		return edits, edits != nil
+	}
+}
+
 // readText reads a file that clusterform has written, or would write.
 func (a *Account) readText(x accountedFile, text string) setting.List {
 	if a.ReadOwn != nil {
@@ -152,4 +200,10 @@ func explainVersion(pkg linux.Package, declared string) plan.Explainer {
 		}
 		return plan.Edited("version", installed, declared), true
 	}
+}
+
+// undoVersion explains the return of a package by its version, unless only the revision differs.
+func undoVersion(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	before, after := linux.UpstreamVersion(d.Before), linux.UpstreamVersion(d.After)
+	return plan.Edited("version", before, after), d.Field == "version" && before != after
 }

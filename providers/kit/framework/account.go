@@ -32,7 +32,7 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 	a := &daemon.Account{
 		Declared:    func(inFiles setting.List) setting.List { return f.declared(i, inFiles) },
 		Running:     f.startedWith,
-		Attribute:   attributeOf,
+		Attribute:   f.attributeOf,
 		Protections: f.protections(),
 		Stock: func(s setting.Setting) bool {
 			limit, err := strconv.Atoi(s.Value)
@@ -81,7 +81,7 @@ func (f *Framework) declared(i Instance, inFiles setting.List) setting.List {
 // impliedBy says of the settings with a default whether the block leaves them at it.
 func impliedBy(b *Block) map[string]bool {
 	return map[string]bool{setting.Heap: !b.Heap.Set, "--http_port": !b.HTTPPort.Set,
-		"--failover_timeout": !b.FailoverTimeout.Set, "--zk": !b.ZooKeeper.Set && !b.ZKPath.Set}
+		"--zk": !b.ZooKeeper.Set && !b.ZKPath.Set}
 }
 
 // flagSetting returns a flag in the form that all its spellings share.

@@ -1,20 +1,43 @@
 package framework
 
 import (
+	"strings"
+
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
-// attributes are those of the blocks, by the flags that they become.
-var attributes = map[string]string{"--mesos_role": "role", "--http_port": "http_port", "--https_port": "tls.port",
-	"--hostname": "hostnames", "LIBPROCESS_IP": "addresses", "--logging_level": "logging_level",
-	"--http_credentials": "login", "--mesos_authentication_principal": "principal",
-	"--failover_timeout": "failover_timeout", "--master": "master", "--zk": "zookeeper", libraryVariable: "libmesos",
-	"--mesos_authentication": "", "--mesos_authentication_secret_file": ""}
+// settings returns those that the attributes of the block stand for, with flags under Marathon's names.
+func (s *Software) settings() map[string]providers.Setting {
+	return providers.SchemaOf(s.Block).Settings()
+}
 
-func attributeOf(s setting.Setting) (daemon.Attribute, bool) {
-	if name, known := attributes[s.Name]; known {
-		return daemon.Attribute{Name: name}, true
+func (s *Software) attributeOf(x setting.Setting) (daemon.Attribute, bool) {
+	if declared, known := s.settings()[strings.TrimPrefix(x.Name, "--")]; known {
+		return daemon.AttributeOf(declared), true
 	}
-	return daemon.UsualAttribute(s)
+	return daemon.UsualAttribute(x)
+}
+
+// assign sets the flags of the plain attributes of a block.
+func (f *Framework) assign(block any) {
+	for _, a := range providers.Assignments(block) {
+		f.implied["--"+a.Name] = !a.Written
+		if row, _ := f.Table().Lookup(f.Component, f.flag(a.Name), f.Version); row.Type == release.Bool {
+			f.turn(f.Flags, a.Name, a.Value == "true", f.Version)
+		} else {
+			f.Flags.Set(a.Name, a.Value)
+		}
+	}
+}
+
+// placeOf says where a block has a setting.
+func (s *Software) placeOf(x providers.Setting) string {
+	name, _, _ := strings.Cut(x.Attribute, ".")
+	if _, isBlock := providers.SchemaOf(s.Block).Blocks[name]; isBlock {
+		return "the " + name + " block"
+	}
+	return name
 }

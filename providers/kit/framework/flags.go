@@ -51,8 +51,8 @@ func (s *Software) read(given providers.Attr[providers.StringMap], v *version.Ve
 	out, ds := Flags{}, diag.List(nil)
 	for _, k := range slices.Sorted(maps.Keys(given.V.Values)) {
 		at, value, name := given.Item(k), given.V.Values[k], strings.ToLower(k)
-		if use, ok := s.Elsewhere[name]; ok {
-			ds = append(ds, diag.Errorf(at, "Flag is set elsewhere", "The flag %q of %s is set by %s. Set it there: a flag can be set only once.", k, s.Title, use)...)
+		if use, ok := s.settings()[s.common(name)]; ok {
+			ds = append(ds, diag.Errorf(at, "Flag is set elsewhere", "The flag %q of %s is set by %s. Set it there: a flag can be set only once.", k, s.Title, s.placeOf(use))...)
 			continue
 		}
 		row, found := s.Table().Lookup(s.Component, name, v)

@@ -92,7 +92,8 @@ type Framework struct {
 }
 
 // New reads the part of a block that all frameworks share.
-func New(in *providers.Instance, b *Block, s *Software) (*Framework, diag.List) {
+func New(in *providers.Instance, block Embedder, s *Software) (*Framework, diag.List) {
+	b := block.shared()
 	f := &Framework{
 		Software: s, Addr: string(in.Addr), Role: b.Role.Or("*"), principal: cmp.Or(b.Credential.V, b.Principal.Or(s.Name)), secret: b.Credential.Set,
 		port: b.HTTPPort.Or(s.Port), failover: b.FailoverTimeout.Or(providers.Duration{Duration: 7 * 24 * time.Hour}).Duration,
@@ -115,6 +116,7 @@ func New(in *providers.Instance, b *Block, s *Software) (*Framework, diag.List) 
 		return f, ds
 	}
 	f.Flags, more = s.read(b.Flags, v)
+	f.assign(block)
 	ds = append(append(ds, more...), f.typed(in, b)...)
 	f.variables, more = s.environment(b.Environment)
 	ds = append(ds, more...)
@@ -212,7 +214,6 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 	f.Flags.setText("master", f.master(b))
 	f.Flags.setText("zk", f.zk)
 	f.Flags.Set("http_port", strconv.Itoa(f.port))
-	f.Flags.Set("failover_timeout", count(f.failover, "s"))
 	f.Flags.Set("mesos_role", f.Role)
 	f.backUp()
 	if _, ok := f.Flags["mesos_user"]; !ok && !f.directory() {

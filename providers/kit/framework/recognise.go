@@ -311,7 +311,7 @@ func (s *Software) block(v *providers.Survey, all []*Running, label string, own 
 	b.SetMap("hostnames", names, at)
 	delete(r.Flags, "hostname")
 	delete(r.Flags, "mesos_authentication")
-	b.SetText("role", Take(r.Flags, "mesos_role"), at)
+	providers.SchemaOf(s.Block).Adopt(b, r.Flags, func(string) string { return at })
 	principal := Take(r.Flags, "mesos_authentication_principal")
 	if Take(r.Flags, "mesos_authentication_secret_file") != "" {
 		b.SetText("credential", principal, at)
@@ -320,9 +320,6 @@ func (s *Software) block(v *providers.Survey, all []*Running, label string, own 
 	}
 	if n, err := strconv.ParseInt(Take(r.Flags, "http_port"), 10, 64); err == nil && int(n) != s.Port {
 		b.Set("http_port", cty.NumberIntVal(n), at)
-	}
-	if v := Take(r.Flags, "failover_timeout"); v != "" && v != "604800" {
-		b.SetText("failover_timeout", v+"s", at)
 	}
 	r.java(b, at)
 	if own != nil {

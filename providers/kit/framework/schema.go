@@ -10,20 +10,20 @@ type Block struct {
 	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"hosts that run an instance; one of them leads, and another takes over when it ends"`
 	Version   providers.Attr[string]            `cf:"version,required" doc:"version of the software: flags are checked against it"`
 	Source    providers.Attr[providers.Ref]     `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
-	Libmesos  providers.Attr[providers.Ref]     `cf:"libmesos" doc:"a package_source of Mesos whose libmesos has Java bindings, for this framework alone; default: the libmesos of the cluster"`
+	Libmesos  providers.Attr[providers.Ref]     `cf:"libmesos" feeds:"MESOS_NATIVE_JAVA_LIBRARY" doc:"a package_source of Mesos whose libmesos has Java bindings, for this framework alone; default: the libmesos of the cluster"`
 	Mesos     providers.Attr[providers.Ref]     `cf:"mesos" doc:"the mesos block whose cluster runs the tasks"`
-	Master    providers.Attr[providers.Text]    `cf:"master" doc:"masters that aren't declared here: zk://host:2181,host:2181/mesos, or host:port"`
-	ZooKeeper providers.Attr[providers.Ref]     `cf:"zookeeper" doc:"the zookeeper block that keeps the state and elects the leader; default: the ensemble of the masters"`
+	Master    providers.Attr[providers.Text]    `cf:"master" feeds:"master" doc:"masters that aren't declared here: zk://host:2181,host:2181/mesos, or host:port"`
+	ZooKeeper providers.Attr[providers.Ref]     `cf:"zookeeper" feeds:"zk" doc:"the zookeeper block that keeps the state and elects the leader; default: the ensemble of the masters"`
 	ZKPath    providers.Attr[string]            `cf:"zk_path" doc:"path within the ensemble; default: the type of this block, such as /marathon"`
-	Addresses providers.Attr[map[string]string] `cf:"addresses" doc:"IPv4 addresses of the instances, by host, where they differ from the host's address"`
-	Hostnames providers.Attr[map[string]string] `cf:"hostnames" doc:"names that instances announce, by host; other instances and users must be able to reach them; default: the address"`
+	Addresses providers.Attr[map[string]string] `cf:"addresses" feeds:"LIBPROCESS_IP" doc:"IPv4 addresses of the instances, by host, where they differ from the host's address"`
+	Hostnames providers.Attr[map[string]string] `cf:"hostnames" feeds:"hostname" doc:"names that instances announce, by host; other instances and users must be able to reach them; default: the address"`
 
-	Role       providers.Attr[string] `cf:"role" doc:"Mesos role of the tasks; default: *"`
-	Credential providers.Attr[string] `cf:"credential" doc:"principal of a credential block of the mesos block, with which the framework authenticates"`
-	Principal  providers.Attr[string] `cf:"principal" doc:"principal without authentication; default: the type of this block. It can never be changed: \"\" is for a framework that has run without one"`
+	Role       providers.Attr[string] `cf:"role" sets:"mesos_role" doc:"Mesos role of the tasks; default: *"`
+	Credential providers.Attr[string] `cf:"credential" implies:"mesos_authentication mesos_authentication_secret mesos_authentication_secret_file" doc:"principal of a credential block of the mesos block, with which the framework authenticates"`
+	Principal  providers.Attr[string] `cf:"principal" feeds:"mesos_authentication_principal" doc:"principal without authentication; default: the type of this block. It can never be changed: \"\" is for a framework that has run without one"`
 
-	HTTPPort        providers.Attr[int]                  `cf:"http_port" doc:"default: 8080 for Marathon, 9000 for Metronome"`
-	FailoverTimeout providers.Attr[providers.Duration]   `cf:"failover_timeout" doc:"Mesos kills all tasks when no instance has been connected for this long; default: 7 days"`
+	HTTPPort        providers.Attr[int]                  `cf:"http_port" feeds:"http_port" doc:"default: 8080 for Marathon, 9000 for Metronome"`
+	FailoverTimeout providers.Attr[providers.Duration]   `cf:"failover_timeout" sets:"failover_timeout" in:"s" usual:"604800" doc:"Mesos kills all tasks when no instance has been connected for this long; default: 7 days"`
 	Heap            providers.Attr[providers.Size]       `cf:"heap" doc:"Java heap; default: 512MB"`
 	JavaOptions     providers.Attr[providers.StringList] `cf:"java_options" doc:"further options of the Java virtual machine, such as those of the garbage collector"`
 	Flags           providers.Attr[providers.StringMap]  `cf:"flags" doc:"any other flag; switches are true or false, times may have a unit"`
@@ -31,8 +31,13 @@ type Block struct {
 	StartTimeout    providers.Attr[providers.Duration]   `cf:"start_timeout" doc:"how long an instance may take until it answers and the framework is registered; default: 5m"`
 
 	TLS     *TLS     `cf:"tls,block" doc:"HTTPS for the API and the web page"`
-	Plugins *Plugins `cf:"plugins,block" doc:"plugins, which are the same for Marathon and Metronome"`
+	Plugins *Plugins `cf:"plugins,block" implies:"plugin_dir plugin_conf" doc:"plugins, which are the same for Marathon and Metronome"`
 }
+
+// Embedder is the block of one framework, which embeds Block.
+type Embedder interface{ shared() *Block }
+
+func (b *Block) shared() *Block { return b }
 
 // Exports explain what Expand exports.
 var Exports = map[string]string{
@@ -46,9 +51,9 @@ var Exports = map[string]string{
 // TLS is the block tls.
 type TLS struct {
 	Range       diag.Range                    `cf:",range"`
-	Certificate providers.Attr[providers.Ref] `cf:"certificate,required" doc:"a certificate block that makes a keystore on every host of the framework"`
-	Port        providers.Attr[int]           `cf:"port" doc:"default: 8443 for Marathon, 9443 for Metronome"`
-	Only        providers.Attr[bool]          `cf:"only" doc:"close http_port"`
+	Certificate providers.Attr[providers.Ref] `cf:"certificate,required" feeds:"ssl_keystore_path ssl_keystore_password" doc:"a certificate block that makes a keystore on every host of the framework"`
+	Port        providers.Attr[int]           `cf:"port" feeds:"https_port" doc:"default: 8443 for Marathon, 9443 for Metronome"`
+	Only        providers.Attr[bool]          `cf:"only" feeds:"disable_http" doc:"close http_port"`
 	CA          providers.Attr[string]        `cf:"ca" doc:"PEM text of the authority, by which clusterform checks the certificate when only is set; default: that of the certificate block's ca"`
 	TrustStore  providers.Attr[string]        `cf:"trust_store" doc:"a keystore on the hosts with the authorities that Java trusts, readable without a password; several instances need it when only is set, unless Java trusts the authority anyway"`
 }

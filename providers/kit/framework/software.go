@@ -25,8 +25,8 @@ type Software struct {
 	Port, TLSPort int // defaults
 	Table         func() *release.Table
 	Component     release.Component // in that table
-	// Elsewhere has the flags that an attribute sets, with what to use instead.
-	Elsewhere map[string]string
+	// Block is an empty block of the framework, for its schema.
+	Block Embedder
 	// Names maps Marathon's names of flags to this software's, where they differ.
 	Names map[string]string
 	// Words says that switches take true or false. Marathon's switches have no value, but a

@@ -20,18 +20,18 @@ import (
 // for this, and what they are called.
 type authenticationBlock struct {
 	Range              diag.Range                           `cf:",range"`
-	Agents             providers.Attr[bool]                 `cf:"agents" doc:"masters accept only authenticated agents"`
-	Frameworks         providers.Attr[bool]                 `cf:"frameworks" doc:"masters accept only authenticated frameworks"`
-	HTTPReadonly       providers.Attr[bool]                 `cf:"http_readonly" doc:"reading over HTTP requires authentication, on masters and agents"`
-	HTTPReadwrite      providers.Attr[bool]                 `cf:"http_readwrite" doc:"writing over HTTP, and the whole operator API, requires authentication"`
-	HTTPFrameworks     providers.Attr[bool]                 `cf:"http_frameworks" doc:"frameworks that use HTTP must authenticate"`
-	HTTPExecutors      providers.Attr[bool]                 `cf:"http_executors" doc:"executors must present a token from their agent; requires jwt_key and a build with SSL"`
-	JWTKey             providers.Attr[secret.Text]          `cf:"jwt_key" doc:"key for the tokens that agents issue to executors"`
-	HTTPCredentials    providers.Attr[providers.StringList] `cf:"http_credentials" doc:"principals that agents accept over HTTP; default: the operator"`
+	Agents             providers.Attr[bool]                 `cf:"agents" feeds:"authenticate_agents authenticate_slaves" doc:"masters accept only authenticated agents"`
+	Frameworks         providers.Attr[bool]                 `cf:"frameworks" feeds:"authenticate_frameworks authenticate" doc:"masters accept only authenticated frameworks"`
+	HTTPReadonly       providers.Attr[bool]                 `cf:"http_readonly" feeds:"authenticate_http_readonly" doc:"reading over HTTP requires authentication, on masters and agents"`
+	HTTPReadwrite      providers.Attr[bool]                 `cf:"http_readwrite" feeds:"authenticate_http_readwrite authenticate_http" doc:"writing over HTTP, and the whole operator API, requires authentication"`
+	HTTPFrameworks     providers.Attr[bool]                 `cf:"http_frameworks" feeds:"authenticate_http_frameworks" implies:"http_framework_authenticators" doc:"frameworks that use HTTP must authenticate"`
+	HTTPExecutors      providers.Attr[bool]                 `cf:"http_executors" feeds:"authenticate_http_executors" doc:"executors must present a token from their agent; requires jwt_key and a build with SSL"`
+	JWTKey             providers.Attr[secret.Text]          `cf:"jwt_key" feeds:"jwt_key jwt_secret_key executor_secret_key" doc:"key for the tokens that agents issue to executors"`
+	HTTPCredentials    providers.Attr[providers.StringList] `cf:"http_credentials" feeds:"http_credentials" doc:"principals that agents accept over HTTP; default: the operator"`
 	Operator           providers.Attr[string]               `cf:"operator" doc:"principal of the credential block that clusterform uses to query the daemons"`
-	Authenticators     providers.Attr[string]               `cf:"authenticators" doc:"authenticators of masters; default: crammd5"`
-	Authenticatee      providers.Attr[string]               `cf:"authenticatee" doc:"the counterpart on agents; default: crammd5"`
-	HTTPAuthenticators providers.Attr[string]               `cf:"http_authenticators" doc:"HTTP authenticators of masters and agents; default: basic"`
+	Authenticators     providers.Attr[string]               `cf:"authenticators" feeds:"authenticators" doc:"authenticators of masters; default: crammd5"`
+	Authenticatee      providers.Attr[string]               `cf:"authenticatee" feeds:"authenticatee" doc:"the counterpart on agents; default: crammd5"`
+	HTTPAuthenticators providers.Attr[string]               `cf:"http_authenticators" feeds:"http_authenticators" doc:"HTTP authenticators of masters and agents; default: basic"`
 }
 
 const (
@@ -150,8 +150,8 @@ func (s *settling) masterAccess() {
 		s.file("credentials", secretFile(CredentialsPath, s.c.credentialsText(w.credentials)))
 	}
 	if w.acls != nil {
-		s.usual("acls", "file://"+aclsPath)
-		s.file("acls", linux.File{Path: aclsPath, Content: w.acls})
+		s.usual("acls", "file://"+RulesPath)
+		s.file("acls", linux.File{Path: RulesPath, Content: w.acls})
 	}
 	a := w.auth
 	if a == nil {
@@ -198,8 +198,8 @@ func (s *settling) agentAccess(given *agentsBlock) {
 		s.agentAuthentication(w)
 	}
 	if w.agentACLs != nil && !s.byHand.Has("acls") {
-		s.usual("acls", "file://"+agentACLsPath)
-		s.file("acls", linux.File{Path: agentACLsPath, Content: w.agentACLs})
+		s.usual("acls", "file://"+AgentRulesPath)
+		s.file("acls", linux.File{Path: AgentRulesPath, Content: w.agentACLs})
 	}
 }
 

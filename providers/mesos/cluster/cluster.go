@@ -192,7 +192,7 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def process.Origi
 	}
 	s.usual("work_dir", d.WorkDir)
 	s.belowPrefix("webui_dir", "/share/mesos/webui")
-	s.text("logging_level", m.LoggingLevel)
+	s.plain(m, "work_dir", "port") // the start wrapper takes the port from a variable
 	s.masterAccess()
 	s.modules(m.Modules, "master-modules.json")
 	s.domain(m.Domain)
@@ -225,17 +225,10 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	add(more)
 	s.usual("work_dir", g.WorkDir)
 	s.belowPrefix("launcher_dir", "/libexec/mesos")
-	s.words("containerizers", a.Containerizers)
+	s.plain(a, "work_dir", "isolation")
 	if a.Isolators.Set {
 		s.usual("isolation", strings.Join(a.Isolators.V, ",")) // isolators.Check knows more of it
 	}
-	s.text("launcher", a.Launcher)
-	s.words("image_providers", a.ImageProviders)
-	s.text("logging_level", a.LoggingLevel)
-	if a.Port.Set {
-		s.set("port", p, a.Port.At)
-	}
-	s.text("default_role", a.DefaultRole)
 	s.agentAccess(a)
 	s.docker(in, a, g)
 	s.registries(in, a)

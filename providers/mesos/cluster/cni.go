@@ -36,7 +36,7 @@ type cniPluginsBlock struct {
 	URL     providers.Attr[string] `cf:"url" doc:"an archive of them that the hosts fetch themselves"`
 	SHA256  providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
 	File    providers.Attr[string] `cf:"file" doc:"an archive of them on the workstation"`
-	Dir     providers.Attr[string] `cf:"dir" doc:"directory of the plugins; default: /usr/lib/cni for a package, /opt/cni/bin for an archive. Set only dir if another tool installs them"`
+	Dir     providers.Attr[string] `cf:"dir" feeds:"network_cni_plugins_dir" doc:"directory of the plugins; default: /usr/lib/cni for a package, /opt/cni/bin for an archive. Set only dir if another tool installs them"`
 }
 
 const cniConfigDir = "/etc/mesos/cni"

@@ -18,8 +18,8 @@ import (
 const (
 	CredentialsPath = "/etc/mesos/credentials.json"
 	CredentialPath  = "/etc/mesos/credential.json"
-	aclsPath        = "/etc/mesos/acls.json"
-	agentACLsPath   = "/etc/mesos/agent-acls.json"
+	RulesPath       = "/etc/mesos/acls.json"
+	AgentRulesPath  = "/etc/mesos/agent-acls.json"
 )
 
 func checkCredentials(b *Block) diag.List {

@@ -21,10 +21,10 @@ type moduleBlock struct {
 // oversubscriptionBlock lets revocable tasks use resources that other tasks leave idle.
 type oversubscriptionBlock struct {
 	Range      diag.Range             `cf:",range"`
-	Estimator  providers.Attr[string] `cf:"resource_estimator,required" doc:"the module that estimates idle resources"`
-	Controller providers.Attr[string] `cf:"qos_controller" doc:"the module that revokes resources when the host is overloaded"`
-	Interval   providers.Attr[string] `cf:"oversubscribed_resources_interval" doc:"how often idle resources are reported to the master; default: 15secs"`
-	Correction providers.Attr[string] `cf:"qos_correction_interval_min" doc:"minimum time between two corrections; default: 0secs"`
+	Estimator  providers.Attr[string] `cf:"resource_estimator,required" sets:"resource_estimator" doc:"the module that estimates idle resources"`
+	Controller providers.Attr[string] `cf:"qos_controller" sets:"qos_controller" doc:"the module that revokes resources when the host is overloaded"`
+	Interval   providers.Attr[string] `cf:"oversubscribed_resources_interval" sets:"oversubscribed_resources_interval" doc:"how often idle resources are reported to the master; default: 15secs"`
+	Correction providers.Attr[string] `cf:"qos_correction_interval_min" sets:"qos_correction_interval_min" doc:"minimum time between two corrections; default: 0secs"`
 }
 
 type moduleJSON struct {
@@ -93,10 +93,7 @@ func (s *settling) oversubscription(a *agentsBlock) {
 	}
 	loads(o.Estimator)
 	loads(o.Controller)
-	s.text("resource_estimator", o.Estimator)
-	s.text("qos_controller", o.Controller)
-	s.text("oversubscribed_resources_interval", o.Interval)
-	s.text("qos_correction_interval_min", o.Correction)
+	s.plain(o)
 	if !o.Controller.Set {
 		s.note("without a qos_controller, nothing revokes resources when their owners need them")
 	}

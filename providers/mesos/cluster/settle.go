@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -63,6 +64,15 @@ func (s *settling) set(name string, value any, at diag.Range) {
 // usual declares a default, which the attribute flags can override.
 func (s *settling) usual(name string, value any) { s.set(name, value, diag.Range{}) }
 
+// plain declares the flags of the attributes with the tag sets, except for those that the caller checks and declares.
+func (s *settling) plain(block any, except ...string) {
+	for _, a := range providers.Assignments(block) {
+		if !slices.Contains(except, a.Name) {
+			s.set(a.Name, a.Value, a.At)
+		}
+	}
+}
+
 func (s *settling) text(name string, a providers.Attr[string]) {
 	if a.Set {
 		s.set(name, a.V, a.At)
@@ -72,12 +82,6 @@ func (s *settling) text(name string, a providers.Attr[string]) {
 func (s *settling) bool(name string, a providers.Attr[bool]) {
 	if a.Set {
 		s.set(name, a.V, a.At)
-	}
-}
-
-func (s *settling) words(name string, a providers.Attr[providers.StringList]) {
-	if a.Set {
-		s.set(name, strings.Join(a.V, ","), a.At)
 	}
 }
 

@@ -45,6 +45,8 @@ type FlagDir struct {
 
 const (
 	WrapperPath = source.StartWrapper
+	// NoLogger is the file that makes the start wrapper skip syslog. It becomes no flag.
+	NoLogger = "?no-logger"
 	// shownFlag is how much of a flag's old value is read, for the plan.
 	shownFlag = 4 << 10
 )
@@ -140,6 +142,10 @@ func (s FlagDir) Diff(in plan.Input) plan.Change {
 			c.Action = plan.Create
 		}
 		c.Notes = append(c.Notes, s.Notes...)
+		if in.Owned != nil && slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool { return d.Field == NoLogger }) {
+			c.Notes = append(c.Notes,
+				"syslog takes effect at the next start of each daemon, and restarts none by itself")
+		}
 	}
 	return c
 }

@@ -53,7 +53,8 @@ func (f Flags) Has(name string) bool {
 }
 
 // elsewhere maps flags to the attribute or block that sets them. They can't also be set in flags,
-// since a daemon fails to start when a flag is given twice.
+// since checks and rollouts read the attribute. A new attribute gets no row: configurations may have its flag in
+// flags already, and package cluster rejects a flag that is set in both ways.
 var elsewhere = map[release.Component]map[string]string{
 	release.Master: {
 		"zk": "zookeeper or zk of the mesos block", "quorum": "quorum", "work_dir": "work_dir", "port": "port", "cluster": "cluster of the mesos block",

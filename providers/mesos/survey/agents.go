@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/isolators"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/state"
@@ -46,7 +47,7 @@ func (c *running) groups(b *providers.Body) {
 		d.offer(&a)
 		c.credential(&a, g)
 		a.SetMap("attributes", d.attributes, d.at("attributes"))
-		d.plainly(&a)
+		d.setPlainAttributes(&a)
 		c.companions(&a)
 		b.Block("agents", a, names[i])
 	}
@@ -137,6 +138,10 @@ func (d *liveDaemon) disks(b *providers.Body, list []message.Resource) map[strin
 			root = r.Disk.Source.Path
 			disk.SetText("kind", "path", "")
 		}
+		if root == nil { // a kind of disk that no block declares
+			d.note("has a disk without a path, which isn't declared")
+			continue
+		}
 		disk.SetText("size", providers.Megabytes(r.Amount().Scalar), "")
 		if r.Role != "*" {
 			disk.SetText("role", r.Role, "")
@@ -175,9 +180,7 @@ func (d *liveDaemon) oversubscription(b *providers.Body) {
 		return
 	}
 	var o providers.Body
-	for _, name := range []string{"resource_estimator", "qos_controller", "oversubscribed_resources_interval", "qos_correction_interval_min"} {
-		o.SetText(name, d.take(name), d.at(name))
-	}
+	cluster.Schema(d.of).Blocks["oversubscription"].Schema.Adopt(&o, d.flags, d.at)
 	b.Block("oversubscription", o)
 }
 

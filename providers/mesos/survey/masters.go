@@ -10,40 +10,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
-	"github.com/clusterform/clusterform/providers/mesos/release"
+	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
 
-// arguments are the flags that become an argument without any conversion but that of their type, by
-// component.
-var arguments = map[release.Component][]struct{ flag, name, kind string }{
-	release.Master: {{"work_dir", "work_dir", ""}, {"port", "port", "number"}, {"logging_level", "logging_level", ""}},
-	release.Agent: {
-		{"containerizers", "containerizers", "list"}, {"isolation", "isolators", "list"}, {"launcher", "launcher", ""},
-		{"image_providers", "image_providers", "list"}, {"work_dir", "work_dir", ""}, {"port", "port", "number"},
-		{"logging_level", "logging_level", ""}, {"default_role", "default_role", ""},
-	},
-}
-
-// plainly sets these arguments, and puts the remaining flags into flags.
-func (d *liveDaemon) plainly(b *providers.Body) {
-	for _, a := range arguments[d.of] {
-		at := d.at(a.flag)
-		switch v := d.take(a.flag); a.kind {
-		case "list":
-			b.SetList(a.name, words(v), at)
-		case "number":
-			if n, err := strconv.ParseInt(v, 10, 64); err == nil {
-				b.Set(a.name, cty.NumberIntVal(n), at)
-			}
-		default:
-			b.SetText(a.name, v, at)
-		}
-	}
+// setPlainAttributes sets those that the schema ties to flags, and puts the remaining flags into flags.
+func (d *liveDaemon) setPlainAttributes(b *providers.Body) {
+	cluster.Schema(d.of).Adopt(b, d.flags, d.at)
 	if d.foreign() {
 		b.SetText("service", d.service, "")
 	}
@@ -85,7 +60,7 @@ func (c *running) master(b *providers.Body) {
 		}
 	}
 	d.modules(&m, "master-modules.json")
-	d.plainly(&m)
+	d.setPlainAttributes(&m)
 	b.Block("masters", m)
 }
 

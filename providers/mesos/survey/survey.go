@@ -1,7 +1,7 @@
 // Package survey recognises running Mesos clusters. It reads the command line and the variables of each
 // daemon's process, whatever started it, and the files that these refer to, and
-// turns them into the arguments of a mesos block. It is the inverse of package cluster: a flag that gets
-// an attribute there needs a row here. Without one it stays in flags, which also works.
+// turns them into the arguments of a mesos block. It is the inverse of package cluster. Plain attributes follow from
+// the schema; a nested block needs a function here. Without one its flags stay in flags, which also works.
 //
 // Everything is a pure function of facts. Start reading at find, then masters.go and agents.go;
 // process.go and daemon.go read the settings of daemons.

@@ -1,0 +1,102 @@
+package overview
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+)
+
+// attribute names a field of an item that no attribute of its block explains.
+func (x *shownItem) attribute(field string) string {
+	if strings.HasPrefix(field, "/") {
+		return field
+	}
+	if x.name() != "" && field == "content" {
+		field = ""
+	}
+	names := []string{x.share.part, x.name(), field}
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return name == "" }), ".")
+}
+
+// explainer returns what translates the deltas of a change, in the direction of the plan.
+func (e *editor) explainer(x *shownItem) func(plan.Delta) ([]plan.Edit, bool) {
+	explain := x.Words.Explain
+	if e.Options.Rollback {
+		explain = nil
+		if x.Words.Undo != nil {
+			explain = x.Words.Undo(x.Change.Deltas)
+		}
+	}
+	return func(d plan.Delta) ([]plan.Edit, bool) {
+		if explain == nil || x.Input() == nil {
+			return nil, false
+		}
+		return explain(*x.Input(), d)
+	}
+}
+
+// explain adds a line for each edit that the deltas of a change stand for, and reports whether there is any.
+func (e *editor) explain(b *block, x *shownItem) (placed bool) {
+	explain := e.explainer(x)
+	for n, shown := range x.deltas {
+		if shown.Effect {
+			continue
+		}
+		edits, explained := explain(x.Change.Deltas[n])
+		if !explained {
+			edits = []plan.Edit{{Delta: shown}}
+			edits[0].Field = x.attribute(shown.Field)
+		}
+		shown.Inherited = x.Change.Deltas[n].Inherited
+		for _, edit := range edits {
+			if edit.Removes != "" {
+				e.explainedRemovals[hostPath{x.Lane, edit.Removes}] = true
+			}
+			if edit.Field != "" || edit.Removes == "" {
+				e.edit(b, x, edit, shown)
+				placed = true
+			}
+		}
+	}
+	if x.Change.Drifted && !x.Drift {
+		e.add(b, x, lineText{plan.Update, plan.Delta{Field: x.Path()}, overwritesDrift})
+		placed = true
+	}
+	return placed
+}
+
+// edit adds the line of an edit. It is hidden like the delta that it comes from.
+func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
+	text := lineText{action: plan.Update, Delta: withoutPEM(edit.Delta)}
+	text.Closed = text.Closed || from.Closed
+	switch {
+	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.Secret(text.Delta)):
+		text.Delta = plan.Delta{Field: text.Field, Secret: true}
+		if x.Change.Action == plan.Create || x.Change.Action == plan.Delete {
+			text.action = x.Change.Action
+		}
+	case text.Before == "" && !text.Text:
+		text.action = plan.Create
+	case text.After == "" && !text.Text:
+		text.action = plan.Delete
+	}
+	if x.Drift && !from.Inherited && !e.onlyDrift {
+		text.remark = undoesDrift
+	}
+	if edit.Of == "" {
+		isFound := x.New && e.formerPaths[x.Key()] == nil && !e.Options.Rollback
+		if isFound && x.name() == "" && x.Path() != "" {
+			text.remark = "of the existing " + x.Path()
+		}
+		e.add(b, x, text)
+		return
+	}
+	b = e.block(edit.Of, edit.Of)
+	if b.whole && text.action == plan.Create { // the line of the new block says enough
+		text = lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(edit.Of)}}
+	}
+	b.first = cmp.Or(b.first, b.line(text))
+	e.join(b.line(text), x)
+}
