@@ -60,9 +60,6 @@ func QuickstartWithoutDocker(examples, dir string) error {
 // PlanForm is the variable that chooses what plans show.
 const PlanForm = "CLUSTERFORM_PLAN"
 
-// ShowResources makes all further plans list their resources, which most suites check one by one.
-func ShowResources() error { return os.Setenv(PlanForm, "resources") }
-
 // KeepGoCaches lets runs with another HOME or XDG_CACHE_HOME use Go's present caches and settings. They then only
 // link clusterform's programs for hosts and images, instead of compiling them again.
 func KeepGoCaches() error {

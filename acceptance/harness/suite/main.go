@@ -8,7 +8,6 @@ package suite
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -42,6 +41,14 @@ func Main(m *testing.M) {
 	os.Exit(code)
 }
 
+// MainWithResources is Main for a package whose suites read the lines of single resources in plans.
+func MainWithResources(m *testing.M) {
+	if err := os.Setenv(harness.PlanForm, "resources"); err != nil {
+		panic(err)
+	}
+	Main(m)
+}
+
 func run(m *testing.M) (code int, err error) {
 	if root, err = harness.Root(); err != nil {
 		return 0, err
@@ -65,7 +72,7 @@ func run(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := errors.Join(harness.ShowResources(), harness.KeepGoCaches()); err != nil {
+	if err := harness.KeepGoCaches(); err != nil {
 		return 0, err
 	}
 	flag.Parse()

@@ -85,7 +85,6 @@ func TestScripts(t *testing.T) {
 			// Programs built with the race detector sleep for a second before they exit, to catch
 			// late races. That's too slow for two hundred short runs.
 			e.Setenv("GORACE", "atexit_sleep_ms=0")
-			e.Setenv(formVariable, "resources") // most scripts check single resources
 			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"code": expectCode},
