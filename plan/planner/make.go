@@ -242,6 +242,7 @@ func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 		panic("plan: removals made a cycle")
 	}
 	p.item = make([]*Item, len(all))
+	declared := make([]Item, len(kept)) // single items would each be rounded up to a size class
 	// changed marks everything that changes, intended what changes because of the configuration
 	// rather than drift.
 	changed, intended := make([]bool, p.ix.Edges.Len()), make([]bool, p.ix.Edges.Len())
@@ -256,7 +257,8 @@ func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 		if n >= len(kept) {
 			it = orphans[n-len(kept)]
 		} else {
-			it = &Item{Resource: all[n]}
+			it = &declared[n]
+			it.Resource = all[n]
 		}
 		p.diff(it, among(changed), among(intended))
 		p.handOver(it)
