@@ -120,14 +120,14 @@ func written(name string, v cty.Value) string {
 
 func isMap(v cty.Value) bool { return v.Type().IsMapType() || v.Type().IsObjectType() }
 
+var plainWords = lazy.Compile(`^[\w.,/-]+$`)
+
 // entries returns those of a map. Only its provider knows which flags and keys of a daemon are secret, so these show
-// nothing but switches and numbers.
+// nothing that could be a login, a URL or a document.
 func entries(name string, m map[string]cty.Value) (out []plan.Delta) {
 	for _, key := range slices.Sorted(maps.Keys(m)) {
 		text := written(key, m[key])
-		_, notNumber := strconv.ParseFloat(text, 64)
-		_, notSwitch := strconv.ParseBool(text)
-		if (name == "flags" || name == "config") && notNumber != nil && notSwitch != nil {
+		if (name == "flags" || name == "config") && text != secret.Redacted && !plainWords.MatchString(text) {
 			text = plan.Omitted
 		}
 		out = append(out, plan.Delta{Field: key, After: text})
