@@ -179,6 +179,9 @@ locals {
   key         = trimprefix(file("site.pem"), local.certificate)
 }`
 
+// withOpenRoute makes room for samples: a block on one line takes only one attribute.
+var withOpenRoute = in("", `{ host = "www.example.com" }`, "{\nhost = \"www.example.com\"\n}")
+
 var daemonBlocks = []string{"mesos", "zookeeper", "marathon", "metronome"}
 
 type plannedEdit struct{ Block, Field, Before, After string }
@@ -209,9 +212,8 @@ func TestPlansNameEveryAttribute(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, w := readAttributes(t), newWeek(t, hosts)
-		route := in("", `{ host = "www.example.com" }`, "{\nhost = \"www.example.com\"\n}")
 		schedule := in("", `{ cron = "0 2 * * *" }`, "{\ncron = \"0 2 * * *\"\n}")
-		w.start = route(schedule(add(sampledBlocks)(w.start)))
+		w.start = withOpenRoute(schedule(add(sampledBlocks)(w.start)))
 		w.output(w.start, "apply", "-auto-approve")
 		sampled := providers.Filter(a.paths, func(name string) bool { return a.samples[name].value != "" })
 		for n := 0; n < len(sampled); n += sample.Stride(9) {

@@ -36,17 +36,21 @@ func TestPlansOfOtherCommands(t *testing.T) {
 			text = varying.ReplaceAllString(text, "…")
 			plans.Files = append(plans.Files, txtar.File{Name: name, Data: []byte(text)})
 		}
-		w.start = add(database)(w.start)
+		w.start = add(database)(withOpenRoute(w.start))
+		w.start = remove(`app "admin"`)(w.start) // with its login, a rollback hides the whole table of routes
 		w.output(w.start, "apply", "-auto-approve")
 		show("reboot of the database's agent", "", "reboot", "-dry-run", "-limit=a1")
 		show("reboot of all", "", "reboot", "-dry-run")
 		w.OfferUpgrade("a2")
 		show("patch", "", "patch", "-dry-run")
-		show("drain", "", "drain", "-reason=a new disk", "-auto-approve", "a2")
+		givenUp := in(`mesos "prod"`, "\n", "\n rollout { max_unavailable_tasks = { \"/db\" = \"100%\" } }\n")
+		show("drain of a database without a budget", givenUp(w.start), "drain", "-dry-run", "-reason=a new disk", "a1")
+		show("drain", w.start, "drain", "-reason=a new disk", "-auto-approve", "a2")
 		show("undrain", "", "undrain", "-auto-approve", "a2")
 
 		for _, names := range [][]string{
 			{"zookeeper.tick_time", "mesos.agents.logging_level", "marathon.failover_timeout", "app.memory"},
+			{"file.content", "file.mode", "proxy.timeout", "app.port.route.sticky"},
 			{"mesos.agents.disk.kind", "mesos.acl.users"},
 		} {
 			show("apply of "+names[0], a.set(w.start, names...), "apply", "-auto-approve", "-allow=kills")

@@ -217,13 +217,25 @@ func (e *editor) describe(b *block, x *shownItem) bool {
 		return !cause.pending
 	case cause != nil, x.Removal, !slices.ContainsFunc(x.deltas, isDifference):
 		e.add(b, x, x.whole())
-	case action == plan.Create && !e.Options.Rollback && (x.Words.Explain == nil || x.share.object != ""):
+	case action == plan.Create && !e.Options.Rollback && !e.explainsCreation(x):
 		e.add(b, x, x.whole())
 		e.detail(b, x, x.attribute(""))
 	default:
 		return e.explain(b, x)
 	}
 	return true
+}
+
+// explainsCreation reports whether the words of a new resource tell its values. Those of an object in an API must
+// tell all of them, and only count for a part of a block.
+func (e *editor) explainsCreation(x *shownItem) bool {
+	if x.share.object == "" {
+		return x.Words.Explain != nil
+	}
+	return x.name() != "" && !slices.ContainsFunc(x.Change.Deltas, func(d plan.Delta) bool {
+		_, explained := e.explainer(x)(d)
+		return !explained
+	})
 }
 
 // arrives reports whether a change is part of a new block, or of a new host of its block.
@@ -266,6 +278,9 @@ func (e *editor) arrival(b *block, x *shownItem) lineText {
 // departure is the line of a block that is gone, or of a host that leaves a block.
 func (e *editor) departure(x *shownItem) lineText {
 	text := lineText{action: plan.Delete}
+	if x.name() == "" && x.share.group == "" {
+		text.After = x.Path()
+	}
 	if _, stays := e.instances[x.share.instance]; stays && x.share.group != "" && !e.Options.Destroy {
 		text.Field = x.share.hostsName()
 		for _, other := range e.members[x.share.host()] {

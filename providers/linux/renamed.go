@@ -5,7 +5,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-var _, _ plan.Renamed = File{}, Directory{}
+var _, _, _ plan.Renamed = File{}, Directory{}, Symlink{}
 
 // formerText asks for the content of a file whose block has another path now.
 func formerText(old plan.Orphan) steps.File {
@@ -43,4 +43,12 @@ func (s Directory) Since(in plan.Input, old plan.Orphan) (deltas []plan.Delta, c
 	}
 	owner, group := Ownership(s.Owner, s.Group, in.Facts)
 	return metaDeltas(s.mode(), owner, group, have), true
+}
+
+// Since implements plan.Renamed.
+func (s Symlink) Since(in plan.Input, old plan.Orphan) (deltas []plan.Delta, complete bool) {
+	if have, _ := (steps.File{Path: old.ID}).In(in.Facts); have.Target != s.Target {
+		deltas = []plan.Delta{{Field: "target", Before: have.Target, After: s.Target}}
+	}
+	return deltas, true
 }

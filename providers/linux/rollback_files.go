@@ -73,6 +73,9 @@ func (s back) path(t plan.ReplacedObject, f plan.Facts) plan.Change {
 			c.Finders = []plan.EffectFinder{deletion{dir: t.ID, unasked: true, undone: undone}}
 		}
 		c.Deltas[0] = returns(t.ID, have, kept.File)
+		if have.Kind == steps.Regular && was.Kind == steps.Regular {
+			c.Deltas = append(c.Deltas, metaDeltas(fs.FileMode(was.Mode), was.Owner, was.Group, have)...)
+		}
 		c.Ops = append([]plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}}, metaBack(t.ID, was, kept.File)...)
 	case was.Kind == steps.Symlink:
 		c.Deltas[0].After, c.Ops = t.Was, []plan.Operation{steps.MakeLink{Path: t.ID, Target: was.Target}}

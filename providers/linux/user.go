@@ -86,6 +86,10 @@ func (s User) Diff(in plan.Input) plan.Change {
 	if have.Exists && len(c.Deltas) == 0 {
 		return plan.NoChange()
 	}
+	unlisted := providers.Filter(have.Groups, func(name string) bool { return !slices.Contains(s.Groups, name) })
+	if len(groups) > len(have.Groups) && unlisted != nil {
+		c.Notes = append(c.Notes, "the user stays in "+strings.Join(unlisted, ", ")+": groups only adds memberships")
+	}
 	c.Action = plan.Update
 	if !have.Exists {
 		c.Action = plan.Create
@@ -177,7 +181,7 @@ type userBlock struct {
 	Name       providers.Attr[string]               `cf:"name" doc:"login name; default: the block's label"`
 	UID        providers.Attr[int]                  `cf:"uid" doc:"number; default: chosen by the host"`
 	Group      providers.Attr[string]               `cf:"group" doc:"primary group"`
-	Groups     providers.Attr[providers.StringList] `cf:"groups" doc:"additional groups"`
+	Groups     providers.Attr[providers.StringList] `cf:"groups" doc:"additional groups; the user also stays in those that aren't listed"`
 	Comment    providers.Attr[string]               `cf:"comment" doc:"comment"`
 	Home       providers.Attr[string]               `cf:"home" doc:"home directory"`
 	Shell      providers.Attr[string]               `cf:"shell" doc:"login shell"`

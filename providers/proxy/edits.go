@@ -72,6 +72,19 @@ func (s routes) explain(all []*plan.Resource) plan.Explainer {
 	}
 }
 
+// undoRoutes explains the return of an earlier table.
+func undoRoutes(all []*plan.Resource) plan.Explainer {
+	return func(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		var past routes
+		invalid := func(r table.Route) bool { return r.Check() != nil }
+		if json.Unmarshal([]byte(d.After), &past.list) != nil || slices.ContainsFunc(past.list, invalid) {
+			return nil, false
+		}
+		edits := past.edits([]byte(d.Before), all)["content"]
+		return edits, len(edits) > 0
+	}
+}
+
 // edits returns those between a table and the declared one, by the fields of deltas: the names of routes, and
 // content for all.
 func (s routes) edits(present []byte, all []*plan.Resource) map[string][]plan.Edit {

@@ -341,6 +341,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	platforms := d.Settings("platforms", linux.File{Path: platformsPath,
 		Secret: secret.New(string(jsonOf(p.access))), Owner: followerUser})
 	settings.Words.Explain = daemon.ExplainContent(p.explainSettings)
+	settings.Words.Undo = plan.Explainer(undoSettings).Undo
 	platforms.Words.Explain = daemon.ExplainContent(p.explainPlatforms)
 	platforms.Asks = append(platforms.Asks, p.presentPlatforms())
 	if p.settings.HTTPSPort != 0 {

@@ -69,8 +69,21 @@ func (p *proxy) explainSettings(_ plan.Input, content plan.Delta) (edits []plan.
 	if json.Unmarshal([]byte(content.Before), &present) != nil {
 		return nil, false
 	}
+	return settingsEdits(present, p.settings)
+}
+
+// undoSettings explains the return of earlier settings.
+func undoSettings(_ plan.Input, content plan.Delta) ([]plan.Edit, bool) {
+	var present, past table.Settings
+	if json.Unmarshal([]byte(content.Before), &present) != nil || json.Unmarshal([]byte(content.After), &past) != nil {
+		return nil, false
+	}
+	return settingsEdits(present, past)
+}
+
+func settingsEdits(present, next table.Settings) (edits []plan.Edit, ok bool) {
 	before := attributesOf(present)
-	for i, d := range attributesOf(p.settings) {
+	for i, d := range attributesOf(next) {
 		if d.Before = before[i].After; d.Before != d.After {
 			d.Text = strings.Contains(d.Before+d.After, "\n")
 			edits = append(edits, plan.Edit{Delta: d})

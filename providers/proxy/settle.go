@@ -104,6 +104,7 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 	spec.file = fileOf(spec.list)
 	for _, r := range p.tables {
 		r.Spec, r.Words.Explain = spec, spec.explain(rs)
+		r.Words.Undo = undoRoutes(rs).Undo
 	}
 	for _, r := range p.signed {
 		c := r.Spec.(tls.Certificate)

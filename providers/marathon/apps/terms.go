@@ -30,6 +30,7 @@ var terms = []app.Term{
 	app.Means(`portDefinitions|container\.portMappings`, "port", blocks),
 	app.Means(`portDefinitions(\[\d+\])\.port`, "port$1.host", nil).With("requirePorts"),
 	app.Means(`container\.portMappings(\[\d+\])\.(host|container)Port`, "port$1.$2", nil),
+	app.Means(`(?:portDefinitions|container\.portMappings)(\[\d+\])\.(name|protocol)`, "port$1.$2", nil).IfWritten(),
 	app.Means(`container\.volumes`, "volume", blocks),
 	app.Means(`upgradeStrategy\.(maximumOverCapacity|minimumHealthCapacity)`, "overlap", isPositive).IfWritten(),
 	app.Means(`requirePorts`, app.Generated, nil),
@@ -48,7 +49,7 @@ var keyTerms = map[string]struct{ attribute, unit, usual string }{
 	"ipProtocol": {usual: "IPv4"}, "protocol": {usual: "tcp MESOS_HTTP COMMAND"},
 	"port": {usual: "0"}, "hostPort": {"host", "", "0"}, "containerPort": {attribute: "container"},
 	"containerPath": {attribute: "path"}, "persistent.size": {"size", "MB", ""}, "mode": {usual: "RW"},
-	"persistent.type": {usual: "root"}, "persistent.constraints": {usual: "[]"},
+	"hostPath": {attribute: "host"}, "persistent.type": {usual: "root"}, "persistent.constraints": {usual: "[]"},
 }
 
 // blocks writes a list of objects in JSON like nested blocks. Keys without an attribute keep their names.

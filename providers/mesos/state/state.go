@@ -117,7 +117,7 @@ func (c Cluster) Expand(in *providers.Instance, b Parts, x *providers.Expansion)
 	}
 	add := func(sub string, spec plan.Spec, at diag.Range, needs ...string) {
 		r := in.Resource(sub, c.Lanes[0], spec)
-		r.Via = c.Lanes[1:]
+		r.Via, r.Words.Explain = c.Lanes[1:], explain(plan.Addr(sub), spec)
 		r.Source, r.Needs = at, append([]string{c.MastersReady}, needs...)
 		x.Resources = append(x.Resources, r)
 	}

@@ -17,6 +17,7 @@ import (
 // census is what runs on a cluster at one moment.
 type census struct {
 	apps   []App // by name; without those that are exempt
+	exempt []App
 	index  map[appKey]int
 	names  map[string]bool // of all apps and frameworks
 	agents []Agent
@@ -183,6 +184,9 @@ func (n *census) add(c *Cluster, a App) {
 	set, exempt := c.Budgets.TaskBudget(a.Name, a.Wanted)
 	if a.Budget = max(1, cmp.Or(set, a.Budget)); !exempt {
 		n.apps = append(n.apps, a)
+	} else {
+		a.Serving = len(a.with(Serving))
+		n.exempt = append(n.exempt, a)
 	}
 }
 

@@ -50,16 +50,26 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 		ds = append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: summary, Subject: at.Ptr(), Detail: text})
 	}
 	after := changed(now.agents, changes)
+	lacksRoom := func(a App) (room int, why string, lacks bool) {
+		if a.Room == nil || now.noAgents != "" {
+			return 0, "", false
+		}
+		able, why := c.able(a, after, changes)
+		room = a.Room(able)
+		return room, why, room < a.Serving && room < a.Room(now.agents)
+	}
+	for _, a := range now.exempt { // they refuse nothing, but the plan tells of a loss that outlasts the run
+		if room, _, lacks := lacksRoom(a); lacks {
+			costs = append(costs, rollout.AppCost{App: a.App, Least: room,
+				Why: "the agents lack room for it, also after this run"})
+		}
+	}
 	shown := map[appKey]int{}
 	for _, a := range now.apps {
 		if cost, loses := now.cost(a, moving); loses {
 			costs, shown[a.key()] = append(costs, cost), cost.Serving-cost.Least
 		}
-		if a.Room == nil || now.noAgents != "" {
-			continue
-		}
-		able, why := c.able(a, after, changes)
-		if room := a.Room(able); room < a.Serving && room < a.Room(now.agents) {
+		if room, why, lacks := lacksRoom(a); lacks {
 			refuse("App would have nowhere to run", stranded, a.Name, providers.Count(a.Serving, "serving task"),
 				why, room, a.Name, Setting)
 		}
