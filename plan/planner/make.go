@@ -37,6 +37,7 @@ type Plan struct {
 	// Passes are set when this plan is not for the declared state but for a
 	// pass on the way there; an entry for each block concerned.
 	Passes []planfile.PassNote
+	Ahead  Ahead
 	// Last is the rollout that this plan takes back, with Options.Rollback; nil
 	// when there is none.
 	Last *planfile.LastRollout
@@ -54,7 +55,6 @@ type Plan struct {
 	forgets  bool            // hosts are forgotten
 	ix       *depend.Graph   // over the resources of Items, with the edges of the rollouts
 	item     []*Item         // by node of ix
-	stay     map[string]bool // groups that nobody leaves in this pass
 	waits    map[string]bool // lanes with removals that wait for a later plan
 
 	// neighbours has, for objects on hosts, another configuration that declares them.
@@ -78,14 +78,17 @@ type Plan struct {
 	pending map[string][]string // who has to react to earlier runs, see pendingTriggers
 	differs plan.Baseline       // see Plan.Baseline
 	spread  map[plan.Addr]bool  // see narrowest
-	silent  map[string]string   // the reasons that unanswered has reported
 
+}
+
+// draft is a plan while it is made. It has the methods that decide and prove, and the state that only they need.
+type draft struct {
+	*Plan
+	stay          map[string]bool          // groups that nobody leaves in this pass
+	silent        map[string]string        // the reasons that unanswered has reported
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
-	laterRestarts []string       // the groups that later passes disturb
-	lastPasses    []*Plan        // of each block with passes, from the present facts
-	leaveLater    []shareKey     // the members whose removal waits for a later pass
 	former        []*formerEntry // see inherited
 }
 
@@ -93,23 +96,40 @@ type Plan struct {
 // when there are errors, as far as it got, so that it can be shown; it may be
 // walked only when there are none.
 func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options) (*Plan, diag.List) {
-	p := &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
+	p := &draft{stay: map[string]bool{}}
+	p.Plan = &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
-		stay: map[string]bool{}, waits: map[string]bool{}}
-	ds := append(diag.List(nil), d.Checks...)
+		waits: map[string]bool{}}
+	kept, ds, ok := p.read(ctx, lanes)
+	if !ok {
+		return p.Plan, ds
+	}
+	if o.Rollback {
+		ds = append(ds, p.decideBack(ctx, kept)...)
+	} else {
+		ds = append(ds, p.decide(ctx, kept)...)
+	}
+	ds = append(ds, p.guard(ctx)...)
+	return p.Plan, p.prove(ds)
+}
+
+// read selects the resources of the plan, and reads their lanes. Without ok, nothing can be decided.
+func (p *draft) read(ctx context.Context, lanes plan.Lanes) (kept []*plan.Resource, ds diag.List, ok bool) {
+	d, o := p.declared, p.Options
+	ds = append(diag.List(nil), d.Checks...)
 	kept, unknown := depend.Select(o, d.Resources)
 	if len(unknown) > 0 {
-		return p, append(ds, depend.Unmatched(o, d.Resources, unknown))
+		return nil, append(ds, depend.Unmatched(o, d.Resources, unknown)), false
 	}
 	ds = append(ds, depend.AlsoExcluded(o, d.Resources)...)
 	if c := depend.New(kept).Cycle(); c != nil {
-		return p, append(ds, c...)
+		return nil, append(ds, c...), false
 	}
 	var rds diag.List
 	p.Read, rds = fleet.Read(ctx, d, kept, lanes, o)
 	ds = append(ds, rds...)
 	if ctx.Err() != nil {
-		return p, append(ds, fleet.Interrupted(ctx))
+		return nil, append(ds, fleet.Interrupted(ctx)), false
 	}
 	p.pending = ledger.Pending(p.Read.Ledgers)
 	kept, rds = p.reach(ctx, kept)
@@ -117,17 +137,19 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 
 	ds = append(ds, p.claimed(kept)...)
 	ds = append(ds, p.namesakes()...)
-	if o.Rollback {
-		ds = append(ds, p.settle(ctx)...)
-		_, sds := p.readShared(ctx, p.Desired.Groups)
-		ds = append(ds, sds...)
-		ds = append(ds, p.planBack(ctx, kept)...)
-		ds = append(ds, p.findTenants(ctx)...)
-		ds = append(ds, p.guardMembers(ctx)...)
-		ds = append(ds, p.inquire(ctx)...)
-		ds = append(ds, p.guardNewerRuns(ctx)...)
-		return p, p.prove(ds)
-	}
+	return kept, ds, true
+}
+
+// decideBack makes the items of a rollback.
+func (p *draft) decideBack(ctx context.Context, kept []*plan.Resource) diag.List {
+	ds := p.settle(ctx)
+	_, sds := p.readShared(ctx, p.Desired.Groups)
+	return slices.Concat(ds, sds, p.planBack(ctx, kept))
+}
+
+// decide makes the items of any other plan.
+func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List) {
+	o := p.Options
 	if !o.Destroy {
 		ds = append(ds, p.settle(ctx)...)
 		var pds diag.List
@@ -145,24 +167,29 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		for again := true; again; again = p.dropBaselines() {
 			p.planApply(kept, orphans)
 		}
-		if more, sds := p.readShared(ctx, p.orMaintained(p.disturbed())); more {
+		if more, sds := p.readShared(ctx, p.orMaintained(p.Disturbed())); more {
 			ds = append(ds, sds...)
 			p.planApply(kept, orphans)
 		}
 		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
 		p.checkPredecessors(ctx)
 	}
-	ds = append(ds, p.findTenants(ctx)...)
+	return ds
+}
+
+// guard adds what the decided changes do to members, to their users, and to the work of others.
+func (p *draft) guard(ctx context.Context) diag.List {
+	ds := p.findTenants(ctx)
 	ds = append(ds, p.guardMembers(ctx)...)
 	ds = append(ds, p.inquire(ctx)...)
 	ds = append(ds, p.guardNewerRuns(ctx)...)
 	p.guardMaintenance()
-	return p, p.prove(ds)
+	return ds
 }
 
 // prove checks the whole plan once its items are decided: it refuses what must not happen, and
 // simulates the rollouts step by step. It adds to the diagnostics so far.
-func (p *Plan) prove(ds diag.List) diag.List {
+func (p *draft) prove(ds diag.List) diag.List {
 	for lane, err := range p.Read.Errs {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
@@ -198,7 +225,7 @@ func (p *Plan) prove(ds diag.List) diag.List {
 	return ds
 }
 
-func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
+func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
 	p.Items = make([]*Item, 0, cap(all))
 	all = append(all, gateOtherGroups(kept)...)
@@ -215,6 +242,7 @@ func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 		panic("plan: removals made a cycle")
 	}
 	p.item = make([]*Item, len(all))
+	declared := make([]Item, len(kept)) // single items would each be rounded up to a size class
 	// changed marks everything that changes, intended what changes because of the configuration
 	// rather than drift.
 	changed, intended := make([]bool, p.ix.Edges.Len()), make([]bool, p.ix.Edges.Len())
@@ -229,7 +257,8 @@ func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 		if n >= len(kept) {
 			it = orphans[n-len(kept)]
 		} else {
-			it = &Item{Resource: all[n]}
+			it = &declared[n]
+			it.Resource = all[n]
 		}
 		p.diff(it, among(changed), among(intended))
 		p.handOver(it)
@@ -248,7 +277,7 @@ func (p *Plan) planApply(kept []*plan.Resource, orphans []*Item) {
 }
 
 // diff decides one item.
-func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
+func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	if _, lost := p.Read.Errs[it.Lane]; lost {
 		it.Change = plan.Change{Action: plan.Unknown}
 		return
@@ -298,6 +327,7 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
 		it.digest = l.Digest(it.Spec)
 		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest && !inherits(it.Change)
+		it.Drift = it.Drift && !p.Options.Rollback // its goal isn't the declaration
 		if found := l.Keyed(it.Change.Content.Before); found != "" && it.Entry.Content != "" {
 			it.Change.Drifted = found != it.Entry.Content
 		}
@@ -312,6 +342,8 @@ func (p *Plan) diff(it *Item, changed, intended func(int32, bool) bool) {
 		}
 	}
 }
+
+func isDifference(d plan.Delta) bool { return !d.Effect }
 
 // inherits reports whether a change only follows other blocks.
 func inherits(c plan.Change) bool {
@@ -362,3 +394,14 @@ func (p *Plan) Schedule() *rollout.Schedule {
 
 // Node returns the item of a node of the schedule.
 func (p *Plan) Node(n int) *Item { return p.item[n] }
+
+// Declared returns what the configuration asks for after the last pass.
+func (p *Plan) Declared() *plan.Desired { return p.declared }
+
+// Leader returns the host that leads a group, "" for none.
+func (p *Plan) Leader(group string) string { return p.leaders[group] }
+
+// Rollout returns the schedule of a group that the plan changes.
+func (p *Plan) Rollout(group string) *rollout.Group {
+	return p.groups[slices.IndexFunc(p.groups, func(g *rollout.Group) bool { return g.Name == group })]
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
@@ -142,11 +143,18 @@ func (v *imageValues) read(h *image.Handle) images.StatusFact {
 
 // outline is a plan as it is shown, with words in place of the placeholders for digests.
 func (o *opened) outline(p *planner.Plan) *planfile.Outline {
-	out := p.Outline()
+	out := overview.Outline(p)
 	if len(o.pending) == 0 {
 		return out
 	}
 	words := o.words()
+	if out.Overview != nil {
+		for _, b := range out.Overview.Blocks {
+			for n, l := range b.Lines {
+				b.Lines[n].Before, b.Lines[n].After = words.Replace(l.Before), words.Replace(l.After)
+			}
+		}
+	}
 	for i := range out.Items {
 		it := &out.Items[i]
 		it.Deltas = slices.Clone(it.Deltas)
@@ -174,7 +182,8 @@ func (o *opened) words() *strings.Replacer {
 func (s *Session) Kept(p *planner.Plan, dir string, ds diag.List) *planfile.Outline {
 	o := s.current()
 	words := o.words()
-	return p.Redacted(dir, func(text string) string { return o.config.Secrets.RedactPlan(words.Replace(text)) }, ds)
+	redact := func(text string) string { return o.config.Secrets.RedactPlan(words.Replace(text)) }
+	return p.Seal(overview.Outline(p), dir, redact, ds)
 }
 
 // withoutStandins makes outputs unknown that contain a placeholder for a digest.
