@@ -25,7 +25,7 @@ type Result struct {
 }
 
 // target is one image, with the attributes of a bake file. Values are strings, []any, map[string]any,
-// nil for null, or changing.
+// nil for null, or changing. Strings may have the markers of formulas.
 type target map[string]any
 
 // changing stands for a value that is another one in each run, such as the time.
@@ -33,56 +33,77 @@ type changing struct{}
 
 // source is a file that was read.
 type source struct {
-	variables []variable
-	// targets evaluates the file. Variables that aren't in values have their defaults.
-	targets func(values map[string]any) (map[string]target, diag.List)
-	// probes are values that show whether the file does more with a variable than to insert it.
-	probes []string
-	lost   []string
+	targets map[string]target
+	groups  map[string][]string
+	// templates are the targets that only exist to be inherited from.
+	templates map[string]bool
+	// unasked says that nothing has chosen among the targets.
+	unasked bool
+
+	variables map[string]variable
+	locals    map[string]string  // their code
+	formulas  map[string]formula // by marker
+	markers   map[string]string  // by code
+	lost      []string
 }
+
+func newSource() *source {
+	return &source{targets: map[string]target{}, groups: map[string][]string{}, templates: map[string]bool{},
+		variables: map[string]variable{}, locals: map[string]string{}, formulas: map[string]formula{},
+		markers: map[string]string{}}
+}
+
+// mostTargets limits a file.
+const mostTargets = 10_000
 
 // Reads reports whether Convert knows the type of a file, by its name.
 func Reads(file string) bool {
 	return slices.Contains([]string{".hcl", ".json", ".yaml", ".yml"}, filepath.Ext(file))
 }
 
-// Convert reads a bake file or a Compose file, with the override file beside it. Paths in the result are
-// relative to dir.
-func Convert(file, dir string) (*Result, diag.List) {
-	read := readCompose
+// Convert reads a bake file or a Compose file, with the override files beside it. names are targets, groups or
+// services; without any, it takes those that Docker's tools build. Paths in the result are relative to dir.
+func Convert(file, dir string, names ...string) (*Result, diag.List) {
+	read, files := readCompose, withOverrides(file, ".yml", ".yaml")
+	files = files[:min(2, len(files))] // Compose only reads the first
 	if ext := filepath.Ext(file); ext == ".hcl" || ext == ".json" {
-		read = readBake
+		read, files = readBake, withOverrides(file, ".json", ".hcl")
 	}
-	files := withOverride(file)
 	s, ds := read(files)
+	if !ds.HasErrors() && len(s.targets) > 0 {
+		ds = s.choose(names)
+	}
 	if ds.HasErrors() {
 		return nil, ds
 	}
-	targets, variables, ds := s.parameterize()
-	if ds.HasErrors() {
-		return nil, ds
-	}
-	if len(targets) == 0 {
+	if len(s.targets) == 0 {
 		return nil, diag.Errorf(diag.Range{}, "Nothing to build",
-			"%s has no target, and no service with a build section.", file)
+			"%s has no target, and no service with a build section, that is built by default.", file)
 	}
-	w := &writer{targets: targets, variables: variables, from: filepath.Dir(file), to: dir, lost: s.lost}
-	source := filepath.Base(file)
-	if len(files) > 1 {
-		source += " and " + filepath.Base(files[1])
+	w := &writer{source: s, from: filepath.Dir(file), to: dir, claimed: map[string]string{}}
+	for i := range files {
+		files[i] = filepath.Base(files[i])
 	}
-	text, ds := config.Format([]byte(w.file(source)), "the converted file")
+	text, ds := config.Format([]byte(w.file(strings.Join(files, " and "))), "the converted file")
 	return &Result{Text: text, Lost: w.lost}, ds
 }
 
-// withOverride returns a file, and the one that Docker's tools merge into it if that exists.
-func withOverride(file string) []string {
-	ext := filepath.Ext(file)
-	override := strings.TrimSuffix(file, ext) + ".override" + ext
-	if _, err := os.Stat(override); err != nil {
-		return []string{file}
+// withOverrides returns a file, and those that Docker's tools merge with it, in their order.
+func withOverrides(file string, endings ...string) []string {
+	stem := strings.TrimSuffix(file, filepath.Ext(file))
+	files := []string{file}
+	if filepath.Base(stem) == "docker-bake" && slices.Contains([]string{".json", ".hcl"}, filepath.Ext(file)) {
+		files = []string{stem + ".json", stem + ".hcl"}
 	}
-	return []string{file, override}
+	for _, ending := range endings {
+		files = append(files, stem+".override"+ending)
+	}
+	return slices.DeleteFunc(files, func(other string) bool { return other != file && isMissing(other) })
+}
+
+func isMissing(file string) bool {
+	_, err := os.Stat(file)
+	return err != nil
 }
 
 func (s *source) losef(format string, args ...any) {

@@ -1,8 +1,8 @@
 package bake
 
 import (
+	"maps"
 	"path/filepath"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -16,11 +16,12 @@ import (
 
 // bakeFile is a bake file with its overrides, parsed. The format is described in Docker's "Bake file reference".
 type bakeFile struct {
-	bodies []hcl.Body
 	// globals are the defaults of variables, and the attributes outside of blocks.
-	globals map[string]hcl.Expression
-	targets []targetBlock
-	groups  []hcl.Expression // their targets
+	globals   map[string]hcl.Expression
+	variables map[string]hcl.Attributes
+	functions map[string]declared
+	targets   []targetBlock
+	groups    []targetBlock
 }
 
 type targetBlock struct {
@@ -33,15 +34,16 @@ var (
 	fileSchema = &hcl.BodySchema{Blocks: []hcl.BlockHeaderSchema{
 		{Type: "variable", LabelNames: []string{"name"}}, {Type: "function", LabelNames: []string{"name"}},
 		{Type: "target", LabelNames: []string{"name"}}, {Type: "group", LabelNames: []string{"name"}}}}
-	variableSchema = &hcl.BodySchema{Attributes: []hcl.AttributeSchema{{Name: "default"}, {Name: "description"}},
+	variableSchema = &hcl.BodySchema{Attributes: []hcl.AttributeSchema{{Name: "default"}, {Name: "description"},
+		{Name: "type"}},
 		Blocks: []hcl.BlockHeaderSchema{{Type: "validation"}}}
 )
 
 // readBake reads bake files.
 func readBake(files []string) (*source, diag.List) {
-	f := &bakeFile{globals: map[string]hcl.Expression{}}
-	s := &source{probes: []string{"", "a/B-c.d_e f"}}
-	descriptions := map[string]string{} // of all variables
+	f := &bakeFile{globals: map[string]hcl.Expression{}, variables: map[string]hcl.Attributes{},
+		functions: map[string]declared{}}
+	s := newSource()
 	for _, file := range files {
 		text, err := limits.ReadSmall(file)
 		if err != nil {
@@ -49,25 +51,25 @@ func readBake(files []string) (*source, diag.List) {
 		}
 		body, ds := parse(text, file)
 		if !ds.HasErrors() {
-			ds = f.add(body, s, descriptions)
+			ds = f.add(body, s)
 		}
 		if ds.HasErrors() {
 			return nil, config.Diags(ds)
 		}
 	}
-	for _, name := range sorted(descriptions) {
-		value, ds := f.globals[name].Value(nil)
-		if ds.HasErrors() || !value.IsNull() && value.Type() != cty.String {
-			s.losef("The default of the variable %s isn't a plain string, so it is written into the blocks.", name)
-			continue
+	for name, attrs := range f.variables {
+		switch {
+		case f.globals[name] != nil: // an attribute outside of blocks overrides a default
+		case attrs["default"] != nil:
+			f.globals[name] = bounded(attrs["default"].Expr)
+		case attrs["type"] != nil && hcl.ExprAsKeyword(attrs["type"].Expr) != "string":
+			f.globals[name] = &hclsyntax.LiteralValueExpr{Val: cty.NullVal(cty.DynamicPseudoType)}
+		default:
+			f.globals[name] = &hclsyntax.LiteralValueExpr{Val: cty.StringVal("")}
 		}
-		s.variables = append(s.variables, variable{name: name, description: descriptions[name], value: native(value)})
 	}
-	s.targets = func(values map[string]any) (map[string]target, diag.List) {
-		targets, ds := f.evaluate(values)
-		return targets, config.Diags(ds)
-	}
-	return s, nil
+	ds := f.evaluate(s)
+	return s, config.Diags(ds[:min(1, len(ds))]) // the others mostly follow from it
 }
 
 func parse(text []byte, file string) (hcl.Body, hcl.Diagnostics) {
@@ -78,64 +80,84 @@ func parse(text []byte, file string) (hcl.Body, hcl.Diagnostics) {
 }
 
 // add adds the declarations of one file.
-func (f *bakeFile) add(body hcl.Body, s *source, descriptions map[string]string) hcl.Diagnostics {
-	f.bodies = append(f.bodies, body)
-	s.probes = append(s.probes, comparedTexts(body)...)
+func (f *bakeFile) add(body hcl.Body, s *source) hcl.Diagnostics {
 	content, rest, ds := body.PartialContent(fileSchema)
 	for _, b := range content.Blocks {
-		name := b.Labels[0]
-		switch b.Type {
-		case "variable":
-			v, _, more := b.Body.PartialContent(variableSchema)
-			ds = append(ds, more...)
-			f.globals[name], descriptions[name] = hcl.StaticExpr(cty.StringVal(""), b.DefRange), ""
-			if a := v.Attributes["default"]; a != nil {
-				f.globals[name] = a.Expr
-			}
-			if a := v.Attributes["description"]; a != nil {
-				value, _ := a.Expr.Value(nil) // one with variables is left out
-				descriptions[name], _ = native(value).(string)
-			}
-			if len(v.Blocks) > 0 {
-				s.losef("The validation of the variable %s isn't carried over.", name)
-			}
-		case "target":
-			attrs, more := b.Body.JustAttributes()
-			ds = append(ds, more...)
-			f.targets = append(f.targets, targetBlock{name, b.DefRange, attrs})
-		case "group":
-			if attrs, _ := b.Body.JustAttributes(); attrs["targets"] != nil {
-				f.groups = append(f.groups, attrs["targets"].Expr)
-			}
-			s.losef("The group %s isn't carried over: image build builds all images, or those that it is given.", name)
-		}
+		ds = append(ds, f.addBlock(b, s)...)
 	}
 	attrs, _ := rest.JustAttributes() // it complains of the blocks above
 	for name, a := range attrs {
-		f.globals[name] = a.Expr
+		f.globals[name] = bounded(a.Expr)
 	}
 	return ds
 }
 
-// comparedTexts returns the strings in the conditions of a file, such as main in BRANCH == "main".
-func comparedTexts(body hcl.Body) (texts []string) {
-	root, ok := body.(*hclsyntax.Body)
-	if !ok {
-		return nil
-	}
-	literals := func(n hclsyntax.Node) hcl.Diagnostics {
-		if l, ok := n.(*hclsyntax.LiteralValueExpr); ok && l.Val.Type() == cty.String {
-			texts = append(texts, strings.TrimSpace(l.Val.AsString()))
+func (f *bakeFile) addBlock(b *hcl.Block, s *source) hcl.Diagnostics {
+	name := b.Labels[0]
+	if b.Type == "variable" {
+		v, _, ds := b.Body.PartialContent(variableSchema)
+		if f.variables[name] == nil {
+			f.variables[name] = hcl.Attributes{}
 		}
-		return nil
-	}
-	_ = hclsyntax.VisitAll(root, func(n hclsyntax.Node) hcl.Diagnostics { // the visitors return no errors
-		if c, ok := n.(*hclsyntax.ConditionalExpr); ok {
-			return hclsyntax.VisitAll(c.Condition, literals)
+		maps.Copy(f.variables[name], v.Attributes)
+		if len(v.Blocks) > 0 {
+			s.losef("The validation of the variable %s isn't carried over.", name)
 		}
-		return nil
-	})
-	return texts
+		return ds
+	}
+	attrs, ds := b.Body.JustAttributes()
+	if b.Type == "function" {
+		return append(ds, f.addFunction(b, attrs)...)
+	}
+	for _, a := range attrs {
+		a.Expr = bounded(a.Expr)
+	}
+	if b.Type == "target" {
+		f.targets = append(f.targets, targetBlock{name, b.DefRange, attrs})
+	} else if attrs["targets"] != nil {
+		f.groups = append(f.groups, targetBlock{name, b.DefRange, attrs})
+	}
+	return ds
+}
+
+// bounded returns an expression in the native syntax, with the limits of configurations.
+func bounded(expr hcl.Expression) hcl.Expression {
+	expr = inNativeSyntax(expr)
+	guard.Bound(expr)
+	return expr
+}
+
+func inNativeSyntax(expr hcl.Expression) hclsyntax.Expression {
+	if e, ok := expr.(hclsyntax.Expression); ok {
+		return e
+	}
+	at := expr.Range()
+	if items, ds := hcl.ExprList(expr); !ds.HasErrors() {
+		out := &hclsyntax.TupleConsExpr{SrcRange: at}
+		for _, item := range items {
+			out.Exprs = append(out.Exprs, inNativeSyntax(item))
+		}
+		return out
+	}
+	if pairs, ds := hcl.ExprMap(expr); !ds.HasErrors() {
+		out := &hclsyntax.ObjectConsExpr{SrcRange: at}
+		for _, p := range pairs {
+			item := hclsyntax.ObjectConsItem{KeyExpr: inNativeSyntax(p.Key), ValueExpr: inNativeSyntax(p.Value)}
+			out.Items = append(out.Items, item)
+		}
+		return out
+	}
+	value, _ := expr.Value(nil) // without a scope, a string of JSON is its text
+	if value.Type() != cty.String {
+		return &hclsyntax.LiteralValueExpr{Val: value, SrcRange: at}
+	}
+	text := []byte(value.AsString())
+	if _, ds := guard.Template(text, at.Filename); ds.HasErrors() {
+		return &hclsyntax.ExprSyntaxError{Placeholder: cty.DynamicVal, SrcRange: at,
+			ParseDiags: errorAt(at, ds[0].Summary, "%s", ds[0].Detail)}
+	}
+	template, _ := hclsyntax.ParseTemplate(text, at.Filename, at.Start) // again, for its position
+	return template
 }
 
 // native returns a value as a target holds it.

@@ -11,17 +11,16 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
-	"github.com/compose-spec/compose-go/v2/template"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/limits"
-	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // readCompose reads the build sections of Compose files, with their extends and includes.
 func readCompose(files []string) (*source, diag.List) {
-	s := &source{}
-	p := &project{source: s, dir: filepath.Dir(files[0]), services: map[string]service{}, secrets: map[string]any{}}
+	s := newSource()
+	p := &project{source: s, dir: filepath.Dir(files[0]), services: map[string]service{}, secrets: map[string]any{},
+		models: map[string]map[string]any{}}
 	for _, file := range files {
 		if err := p.add(filepath.Base(file), ".", 0); err != nil {
 			return nil, unreadable(file, err)
@@ -31,25 +30,21 @@ func readCompose(files []string) (*source, diag.List) {
 	if err != nil {
 		return nil, unreadable(".env", err)
 	}
-	builds := map[string]any{}
+	builds, usual := map[string]any{}, []string{}
 	for name, service := range p.services {
-		if service["build"] != nil {
-			builds[name] = map[string]any(composeTarget(service, p.secrets))
+		if service["build"] == nil {
+			continue
+		}
+		builds[name] = map[string]any(composeTarget(service, p.secrets))
+		if len(list(service["profiles"])) == 0 {
+			usual = append(usual, name)
 		}
 	}
-	s.variables = composeVariables(builds, env)
-	s.targets = func(values map[string]any) (map[string]target, diag.List) {
-		targets, err := interpolate(builds, func(name string) (string, bool) {
-			if value, ok := values[name].(string); ok {
-				return value, true
-			}
-			value, ok := env[name]
-			return value, ok
-		})
-		if err != nil {
-			return nil, unreadable(files[0], err)
-		}
-		return targets, nil
+	if len(usual) > 0 {
+		s.groups["default"] = usual
+	}
+	if err := s.interpolate(builds, env); err != nil {
+		return nil, unreadable(files[0], err)
 	}
 	return s, nil
 }
@@ -128,50 +123,4 @@ func composeAttestation(kind string, v any) []any {
 		return []any{"type=" + kind}
 	}
 	return []any{fmt.Sprintf("type=%s,%s", kind, v)}
-}
-
-// composeVariables returns the variables of build sections. A value in env is a default, unless it looks like
-// a secret. An argument without a value is a variable too.
-func composeVariables(builds map[string]any, env map[string]string) (out []variable) {
-	all := map[string]variable{}
-	for _, build := range builds {
-		for name, value := range object(object(build)["args"]) {
-			if value == nil {
-				all[name] = variable{name: name}
-			}
-		}
-	}
-	written := text(builds)
-	for name, use := range template.ExtractVariables(builds, nil) {
-		emptyDefault := strings.Contains(written, "${"+name+":-}") || strings.Contains(written, "${"+name+"-}")
-		required := use.DefaultValue == "" && use.PresenceValue == "" && !emptyDefault
-		all[name] = variable{name: name, value: use.DefaultValue, required: required}
-	}
-	for _, name := range sorted(all) {
-		v := all[name]
-		if value, ok := env[name]; ok {
-			v.value, v.required = value, guess.Setting(name, value)
-		}
-		out = append(out, v)
-	}
-	return out
-}
-
-// interpolate fills in the variables of build sections.
-func interpolate(builds map[string]any, lookup template.Mapping) (targets map[string]target, failed error) {
-	targets = map[string]target{}
-	for name, build := range builds {
-		t := object(mapStrings(build, func(raw string) any {
-			filled, err := template.SubstituteWithOptions(raw, lookup, template.WithoutLogging)
-			failed = cmp.Or(failed, err)
-			return filled
-		}))
-		for arg, value := range object(t["args"]) {
-			if given, ok := lookup(arg); ok && value == nil {
-				object(t["args"])[arg] = given
-			}
-		}
-		targets[name] = t
-	}
-	return targets, failed
 }

@@ -1,73 +1,160 @@
 package bake
 
 import (
+	"cmp"
 	"errors"
-	"maps"
+	"regexp"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/ext/userfunc"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 
 	"github.com/clusterform/clusterform/hcl/eval/functions"
+	"github.com/clusterform/clusterform/hcl/guard"
 	"github.com/clusterform/clusterform/plan/lazy"
 )
 
-// addFunctions gives a scope the functions of bake, and those that files declare.
-func addFunctions(scope *hcl.EvalContext, bodies []hcl.Body) hcl.Diagnostics {
-	scope.Functions = functions.Table(functions.Env{Files: functions.NewFiles()})
-	// clusterform lacks these, or means something else by their names.
-	maps.Copy(scope.Functions, map[string]function.Function{
-		"absolute": stdlib.AbsoluteFunc, "add": stdlib.AddFunc, "and": stdlib.AndFunc, "divide": stdlib.DivideFunc,
-		"equal": stdlib.EqualFunc, "greaterthan": stdlib.GreaterThanFunc,
-		"greaterthanorequalto": stdlib.GreaterThanOrEqualToFunc, "hasindex": stdlib.HasIndexFunc,
-		"index": stdlib.IndexFunc, "indexof": scope.Functions["index"], "int": stdlib.IntFunc,
-		"lessthan": stdlib.LessThanFunc, "lessthanorequalto": stdlib.LessThanOrEqualToFunc, "modulo": stdlib.ModuloFunc,
-		"multiply": stdlib.MultiplyFunc, "negate": stdlib.NegateFunc, "not": stdlib.NotFunc,
-		"notequal": stdlib.NotEqualFunc, "or": stdlib.OrFunc, "regex_replace": stdlib.RegexReplaceFunc,
-		"replace": stdlib.ReplaceFunc, "reverse": stdlib.ReverseFunc, "reverselist": stdlib.ReverseListFunc,
-		"sanitize": sanitizeFunc, "sethaselement": stdlib.SetHasElementFunc, "strlen": stdlib.StrlenFunc,
-		"subtract": stdlib.SubtractFunc,
+// otherFunctions are those of bake that clusterform lacks, or means something else by. format is the same in a
+// configuration; see compose.
+var otherFunctions = map[string]struct {
+	function.Function
+	format string
+}{
+	"absolute":             {stdlib.AbsoluteFunc, "abs(%v)"},
+	"add":                  {stdlib.AddFunc, "%s + %s"},
+	"and":                  {stdlib.AndFunc, "%s && %s"},
+	"divide":               {stdlib.DivideFunc, "%s / %s"},
+	"equal":                {stdlib.EqualFunc, "%s == %s"},
+	"greaterthan":          {stdlib.GreaterThanFunc, "%s > %s"},
+	"greaterthanorequalto": {stdlib.GreaterThanOrEqualToFunc, "%s >= %s"},
+	"hasindex":             {stdlib.HasIndexFunc, "can(%s[%v])"},
+	"homedir":              {changingFunc, ""},
+	"index":                {stdlib.IndexFunc, "%s[%v]"},
+	"indexof":              {stdlib.IndexFunc, "index(%v, %v)"}, // only its parameters count; see addFunctions
+	"int":                  {stdlib.IntFunc, "(signum(%[1]v) * floor(abs(%[1]v)))"},
+	"lessthan":             {stdlib.LessThanFunc, "%s < %s"},
+	"lessthanorequalto":    {stdlib.LessThanOrEqualToFunc, "%s <= %s"},
+	"modulo":               {stdlib.ModuloFunc, "%s %% %s"},
+	"multiply":             {stdlib.MultiplyFunc, "%s * %s"},
+	"negate":               {stdlib.NegateFunc, "-%s"},
+	"not":                  {stdlib.NotFunc, "!%s"},
+	"notequal":             {stdlib.NotEqualFunc, "%s != %s"},
+	"or":                   {stdlib.OrFunc, "%s || %s"},
+	"regex_replace":        {stdlib.RegexReplaceFunc, "replace(%v, %v, %v)"},
+	"replace":              {stdlib.ReplaceFunc, "join(%[3]v, split(%[2]v, %[1]v))"},
+	"reverse":              {stdlib.ReverseFunc, "strrev(%v)"},
+	"reverselist":          {stdlib.ReverseListFunc, "reverse(%v)"},
+	"sanitize":             {sanitizeFunc, `replace(%v, "/[^A-Za-z0-9_-]/", "_")`},
+	"sethaselement":        {stdlib.SetHasElementFunc, "contains(%v, %v)"},
+	"strlen":               {stdlib.StrlenFunc, "length(%v)"},
+	"subtract":             {stdlib.SubtractFunc, "%s - %s"},
+	"timestamp":            {changingFunc, ""},
+	"uuidv4":               {changingFunc, ""},
+}
 
-		"timestamp": changingFunc, "uuidv4": changingFunc, "homedir": changingFunc,
-	})
-	calls := new(callCount)
-	for _, body := range bodies {
-		declared, _, ds := userfunc.DecodeUserFunctions(body, "function", func() *hcl.EvalContext { return scope })
-		if ds.HasErrors() {
-			return ds
-		}
-		for name, f := range declared {
-			scope.Functions[name] = calls.limit(f)
-		}
+// addFunctions gives the root scope the functions of bake, and those that the file declares.
+func (e *evaluation) addFunctions() {
+	table := functions.Table(functions.Env{Files: functions.NewFiles()})
+	indexOf, replace := table["index"], table["replace"]
+	for name, other := range otherFunctions {
+		table[name] = other.Function
 	}
-	return nil
+	table["indexof"] = indexOf
+	table["replace"], table["regex_replace"] = replacing(replace, true), replacing(replace, false)
+	for name, f := range e.file.functions {
+		table[name] = e.function(f)
+	}
+	e.root.Functions = table
 }
 
-// callCount stops declared functions that call themselves without end.
-type callCount struct {
-	depth    int
-	exceeded bool
-}
-
-const deepestCall = 30
-
-func (c *callCount) limit(f function.Function) function.Function {
-	return function.New(&function.Spec{Params: f.Params(), VarParam: f.VarParam(),
-		Type: function.StaticReturnType(cty.DynamicPseudoType),
+// replacing makes a function of bake from replace of configurations, which limits its result.
+func replacing(replace function.Function, literal bool) function.Function {
+	return function.New(&function.Spec{Params: stdlib.ReplaceFunc.Params(), Type: function.StaticReturnType(cty.String),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			if c.exceeded = c.exceeded || c.depth == deepestCall; c.exceeded {
-				return cty.NilVal, errors.New("it calls itself too often")
+			search, with := args[1].AsString(), args[2].AsString()
+			if literal {
+				search, with = regexp.QuoteMeta(search), strings.ReplaceAll(with, "$", "$$")
 			}
-			c.depth++
-			defer func() { c.depth-- }()
-			value, err := f.Call(args)
-			if c.exceeded {
-				err = errors.New("it calls itself too often") // instead of one message for each level
-			}
-			return value, err
+			return replace.Call([]cty.Value{args[0], cty.StringVal("/" + search + "/"), cty.StringVal(with)})
 		}})
+}
+
+// declared is a function block.
+type declared struct {
+	params []string
+	rest   string // the variadic parameter, "" for none
+	result hcl.Expression
+}
+
+func (f *bakeFile) addFunction(b *hcl.Block, attrs hcl.Attributes) hcl.Diagnostics {
+	if attrs["params"] == nil || attrs["result"] == nil {
+		return errorAt(b.DefRange, "Incomplete function", "A function needs params and result.")
+	}
+	d := declared{result: bounded(attrs["result"].Expr)}
+	params, ds := hcl.ExprList(attrs["params"].Expr)
+	for _, p := range params {
+		d.params = append(d.params, hcl.ExprAsKeyword(p))
+	}
+	if rest := cmp.Or(attrs["variadic_param"], attrs["variadic_params"]); rest != nil {
+		d.rest = hcl.ExprAsKeyword(rest.Expr)
+	}
+	f.functions[b.Labels[0]] = d
+	return ds
+}
+
+// called returns the declared functions that an expression names.
+func (f *bakeFile) called(expr hcl.Expression) (names []string) {
+	_ = hclsyntax.VisitAll(inNativeSyntax(expr), func(n hclsyntax.Node) hcl.Diagnostics { // it returns no errors
+		if call, ok := n.(*hclsyntax.FunctionCallExpr); ok && f.functions[call.Name].result != nil {
+			names = append(names, call.Name)
+		}
+		return nil
+	})
+	return names
+}
+
+// These limits stop functions that call each other without end.
+const (
+	deepestCall = 30
+	mostCalls   = 500_000
+)
+
+var errCalls = errors.New("it calls itself or others too often")
+
+func (e *evaluation) function(f declared) function.Function {
+	param := function.Parameter{Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowDynamicType: true}
+	spec := &function.Spec{Type: function.StaticReturnType(cty.DynamicPseudoType)}
+	for _, param.Name = range f.params {
+		spec.Params = append(spec.Params, param)
+	}
+	if f.rest != "" {
+		spec.VarParam = &param
+	}
+	spec.Impl = func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+		if e.allCalls++; e.depth == deepestCall || e.allCalls > mostCalls {
+			e.allCalls = mostCalls + 1
+			return cty.NilVal, errCalls
+		}
+		ctx := e.root.NewChild()
+		ctx.Variables = map[string]cty.Value{f.rest: cty.TupleVal(args[len(f.params):])}
+		for i, name := range f.params {
+			ctx.Variables[name] = args[i]
+		}
+		e.depth++
+		value, ds := f.result.Value(ctx)
+		e.depth--
+		if e.allCalls > mostCalls {
+			return cty.NilVal, errCalls // instead of one message for each level
+		}
+		if ds = append(ds, guard.Value(value, f.result.Range())...); ds.HasErrors() {
+			return cty.NilVal, ds[0]
+		}
+		return value, nil
+	}
+	return function.New(spec)
 }
 
 // changingFunc stands for the functions whose result depends on the run or the machine.

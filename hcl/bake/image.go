@@ -48,6 +48,7 @@ func (w *writer) image(name string) string {
 	if description := text(im.take("description")); description != "" {
 		im.notes = append(im.notes, w.plain(description))
 	}
+	im.fixChoices()
 	im.dropChanging()
 	im.dockerfile()
 	im.names()
@@ -75,30 +76,70 @@ func (w *writer) obstacle(name string) string {
 	case text(t["dockerfile-inline"]) != "":
 		return "its Dockerfile is inline. Save that to a file."
 	}
+	contexts := slices.Collect(maps.Values(object(w.targets[name]["contexts"])))
+	dirs := w.usual(texts(append(contexts, w.targets[name]["context"])))
+	for _, dir := range slices.Sorted(slices.Values(dirs)) {
+		if !strings.Contains(dir, ":") && !filepath.IsAbs(dir) && isMissing(filepath.Join(w.from, dir)) {
+			return "its context " + dir + " doesn't exist. Create that first, or build the target that writes it."
+		}
+	}
 	return ""
+}
+
+// plainTexts are the attributes whose values are written as they are.
+var plainTexts = []string{"args", "labels", "tags", "platforms", "target", "dockerfile", "context"}
+
+// fixChoices gives their usual values to the expressions that decide which block is written, as type=registry does in
+// cache-to.
+func (im *image) fixChoices() {
+	fixed := texts(im.take(fixedAttributes))
+	for _, name := range sorted(im.left) {
+		im.left[name] = mapStrings(im.left[name], func(entry string) any {
+			f, isFormula := im.formulas[entry]
+			if !isFormula || f.required || slices.Contains(plainTexts, name) {
+				return entry
+			}
+			fixed = append(fixed, name)
+			return f.usual
+		})
+	}
+	slices.Sort(fixed)
+	for _, name := range slices.Compact(fixed) {
+		im.losef("an expression in %s is written as its value with the defaults of the variables.", name)
+	}
+}
+
+// claims reports whether no earlier block delivers to a place.
+func (im *image) claims(place string) bool {
+	im.claimed[place] = cmp.Or(im.claimed[place], im.name)
+	if other := im.claimed[place]; other != im.name {
+		im.losef("it isn't delivered to %s, because %s is. Give it another place.", place, other)
+	}
+	return im.claimed[place] == im.name
 }
 
 func isRemote(context string) bool {
 	return strings.Contains(strings.TrimPrefix(context, "cwd://"), "://") || strings.HasPrefix(context, "git@")
 }
 
+const whyChanging = "%s isn't carried over, because it depends on the time or the machine."
+
 // dropChanging removes the values that differ from run to run or from machine to machine.
 func (im *image) dropChanging() {
-	const why = "%s isn't carried over, because it depends on the time or the machine."
 	for _, name := range sorted(im.left) {
 		if entries := maps.Clone(object(im.left[name])); entries != nil {
 			for _, key := range sorted(entries) {
 				if changes(entries[key]) {
-					im.losef(why, key+" in "+name)
+					im.losef(whyChanging, key+" in "+name)
 					delete(entries, key)
 				}
 			}
 			im.left[name] = entries
 		} else if entries, isList := im.left[name].([]any); isList && changes(entries) {
-			im.losef(why, "an entry of "+name)
+			im.losef(whyChanging, "an entry of "+name)
 			im.left[name] = slices.DeleteFunc(slices.Clone(entries), changes)
 		} else if changes(im.left[name]) {
-			im.losef(why, name)
+			im.losef(whyChanging, name)
 			delete(im.left, name)
 		}
 	}
@@ -130,7 +171,7 @@ func (im *image) dockerfile() {
 	if stage := text(im.take("target")); stage != "" {
 		b.set("target", im.quote(stage))
 	}
-	im.setMap(&b, "args", object(im.take("args")))
+	im.setMap(&b, "args", im.take("args"))
 	if contexts := im.contexts(); len(contexts) > 0 {
 		b.set("contexts", objectOf(contexts))
 	}
@@ -149,15 +190,37 @@ func relative(base, dir, file string) string {
 	return filepath.ToSlash(rel)
 }
 
-func (im *image) setMap(b *body, name string, values map[string]any) {
-	expressions := map[string]string{}
-	for key, value := range values {
-		if value != nil {
-			expressions[key] = im.quote(text(value))
+// setMap writes a map, or layers.
+func (im *image) setMap(b *body, name string, value any) {
+	var parts []string
+	definitions, _ := layersOf(value)
+	for _, definition := range definitions {
+		expressions := map[string]string{}
+		for key, entry := range object(definition) {
+			if changes(entry) {
+				im.losef(whyChanging, key+" in "+name)
+			} else if entry != nil {
+				expressions[im.plain(key)] = im.quote(text(entry))
+			}
+		}
+		if computed, ok := definition.(string); ok {
+			parts = append(parts, im.quote(computed))
+		} else if len(expressions) > 0 {
+			parts = append(parts, objectOf(expressions))
 		}
 	}
-	if len(expressions) > 0 {
-		b.set(name, objectOf(expressions))
+	code := strings.Join(parts, ", ")
+	if len(parts) > 1 {
+		code = "merge(" + code + ")"
+	}
+	variables, _ := im.references(code)
+	mayBeNull := strings.Contains(code, " null") ||
+		slices.ContainsFunc(variables, func(name string) bool { return im.variables[name].fallback == "null" })
+	if mayBeNull && name == "labels" {
+		code = "{ for key, value in " + code + " : key => value if value != null }"
+	}
+	if code != "" {
+		b.set(name, code)
 	}
 }
 
@@ -166,14 +229,13 @@ func (im *image) contexts() map[string]string {
 	out, contexts := map[string]string{}, object(im.take("contexts"))
 	for _, name := range sorted(contexts) {
 		value := text(contexts[name])
-		kind, other, _ := strings.Cut(im.plain(value), ":")
-		switch isBlock := kind == "target" || kind == "service"; {
+		switch other, isBlock := targetOf(im.plain(value)); {
 		case value == "":
 		case isBlock && im.obstacle(other) == "":
 			out[name] = "image." + label(other)
 		case isBlock:
 			im.losef("the context %s isn't carried over, because %s has no block.", name, other)
-		case kind == "docker-image":
+		case strings.HasPrefix(im.plain(value), "docker-image:"):
 			out[name] = im.quote(value)
 		case isRemote(im.plain(value)):
 			im.losef("the context %s isn't carried over, because it is a URL. Fetch it in another image block.", name)
@@ -186,21 +248,9 @@ func (im *image) contexts() map[string]string {
 
 // names writes tags, platforms, labels and annotations.
 func (im *image) names() {
-	tags := texts(im.take("tags"))
-	for i, tag := range tags {
-		if name := path.Base(im.plain(tag)); !strings.Contains(name, ":") && !im.isRequired(name) {
-			tags[i] += ":latest"
-		}
-	}
-	if tags != nil {
-		im.set("tags", im.list(tags))
-		// Docker's tools push only if they are asked to.
-		im.set("push", text(slices.ContainsFunc(optionsOf(im.left["output"], "dest"), pushes)))
-	}
-	if platforms := strings.Join(texts(im.take("platforms")), ","); platforms != "" {
-		im.set("platforms", im.list(strings.Split(platforms, ",")))
-	}
-	im.setMap(&im.body, "labels", object(im.take("labels")))
+	im.tags()
+	im.platforms()
+	im.setMap(&im.body, "labels", im.take("labels"))
 	annotations := map[string]any{}
 	for _, entry := range texts(im.take("annotations")) {
 		key, value, _ := strings.Cut(entry, "=")
@@ -209,7 +259,59 @@ func (im *image) names() {
 	im.setMap(&im.body, "annotations", annotations)
 }
 
-// isRequired reports whether a text is a variable without a default.
-func (w *writer) isRequired(s string) bool {
-	return slices.ContainsFunc(w.variables, func(v variable) bool { return v.required && s == v.marker() })
+func (im *image) tags() {
+	tags, format := texts(im.take("tags")), "%s"
+	if tags == nil {
+		return
+	}
+	lacksTag := func(name string) bool { return !strings.Contains(path.Base(name), ":") }
+	for i, tag := range tags {
+		switch _, isFormula := im.formulas[tag]; {
+		case !slices.ContainsFunc(im.usual(tags[i:i+1]), lacksTag), im.formulas[path.Base(tag)].required:
+		case isFormula:
+			format = `[for tag in %s : strcontains(basename(tag), ":") ? tag : "${tag}:latest"]`
+		default:
+			tags[i] += ":latest"
+		}
+	}
+	im.set("tags", fmt.Sprintf(format, im.list(tags)))
+	push := im.push()
+	if push != "false" && slices.ContainsFunc(im.usual(tags), func(tag string) bool { return !im.claims(tag) }) {
+		push = "false"
+	}
+	im.set("push", push)
+}
+
+// push returns an expression. Docker's tools push only if they are asked to.
+func (im *image) push() string {
+	for _, o := range optionsOf(im.left["output"], "dest") {
+		switch kind := im.plain(o["type"]); {
+		case kind != "registry" && (kind != "image" || o["push"] == ""), o["push"] == "false":
+		case o["name"] != "":
+			im.losef("it isn't pushed, because its output has another name. Write that in tags, and set push = true.")
+		case im.unasked:
+			im.losef("it isn't pushed, because the file has no default group. Set push = true, or choose it with -target.")
+		case marker.MatchString(o["push"]):
+			return "tostring(" + im.quote(o["push"]) + `) == "true"`
+		default:
+			return text(kind == "registry" || o["push"] == "true")
+		}
+	}
+	return "false"
+}
+
+// platforms writes nothing for local alone, which is the default.
+func (im *image) platforms() {
+	entries := strings.FieldsFunc(strings.Join(texts(im.take("platforms")), ","), func(r rune) bool { return r == ',' })
+	if len(entries) == 0 || slices.Equal(entries, []string{"local"}) {
+		return
+	}
+	if i := slices.Index(entries, "local"); i >= 0 {
+		entries[i] = localPlatform
+	}
+	code := im.list(entries)
+	if slices.ContainsFunc(entries, marker.MatchString) {
+		code = `[for p in split(",", join(",", ` + code + `)) : p if p != "" && p != "local"]`
+	}
+	im.set("platforms", code)
 }

@@ -15,23 +15,24 @@ func (im *image) loseOptions(attribute string, o options) {
 	}
 }
 
-func pushes(o options) bool {
-	return o["type"] == "registry" || o["type"] == "image" && o["push"] == "true"
-}
-
 // outputKinds are the outputs with a path, by the names of BuildKit's exporters.
 var outputKinds = map[string]string{"": "directory", "local": "directory", "oci": "oci-archive",
 	"docker": "docker-archive"}
 
 func (im *image) outputs() {
 	for _, o := range optionsOf(im.take("output"), "dest") {
-		exporter, dest := o.take("type"), o.take("dest")
+		exporter, dest := im.plain(o.take("type")), o.take("dest")
 		kind := outputKinds[exporter]
 		if o.take("tar") == "false" && exporter == "oci" {
 			kind = "oci"
 		}
 		switch {
+		case kind != "" && dest != "" && strings.Trim(im.plain(dest), "./") == "":
+			im.losef("the output to %s isn't carried over, because an output replaces its directory.", im.plain(dest))
 		case kind != "" && dest != "" && dest != "-":
+			if !im.claims(filepath.Clean(im.plain(dest))) {
+				continue
+			}
 			var b body
 			b.set("path", im.quote(im.path(dest)))
 			if name := o.take("name"); name != "" {
@@ -43,7 +44,7 @@ func (im *image) outputs() {
 		case exporter == "registry" || exporter == "image" || exporter == "cacheonly":
 			o.take("push")
 		default:
-			im.losef("the output %s isn't carried over. Blocks have no such output.", cmp.Or(exporter, dest))
+			im.losef("the output %s isn't carried over. Blocks have no such output.", cmp.Or(exporter, im.plain(dest)))
 			continue
 		}
 		im.loseOptions("output", o)
@@ -92,7 +93,7 @@ func (im *image) caches() {
 	var all []cache
 	for _, attribute := range []string{"cache-to", "cache-from"} {
 		for _, o := range optionsOf(im.take(attribute), "ref") {
-			c := cache{kind: cmp.Or(o.take("type"), "registry"), place: o.take("ref", "dest", "src"),
+			c := cache{kind: cmp.Or(im.plain(o.take("type")), "registry"), place: o.take("ref", "dest", "src"),
 				mode: o.take("mode"), write: attribute == "cache-to", options: map[string]any{}}
 			for _, key := range cacheOptions {
 				if value := o.take(key); value != "" {
@@ -144,7 +145,7 @@ func (im *image) attestations() {
 	}
 	for _, kind := range sorted(byType) {
 		switch o := byType[kind]; {
-		case o.take("disabled") == "true":
+		case im.plain(o.take("disabled")) == "true":
 		case kind == "provenance":
 			im.set("provenance", im.quote(cmp.Or(o.take("mode"), "min")))
 			im.loseOptions("attest", o)

@@ -21,13 +21,15 @@ type project struct {
 	dir      string // paths are relative to it
 	services map[string]service
 	secrets  map[string]any
+	models   map[string]map[string]any // of the files that were read
+	merges   int                       // of files and services
 }
 
 // service has the keys image, platform and build of a service, and build has the long forms of its own.
 type service = map[string]any
 
 // deepest limits includes and extends.
-const deepest = 10
+const deepest = 100
 
 var errCycle = errors.New("its includes or extends refer to each other in a cycle")
 
@@ -39,6 +41,9 @@ func (p *project) add(file, home string, depth int) error {
 	model, err := p.read(file)
 	if err != nil {
 		return err
+	}
+	if p.merges += 1 + len(object(model["services"])); p.merges > mostTargets {
+		return fmt.Errorf("it has more than %d services and includes, which is the limit", mostTargets)
 	}
 	for _, entry := range list(model["include"]) {
 		if err := p.include(entry, home, depth+1); err != nil {
@@ -52,6 +57,9 @@ func (p *project) add(file, home string, depth int) error {
 			own["file"] = below(home, file)
 		}
 		p.secrets[name] = own
+	}
+	for _, name := range texts(object(model["services"])[replacedKeys]) {
+		delete(p.services, name)
 	}
 	for _, name := range sorted(object(model["services"])) {
 		s, err := p.service(model, name, home, depth)
@@ -109,7 +117,8 @@ func (p *project) service(model map[string]any, name, home string, depth int) (s
 
 // longForm returns a service as it is written, with paths that are relative to the project.
 func longForm(written map[string]any, home string) service {
-	s := service{"image": written["image"], "platform": written["platform"]}
+	s := service{"image": written["image"], "platform": written["platform"], "profiles": written["profiles"],
+		replacedKeys: written[replacedKeys]}
 	if written["build"] == nil {
 		return s
 	}
@@ -123,7 +132,9 @@ func longForm(written map[string]any, home string) service {
 	}
 	contexts := pairs(build["additional_contexts"])
 	for name, context := range contexts {
-		contexts[name] = below(home, text(context))
+		if name != replacedKeys {
+			contexts[name] = below(home, text(context))
+		}
 	}
 	build["args"], build["labels"] = pairs(build["args"]), pairs(build["labels"])
 	build["additional_contexts"], s["build"] = contexts, build
@@ -142,13 +153,17 @@ func below(dir, place string) string {
 func merged(base, later map[string]any) map[string]any {
 	out := map[string]any{}
 	maps.Copy(out, base)
+	for _, key := range texts(later[replacedKeys]) {
+		delete(out, key)
+	}
+	defer delete(out, replacedKeys)
 	for key, value := range later {
 		_, known := out[key]
 		switch v := value.(type) {
 		case map[string]any:
 			out[key] = merged(object(out[key]), v)
 		case []any:
-			out[key] = slices.Concat(list(out[key]), v)
+			out[key] = distinct(slices.Concat(list(out[key]), v))
 		default:
 			if v != nil || !known {
 				out[key] = v
@@ -163,6 +178,9 @@ func (p *project) read(file string) (model map[string]any, err error) {
 	if !filepath.IsAbs(file) {
 		file = filepath.Join(p.dir, file)
 	}
+	if model, known := p.models[file]; known {
+		return model, nil
+	}
 	content, err := limits.ReadSmall(file)
 	if err != nil {
 		return nil, err
@@ -171,20 +189,34 @@ func (p *project) read(file string) (model map[string]any, err error) {
 	if err := yaml.Unmarshal(content, &root); err != nil {
 		return nil, err
 	}
-	p.keepAsText(&root)
+	prepare(&root)
 	err = root.Decode(&model)
+	p.models[file] = model
 	return model, err
 }
 
-// keepAsText keeps 1.10 from becoming 1.1.
-func (p *project) keepAsText(n *yaml.Node) {
-	if n.Tag == "!reset" || n.Tag == "!override" {
-		p.losef("The tag %s is ignored: its value is merged like any other.", n.Tag)
+// replacedKeys lists, in a mapping, the keys with the tag !reset or !override. They aren't merged.
+const replacedKeys = "(replaced)"
+
+// prepare keeps 1.10 from becoming 1.1, and turns the tags of Compose into replacedKeys.
+func prepare(n *yaml.Node) {
+	replaced := &yaml.Node{Kind: yaml.SequenceNode}
+	for i := len(n.Content) - 2; i >= 0 && n.Kind == yaml.MappingNode; i -= 2 {
+		tag := n.Content[i+1].Tag
+		if tag == "!reset" || tag == "!override" {
+			replaced.Content = append(replaced.Content, n.Content[i])
+		}
+		if tag == "!reset" {
+			n.Content = slices.Delete(n.Content, i, i+2)
+		}
+	}
+	if replaced.Content != nil {
+		n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: replacedKeys}, replaced)
 	}
 	if n.Kind == yaml.ScalarNode && n.Tag != "!!null" && n.Tag != "!!merge" {
 		n.Tag = "!!str"
 	}
 	for _, child := range n.Content {
-		p.keepAsText(child)
+		prepare(child)
 	}
 }

@@ -38,6 +38,20 @@ func texts(v any) (out []string) {
 	return out
 }
 
+// distinct keeps the last of equal entries.
+func distinct(entries []any) (out []any) {
+	last := map[string]int{}
+	for i, e := range entries {
+		last[text(e)] = i
+	}
+	for i, e := range entries {
+		if last[text(e)] == i {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
 // options is an entry of a list such as cache-to, which is an object or a text like type=local,dest=out.
 type options map[string]string
 

@@ -2,95 +2,80 @@ package bake
 
 import (
 	"fmt"
-	"maps"
-	"reflect"
-	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
-// variable is one of a source. It stays a variable if the source only inserts it into texts.
-type variable struct {
-	name, description string
-	value             any  // its default: a string, or nil for null
-	required          bool // it has no default
+// variable is one of a source. Its type and default are written as HCL; a required one has no default.
+type variable struct{ description, kind, fallback string }
+
+// formula is an expression of the configuration. A marker stands for it in the texts of targets.
+type formula struct {
+	code string
+	// usual is its value with the defaults of all variables, as a target holds it. A required variable has none.
+	usual    any
+	required bool
 }
 
-// marker stands for a variable in the evaluated targets. Its mixed case shows if a function changed it.
-func (v variable) marker() string { return fmt.Sprintf("Zq%xqZ", v.name) }
+// marker consists of private characters of Unicode, so that it passes through paths and lists of options.
+var marker = lazy.Compile("\ue000[0-9]+\ue001")
 
-// parameterize evaluates a source with markers for as many variables as possible, and returns those.
-func (s *source) parameterize() (map[string]target, []variable, diag.List) {
-	values := map[string]any{}
-	for _, v := range s.variables {
-		if v.required {
-			values[v.name] = v.marker()
+func (s *source) mark(f formula) string {
+	if s.markers[f.code] == "" {
+		s.markers[f.code] = fmt.Sprintf("\ue000%d\ue001", len(s.markers))
+		s.formulas[s.markers[f.code]] = f
+	}
+	return s.markers[f.code]
+}
+
+// plain returns a text with the usual values of its formulas.
+func (s *source) plain(marked string) string {
+	return marker.ReplaceAllStringFunc(marked, func(m string) string { return text(s.formulas[m].usual) })
+}
+
+// quote returns the expression of a text.
+func (s *source) quote(marked string) string {
+	if f, whole := s.formulas[marked]; whole {
+		return f.code
+	}
+	inner := func(literal string) string { q := quoted(literal); return q[1 : len(q)-1] }
+	out, done := "", 0
+	for _, at := range marker.FindAllStringIndex(marked, -1) {
+		out += inner(marked[done:at[0]])
+		if before := strings.TrimRight(out, "$"); before != out { // $${ would be an escape
+			out = before + `${"` + out[len(before):] + `"}`
 		}
+		out, done = out+"${"+s.formulas[marked[at[0]:at[1]]].code+"}", at[1]
 	}
-	targets, ds := s.targets(values)
-	if ds.HasErrors() {
-		return nil, nil, ds
-	}
-	var kept []variable
-	for _, v := range s.variables {
-		if v.required {
-			kept = append(kept, v)
-		} else if marked, ok := s.mark(v, values, targets); ok {
-			values[v.name], targets, kept = v.marker(), marked, append(kept, v)
-		} else {
-			s.losef("The variable %s does more than fill in text, so its default is written into the blocks.", v.name)
-		}
-	}
-	return targets, kept, nil
+	return `"` + out + inner(marked[done:]) + `"`
 }
 
-// mark evaluates the source with the marker of one more variable. ok says that replacing the marker
-// afterwards gives the same as setting the variable: to its default, and to each probe.
-func (s *source) mark(v variable, values map[string]any, usual map[string]target) (marked map[string]target, ok bool) {
-	with := func(value string) map[string]target {
-		all := maps.Clone(values)
-		all[v.name] = value
-		targets, _ := s.targets(all) // after an error there are none, which differs from the others
-		return targets
+// local declares a local value, and returns the reference to it.
+func (s *source) local(name, code string) string {
+	free := name
+	for n := 2; s.locals[free] != "" && s.locals[free] != code; n++ {
+		free = name + "_" + strconv.Itoa(n)
 	}
-	marked = with(v.marker())
-	if v.choosesKind(marked) || !reflect.DeepEqual(v.fill(marked, v.value), usual) {
-		return nil, false
-	}
-	differs := func(probe string) bool { return !reflect.DeepEqual(v.fill(marked, probe), with(probe)) }
-	return marked, !slices.ContainsFunc(s.probes, differs)
+	s.locals[free] = code
+	return "local." + free
 }
 
-// fill replaces the marker of a variable in all targets.
-func (v variable) fill(targets map[string]target, value any) map[string]target {
-	out := map[string]target{}
-	for name, t := range targets {
-		out[name] = mapStrings(map[string]any(t), func(text string) any {
-			if filling, isText := value.(string); isText {
-				return strings.ReplaceAll(text, v.marker(), filling)
-			} else if text == v.marker() {
-				return nil
+var reference = lazy.Compile(`\b(var|local)\.([\w-]+)`)
+
+// references returns the names of the variables and local values that code uses, also through others.
+func (s *source) references(code string) (variables, locals []string) {
+	used := map[string]map[string]bool{"var": {}, "local": {}}
+	for queue := []string{code}; len(queue) > 0; queue = queue[1:] {
+		for _, match := range reference.FindAllStringSubmatch(queue[0], -1) {
+			kind, name := match[1], match[2]
+			if kind == "local" && s.locals[name] != "" && !used[kind][name] {
+				used[kind][name], queue = true, append(queue, s.locals[name])
+			} else if _, declared := s.variables[name]; kind == "var" && declared {
+				used[kind][name] = true
 			}
-			return text
-		}).(map[string]any)
-	}
-	return out
-}
-
-// plainTexts are the attributes whose values are written as they are.
-var plainTexts = []string{"args", "labels", "tags", "target", "dockerfile"}
-
-// choosesKind reports whether a variable is a whole value that decides which block is written, as
-// type=registry does in cache-to.
-func (v variable) choosesKind(targets map[string]target) (chooses bool) {
-	for _, t := range targets {
-		for name, value := range t {
-			mapStrings(value, func(text string) any {
-				chooses = chooses || text == v.marker() && !slices.Contains(plainTexts, name)
-				return nil
-			})
 		}
 	}
-	return chooses
+	return sorted(used["var"]), sorted(used["local"])
 }

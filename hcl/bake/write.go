@@ -13,40 +13,42 @@ import (
 
 // writer writes the text of a configuration.
 type writer struct {
-	targets   map[string]target
-	variables []variable
+	*source
 	// from is the directory of the source, and to that of the configuration.
 	from, to string
-	lost     []string
-	used     []string // names of the variables that the blocks refer to
+	claimed  map[string]string // the target that delivers to each path and tag
 }
 
 func (w *writer) file(source string) string {
-	head := comments(slices.Concat([]string{"Converted from " + source + "."}, w.lost))
-	var images strings.Builder
+	var out, images strings.Builder
+	out.WriteString(comments(slices.Concat([]string{"Converted from " + source + "."}, w.lost)))
 	for _, name := range sorted(w.targets) {
 		images.WriteString("\n" + w.image(name))
 	}
-	for _, v := range w.variables {
-		if slices.Contains(w.used, v.name) {
-			head += "\n" + v.declaration()
-		}
+	variables, locals := w.references(images.String())
+	for _, name := range variables {
+		out.WriteString("\n" + w.variables[name].declaration(name))
 	}
-	return head + images.String()
+	var b body
+	for _, name := range locals {
+		b.set(name, w.locals[name])
+	}
+	if len(locals) > 0 {
+		out.WriteString("\n" + b.block("locals"))
+	}
+	return out.String() + images.String()
 }
 
-func (v variable) declaration() string {
+func (v variable) declaration(name string) string {
 	var b body
 	if v.description != "" {
 		b.set("description", quoted(v.description))
 	}
-	b.set("type", "string")
-	if value, isText := v.value.(string); isText && !v.required {
-		b.set("default", quoted(value))
-	} else if !v.required {
-		b.set("default", "null")
+	b.set("type", v.kind)
+	if v.fallback != "" {
+		b.set("default", v.fallback)
 	}
-	return b.block("variable", v.name)
+	return b.block("variable", name)
 }
 
 func comments(lines []string) (out string) {
@@ -83,42 +85,43 @@ func (b *body) block(kind string, labels ...string) string {
 
 func quoted(s string) string { return string(hclwrite.TokensForValue(cty.StringVal(s)).Bytes()) }
 
-// quote returns the expression of a text, with variables in place of their markers.
-func (w *writer) quote(s string) string {
-	out := quoted(s)
-	for _, v := range w.variables {
-		if !strings.Contains(s, v.marker()) {
-			continue
+// list returns the expression of a list. Like bake, it drops empty and repeated entries.
+func (w *writer) list(entries []string) string {
+	var items []string
+	computed := false
+	for _, entry := range entries {
+		f, isFormula := w.formulas[entry]
+		if _, isList := f.usual.([]any); isList {
+			return "distinct(compact(" + f.code + "))"
 		}
-		w.used = append(w.used, v.name)
-		if s == v.marker() {
-			return "var." + v.name
+		if item := w.quote(entry); !slices.Contains(items, item) {
+			items, computed = append(items, item), computed || isFormula
 		}
-		// After a dollar sign, ${ would be an escape.
-		out = strings.ReplaceAll(out, "$"+v.marker(), `${"$"}`+v.marker())
-		out = strings.ReplaceAll(out, v.marker(), "${var."+v.name+"}")
+	}
+	if computed {
+		return "distinct(compact(" + listOf(items) + "))"
+	}
+	return listOf(items)
+}
+
+func listOf(items []string) string {
+	const width = 100
+	if line := strings.Join(items, ", "); len(line) < width || len(items) == 1 {
+		return "[" + line + "]"
+	}
+	return "[\n" + strings.Join(items, ",\n") + ",\n]"
+}
+
+// usual returns the entries of a list with the defaults of all variables.
+func (w *writer) usual(entries []string) (out []string) {
+	for _, entry := range entries {
+		if f, isFormula := w.formulas[entry]; isFormula {
+			out = append(out, texts(f.usual)...)
+		} else {
+			out = append(out, w.plain(entry))
+		}
 	}
 	return out
-}
-
-// plain returns a text with the defaults of its variables.
-func (w *writer) plain(s string) string {
-	for _, v := range w.variables {
-		if !v.required {
-			s = strings.ReplaceAll(s, v.marker(), text(v.value))
-		}
-	}
-	return s
-}
-
-func (w *writer) list(texts []string) string {
-	var items []string
-	for _, s := range texts {
-		if item := w.quote(s); !slices.Contains(items, item) {
-			items = append(items, item)
-		}
-	}
-	return "[" + strings.Join(items, ", ") + "]"
 }
 
 // objectOf returns the expression of an object with these expressions.

@@ -196,6 +196,9 @@ type loop struct {
 	stopped *bool // shared by all loops within the outermost one
 }
 
+// UnwrapExpression lets static analysis see the collection.
+func (l *loop) UnwrapExpression() hcl.Expression { return l.Expression }
+
 func (l *loop) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	if l.rounds, l.made = 0, (size{}); l.outer == nil {
 		*l.stopped = false

@@ -10,12 +10,12 @@ import (
 )
 
 // writeImages converts a bake or Compose file into image blocks in a directory.
-func (a *app) writeImages(file, dir string) diag.List {
+func (a *app) writeImages(file, dir string, targets []string) diag.List {
 	path := filepath.Join(dir, "images.cf.hcl")
 	if _, err := os.Lstat(path); err == nil {
 		return problem("File exists", "%s exists already. Rename it, or give another directory.", path)
 	}
-	converted, ds := bake.Convert(file, dir)
+	converted, ds := bake.Convert(file, dir, targets...)
 	if ds.HasErrors() {
 		return ds
 	}

@@ -32,22 +32,28 @@ the example has variables without a default, it also writes my.auto.cfvars.hcl f
 you to fill in, and a .gitignore that keeps this file out of version control.
 
 If -from names a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
-with an image block for each target or build section. It names the settings that it
-can't carry over.`,
+with an image block for each target of the default group, or each build section. It
+names the settings that it can't carry over.`,
 		Example: `  clusterform init -from=quickstart try     a new directory with an example
   clusterform init -from=compose.yaml       image blocks for its build sections
   clusterform init`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&from, "from", "", "begin with the example `NAME`: "+strings.Join(examples.Names(), ", ")+
 		"; or with the images of a bake or Compose file")
+	var targets []string
+	c.Flags().StringSliceVar(&targets, "target", nil,
+		"convert the target, group or service `NAME` instead of the default ones; may be given several times")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		dir, gap := dirOf(args), ""
 		converts := bake.Reads(from)
+		if targets != nil && !converts {
+			return a.fail(problem("Invalid flag value", "-target needs -from with a bake or Compose file."))
+		}
 		if from != "" {
 			gap = "\n" // after the list of written files
 			write := a.writeExample
 			if converts {
-				write = a.writeImages
+				write = func(file, dir string) diag.List { return a.writeImages(file, dir, targets) }
 			}
 			if ds := write(from, dir); ds != nil {
 				return a.fail(ds)
