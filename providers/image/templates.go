@@ -2,6 +2,7 @@ package image
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -69,34 +71,44 @@ func (x *expander) templateText(t templateBlock) (text []byte, ok bool) {
 // syntaxes are the quotings for files, by their extension.
 var syntaxes = map[string]rules.Quoting{
 	".json": rules.JSON, ".yaml": rules.YAML, ".yml": rules.YAML, ".sh": rules.Shell, ".bash": rules.Shell, ".xml": rules.XML,
+	".toml": rules.TOML, ".properties": rules.Properties, ".env": rules.Env,
 }
 
 // syntax returns the quoting that fits the rendered file, "" if there is none.
-func (t templateBlock) syntax() rules.Quoting { return syntaxes[strings.ToLower(path.Ext(t.To.V))] }
+func (t templateBlock) syntax() rules.Quoting {
+	known := syntaxes[strings.ToLower(path.Ext(t.To.V))]
+	if known == "" && strings.HasPrefix(path.Base(t.To.V), ".env.") {
+		return rules.Env
+	}
+	return known
+}
 
-// unquoted warns of variables whose values could break a file of a known syntax.
+// unquoted warns of variables whose values could break a file of a known syntax, and of secrets in any file.
 func (x *expander) unquoted(t templateBlock, text []byte) {
-	if t.syntax() == "" || t.Quoting.Set {
+	if t.Quoting.Set {
 		return
 	}
 	var names []string
 	for _, v := range t.Variables.V {
 		used := regexp.MustCompile(`\$\{?` + regexp.QuoteMeta(v.Name) + `\b`).Match(text)
-		if used && v.Quoting == "" {
+		if used && v.Quoting == "" && (t.syntax() != "" || v.File || guess.Name(v.Name)) {
 			names = append(names, v.Name)
 		}
 	}
 	if names == nil {
 		return
 	}
-	first := ""
+	remedy := fmt.Sprintf("Set quoting = %q", t.syntax())
+	if t.syntax() == "" {
+		remedy = `Set the quoting that fits the file, such as "json" for double quotes with backslashes`
+	}
 	if x.b.Envsubst != nil {
-		first = " and remove the envsubst block"
+		remedy += " and remove the envsubst block"
 	}
 	x.ds = append(x.ds, diag.Warnf(t.To.At, "Template has no quoting", "The template %q writes %s unchanged, so a "+
-		"value with a quote, a # or a line break can break %s or change its meaning. Set quoting = %q%s. "+
+		"value with a quote, a # or a line break can break %s or change its meaning. %s. "+
 		"To keep the values unchanged, set quoting = \"none\".",
-		t.Name, strings.Join(names, ", "), path.Base(t.To.V), t.syntax(), first)...)
+		t.Name, strings.Join(names, ", "), path.Base(t.To.V), remedy)...)
 }
 
 // upperCase matches ${NAME} and the beginning of ${NAME:-default}.

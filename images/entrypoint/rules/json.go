@@ -3,22 +3,29 @@ package rules
 import "unicode/utf8"
 
 // json finds strings and other scalars (RFC 8259). A string ends with its line, so a variable can also have
-// this quoting in a file with similar strings and other comments, such as TOML.
+// this quoting in a file with similar strings and other comments, such as JavaScript.
 func (s *scanner) json() {
 	for s.more() {
-		start := s.at
-		for s.peek(0) == gap || isAlphanumeric(s.peek(0)) || among(s.peek(0), "_.+-") {
-			s.at++
-		}
 		switch {
-		case s.at > start:
-			s.regions = append(s.regions, region{start, s.at, scalar, true})
+		case s.bareScalar():
 		case s.take(`"`):
 			s.escapedString("\"\n")
 		default:
 			s.at++
 		}
 	}
+}
+
+// bareScalar scans a scalar without quotes, if one comes next.
+func (s *scanner) bareScalar() bool {
+	start := s.at
+	for s.peek(0) == gap || isAlphanumeric(s.peek(0)) || among(s.peek(0), "_.+-") {
+		s.at++
+	}
+	if s.at > start {
+		s.regions = append(s.regions, region{start, s.at, scalar, true})
+	}
+	return s.at > start
 }
 
 // escapedString scans a string in which a backslash escapes, up to and including one of its ends.
@@ -44,12 +51,16 @@ func escaped(value string) (text, problem string) {
 		case r == '\n':
 			out = append(out, `\n`...)
 		case !printable(r):
-			out = append(out, '\\', 'u', hexDigits[r>>12], hexDigits[r>>8&15], hexDigits[r>>4&15], hexDigits[r&15])
+			out = appendEscape(out, r)
 		default:
 			out = utf8.AppendRune(out, r)
 		}
 	}
 	return string(out), ""
+}
+
+func appendEscape(out []byte, r rune) []byte {
+	return append(out, '\\', 'u', hexDigits[r>>12], hexDigits[r>>8&15], hexDigits[r>>4&15], hexDigits[r&15])
 }
 
 // printable is false for control characters, and for those that YAML 1.1 takes as line breaks or rejects.

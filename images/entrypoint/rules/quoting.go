@@ -12,12 +12,16 @@ const (
 	YAML  Quoting = "yaml"
 	Shell Quoting = "shell"
 	XML   Quoting = "xml"
+	TOML  Quoting = "toml"
+	// Properties is that of Java, and Env that of .env files.
+	Properties Quoting = "properties"
+	Env        Quoting = "env"
 	// URL encodes a part of a URL. The quoting of the template applies to the result.
 	URL Quoting = "url"
 )
 
 // Quotings are all valid ones.
-var Quotings = []Quoting{JSON, YAML, Shell, XML, URL, None}
+var Quotings = []Quoting{JSON, YAML, Shell, XML, TOML, Properties, Env, URL, None}
 
 func (q Quoting) valid() bool {
 	for _, known := range Quotings {
@@ -43,6 +47,12 @@ func (q Quoting) regions(text []byte) []region {
 		s.shell(false)
 	case XML:
 		s.xml()
+	case TOML:
+		s.toml()
+	case Properties:
+		s.properties()
+	case Env:
+		s.dotenv()
 	}
 	return s.regions
 }

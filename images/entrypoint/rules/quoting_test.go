@@ -9,7 +9,9 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/google/go-cmp/cmp"
+	"github.com/pelletier/go-toml/v2"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
@@ -43,6 +45,20 @@ func fromJSON(text string) (v any, err error) {
 func fromYAML(text string) (v any, err error) {
 	err = yaml.Unmarshal([]byte(text), &v)
 	return v, err
+}
+
+func fromTOML(text string) (v any, err error) {
+	err = toml.Unmarshal([]byte(text), &v)
+	return v, err
+}
+
+func fromEnv(text string) (any, error) {
+	v, err := dotenv.UnmarshalWithLookup(text, nil)
+	if err != nil {
+		return nil, err
+	}
+	sourced, err := fromShell(text + "\nprintf '<%s>' \"$A\" \"$B\" \"$C\"")
+	return []any{v["A"], v["B"], v["C"], len(v), sourced}, err
 }
 
 func fromXML(text string) (any, error) {
@@ -139,6 +155,13 @@ var places = []place{
 	{rules.Shell, fromShell, "# it's $V\ncat <<-'END'\n\"\n\tEND\nprintf '<%s>' $V", oneLine},
 	{rules.Shell, fromShell, "cat <<END\n<$V>\nEND\necho \"`echo .$V.`\" \"${x:-.$V.}\"", word},
 	{rules.XML, fromXML, `<?xml version="1.0"?><!-- it's $V --><x a="$V" b='>$V'>"$V<![CDATA[<$V]]></x>`, lines},
+	{rules.TOML, fromTOML, "# it's $V\na = \"$V\" # \"\nb = ${V}\nc = ['x\\$V', {d = \"\\\"$V\"}]\n" +
+		"e = \"\"\"a\"b\n<$V>\"\"\"\"\n[t.\"k$V\"]\nf = '''it's'''\ng = ${V}", utf8.ValidString},
+	{rules.TOML, fromTOML, "a = '''<$V>'''", word},
+	{rules.Env, fromEnv, "# it's a=$V\nA=$V # c\n\nexport B=\"x $V\"\nC='$V'", func(value string) bool {
+		return lines(value) && !strings.ContainsAny(value, `$\'`) || value == `p\tq` || value == "it's"
+	}},
+	{rules.Env, fromEnv, "A=1\nB=\"${A}$V\"", word},
 	{rules.URL, fromURL, "postgres://app:$V@db/$V?q=$V&r=1#$V", anyBytes},
 }
 
@@ -169,6 +192,14 @@ func TestParsersReadTheValues(t *testing.T) {
 		for _, value := range values {
 			p.check(t, value)
 		}
+	}
+}
+
+// The suite of the Java example has the real reader.
+func TestProperties(t *testing.T) {
+	got, _ := fill(rules.Template{Quoting: rules.Properties}, `a\=b=$V`, " s\\t#=\nü🔑")
+	if want := `a\=b=\ s\\t\#\=\u000A\u00FC\uD83D\uDD11`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

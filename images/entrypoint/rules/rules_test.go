@@ -71,7 +71,7 @@ func TestValidate(t *testing.T) {
 	for want, change := range map[string]func(*rules.Template){
 		"":                                        func(*rules.Template) {},
 		"no usable name":                          func(t *rules.Template) { t.Name = "" },
-		"its quoting is unknown":                  func(t *rules.Template) { t.Quoting = "toml" },
+		"its quoting is unknown":                  func(t *rules.Template) { t.Quoting = "ini" },
 		"rendered over itself":                    func(t *rules.Template) { t.Target = "/in" },
 		`"out" is not the absolute path`:          func(t *rules.Template) { t.Target = "out" },
 		`"/" is not the absolute path`:            func(t *rules.Template) { t.Target = "/" },

@@ -15,6 +15,9 @@ import (
 // one. name is "" for a value without a name.
 func Setting(name, value string) bool { return byName(name, value) || Text(value) }
 
+// Name reports whether a setting whose value is unknown usually holds a secret.
+func Name(name string) bool { return secretName(name) }
+
 // Text reports whether a text seems to contain a secret. It may be a single value, a list of arguments in JSON, a
 // shell script or a settings file.
 func Text(text string) bool {
