@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
@@ -142,23 +143,21 @@ func (r *Client) way(registry string) (http.RoundTripper, error) {
 	if w := r.ways[registry]; w != nil {
 		return w, nil
 	}
-	d, declared := r.about(registry)
+	d, _ := r.about(registry)
 	t := remote.DefaultTransport.(*http.Transport).Clone()
 	if !d.Plain && !IsLoopback(registry) {
 		t.RegisterProtocol("http", encryptedOnly(registry))
 	}
-	if declared && (d.Insecure || d.CA != "") {
-		t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: d.Insecure}
-		if d.CA != "" {
-			pool, err := x509.SystemCertPool()
-			if err != nil {
-				pool = x509.NewCertPool()
-			}
-			if !pool.AppendCertsFromPEM([]byte(d.CA)) {
-				return nil, fmt.Errorf("the ca of registry %s contains no PEM certificate", registry)
-			}
-			t.TLSClientConfig.RootCAs = pool
+	if dockers := dockersAuthorities(registry); d.Insecure || d.CA != "" || dockers != nil {
+		pool, err := x509.SystemCertPool()
+		if err != nil {
+			pool = x509.NewCertPool()
 		}
+		if d.CA != "" && !pool.AppendCertsFromPEM([]byte(d.CA)) {
+			return nil, fmt.Errorf("the ca of registry %s contains no PEM certificate", registry)
+		}
+		pool.AppendCertsFromPEM(dockers)
+		t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: d.Insecure, RootCAs: pool}
 	}
 	r.ways[registry] = patient{t}
 	return r.ways[registry], nil
@@ -340,17 +339,33 @@ func (r *Client) Push(ctx context.Context, ref string, item store.Item) error {
 		return err
 	}
 	if err := t.push.Push(ctx, n, item); err != nil {
-		err = r.failed(n, ref, err)
+		explained := r.failed(n, ref, err)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		return fmt.Errorf("%w. The tag is unchanged. Run the same command again: "+
-			"it continues where the upload stopped", err)
+		return fmt.Errorf("%w. The tag is unchanged. %s", explained, afterPush(err))
 	}
 	if manifest, err := item.RawManifest(); err == nil {
 		r.remember(manifest)
 	}
 	return nil
+}
+
+// afterPush returns the remedy for a failed push. Registries answer 400, 409 or 412 for an immutable tag.
+func afterPush(err error) string {
+	if answer, ok := errors.AsType[*transport.Error](err); ok {
+		has := func(code transport.ErrorCode) bool {
+			return slices.ContainsFunc(answer.Errors, func(d transport.Diagnostic) bool { return d.Code == code })
+		}
+		conflicts := answer.StatusCode == http.StatusConflict || answer.StatusCode == http.StatusPreconditionFailed
+		switch {
+		case has(transport.NameUnknownErrorCode):
+			return "Create the repository: this registry doesn't create it with the first push"
+		case has(transport.TagInvalidErrorCode) || conflicts:
+			return "If the repository's tags are immutable, give the image a new tag"
+		}
+	}
+	return "Run the same command again: it continues where the upload stopped"
 }
 
 // Loopbacks are the registries on this machine that references name.

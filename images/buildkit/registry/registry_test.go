@@ -281,3 +281,21 @@ func TestPrivateAddressesNeedTLS(t *testing.T) {
 		}
 	}
 }
+
+func TestRemedyOfARefusedPush(t *testing.T) {
+	for code, want := range map[string]string{"TAG_INVALID": "a new tag", "NAME_UNKNOWN": "Create the repository"} {
+		host := serve(t, func(h http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method != http.MethodPut {
+					h.ServeHTTP(w, r)
+					return
+				}
+				http.Error(w, `{"errors": [{"code": "`+code+`"}]}`, http.StatusBadRequest)
+			})
+		})
+		err := New(nil, "test").Push(t.Context(), host+"/x:1", annotated(t, images.Input{}))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", code, err)
+		}
+	}
+}

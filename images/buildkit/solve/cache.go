@@ -84,7 +84,12 @@ func (l *Solver) cacheOptions(opt *client.SolveOpt, p *images.Product, c images.
 		in["src"], out["dest"] = c.Path, c.Path
 	case "gha":
 		if out["token"] == "" || out["url"] == "" && out["url_v2"] == "" {
-			return // this isn't GitHub's runner
+			if l.Env("GITHUB_ACTIONS") == "true" {
+				l.warn(diag.Warnf(p.Recipe.At, "Cache isn't used", "%s has a gha cache, but GitHub doesn't give "+
+					"ACTIONS_RUNTIME_TOKEN and ACTIONS_RESULTS_URL to run steps. Add this step before the build:\n"+
+					"    - uses: crazy-max/ghaction-github-runtime@v3", p.Recipe.Addr))
+			}
+			return
 		}
 		if out["scope"] == "" { // BuildKit has one default for all images
 			in["scope"], out["scope"] = LocalName(p.Recipe.Addr), LocalName(p.Recipe.Addr)

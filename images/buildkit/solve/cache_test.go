@@ -8,6 +8,7 @@ import (
 	"github.com/moby/buildkit/client"
 
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -46,6 +47,17 @@ func TestCacheOptions(t *testing.T) {
 		}
 		if text := s.Secrets.Redact("key=mine"); c.cache.Key.IsSet() && c.cache.Kind == "s3" && strings.Contains(text, "mine") {
 			t.Errorf("%s: the key is shown: %s", name, text)
+		}
+	}
+}
+
+func TestCacheOfGitHubWithoutItsVariables(t *testing.T) {
+	for onGitHub, want := range map[string]int{"true": 1, "": 0} {
+		s, warnings := solver(t, map[string]string{"GITHUB_ACTIONS": onGitHub}), 0
+		s.Warn = func(ds diag.List) { warnings += len(ds) }
+		s.cacheOptions(&client.SolveOpt{}, &images.Product{Recipe: &images.Recipe{}}, images.Cache{Kind: "gha"}, false)
+		if warnings != want {
+			t.Errorf("GITHUB_ACTIONS=%s gives %d warnings", onGitHub, warnings)
 		}
 	}
 }
