@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
@@ -20,6 +21,12 @@ type Built interface {
 	Start() ImageStart
 	// Delivers reports whether a name is one of its tags, or a digest in their repositories.
 	Delivers(name string) bool
+	// Platforms returns those that it is built for, such as linux/amd64; nil if they are unknown.
+	Platforms(lanes map[string]plan.Facts) []string
+	// IsOCI reports whether its manifest has OCI's format.
+	IsOCI() bool
+	// Allows reports whether its argument allow has a word.
+	Allows(word string) bool
 }
 
 // ImageStart is what an image block and its bases in the configuration give a container.

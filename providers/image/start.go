@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/containerd/platforms"
+
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -135,3 +138,20 @@ func (h *Handle) Delivers(name string) bool {
 		return tag == repository || byDigest && strings.HasPrefix(tag, repository+":")
 	})
 }
+
+// Platforms implements app.Built.
+func (h *Handle) Platforms(lanes map[string]plan.Facts) (out []string) {
+	status, _ := images.Status{Product: h.Product}.In(lanes[h.Builder.Name])
+	for _, name := range append([]string{status.Input.Platform}, h.Product.Recipe.Platforms...) {
+		if p, err := platforms.Parse(name); err == nil {
+			out = append(out, platforms.Format(platforms.Normalize(p)))
+		}
+	}
+	return out
+}
+
+// IsOCI implements app.Built.
+func (h *Handle) IsOCI() bool { return !h.Product.Recipe.Config.Docker }
+
+// Allows implements app.Built.
+func (h *Handle) Allows(word string) bool { return slices.Contains(h.Product.Ignore, word) }

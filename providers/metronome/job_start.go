@@ -15,3 +15,6 @@ func (j Job) Starts(string) app.Start {
 	run := definition.Member(j.def, "run")
 	return definition.Start(run, definition.Member(run, "docker"), runVariables)
 }
+
+// Site implements app.Sited.
+func (j Job) Site() app.Site { return j.tenant.Site(definition.Member(j.def, "run", "ucr") != nil) }

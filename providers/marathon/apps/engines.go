@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 )
@@ -18,10 +19,16 @@ var imageNotPulled = plan.Rule{Kind: plan.Breaks,
 // the app away from them, so the effect needs no consent.
 type oldEngines struct{ app App }
 
+func (a App) pulledByMesos() bool {
+	return isPod(a.def) || strings.EqualFold(text(member(a.def, "container")["type"]), "MESOS")
+}
+
+// Site implements app.Sited.
+func (a App) Site() app.Site { return a.Tenant.Site(a.pulledByMesos()) }
+
 // pullFinders returns the finders for an app that gets new tasks.
 func (a App) pullFinders() []plan.EffectFinder {
-	byMesos := isPod(a.def) || strings.EqualFold(text(member(a.def, "container")["type"]), "MESOS")
-	if !a.oci || a.Mesos == nil || byMesos {
+	if !a.oci || a.Mesos == nil || a.pulledByMesos() {
 		return nil
 	}
 	return []plan.EffectFinder{oldEngines{a}}

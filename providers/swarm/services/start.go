@@ -35,3 +35,11 @@ func (a App) Starts(string) app.Start {
 	}
 	return s
 }
+
+// Site implements app.Sited.
+func (p Platform) Site() (site app.Site) {
+	for _, n := range p.swarm.Nodes {
+		site.Hosts = append(site.Hosts, n.Name)
+	}
+	return site
+}
