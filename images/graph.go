@@ -62,7 +62,9 @@ type Graph struct {
 	// SmallSteps is for the builder of Docker 20.10. If a step has many copies from one stage, they
 	// compete for it, and fail with "flightcontrol: exceeded retry timeout".
 	SmallSteps bool
-	Proxies    Proxies
+	// RemovesTargets is as in take.Stage.
+	RemovesTargets bool
+	Proxies        Proxies
 
 	sources map[string]*llb.SourceMap
 	stages  map[stageKey]*built

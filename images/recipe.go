@@ -353,6 +353,8 @@ func (s Step) Describe() string {
 		return "run " + short(strings.Join(s.Run.Args, " "))
 	case s.Run != nil:
 		return "run " + short(s.Run.Command)
+	case s.Copy.Take != nil && s.Copy.Take.Shrink != nil:
+		return "shrink " + s.Copy.From.String()
 	case s.Copy.Take != nil:
 		return "take " + short(s.Copy.Take.String()) + " from " + s.Copy.From.String()
 	case s.Copy.From.Kind == FromContent:

@@ -35,15 +35,28 @@ type Source struct {
 	Platform   ocispecs.Platform
 	Request    *take.Request
 	At         diag.Range // of the take step
+	// Omitted is set if the step copies the app of another image, as those of image shrink -used-only do.
+	Omitted []take.Omission
 
 	kind   OriginKind
 	config dockerspec.DockerOCIImageConfig
 }
 
-func sourceOf(st *Step, stage take.Stage, from *built) Source {
+func sourceOf(st *Step, stage take.Stage, from *built, omitted []take.Omission) Source {
+	if st.Copy.From.Kind == FromStage {
+		omitted = nil
+	}
 	stage.Files = nil
 	return Source{Stage: stage, State: from.state, Platform: from.platform, Request: st.Copy.Take, At: st.At,
-		kind: st.Copy.From.Kind, config: from.config.Config}
+		Omitted: omitted, kind: st.Copy.From.Kind, config: from.config.Config}
+}
+
+// Block is the type of the step's block.
+func (s Source) Block() string {
+	if s.Request.Shrink != nil {
+		return "shrink"
+	}
+	return "take"
 }
 
 // LeftVariables returns the names of the stage's variables that an image's environment lacks.

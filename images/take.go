@@ -18,6 +18,22 @@ func (r *Recipe) takes() bool {
 	return slices.ContainsFunc(r.Steps(), func(st Step) bool { return st.Copy != nil && st.Copy.Take != nil })
 }
 
+// Shrinks reports whether the image has a shrink block.
+func (r *Recipe) Shrinks() bool {
+	steps := r.Final().Steps
+	return len(steps) > 0 && steps[0].Copy != nil && steps[0].Copy.Take != nil && steps[0].Copy.Take.Shrink != nil
+}
+
+// Original returns what an image shrinks or first takes files from, or else its base.
+func (r *Recipe) Original() Origin {
+	for _, st := range r.Final().Steps {
+		if st.Copy != nil && st.Copy.Take != nil {
+			return st.Copy.From
+		}
+	}
+	return r.Final().From
+}
+
 // takenUser is the user that a take step of the stage gives to an image without one, or "".
 func (s *Stage) takenUser() (user string) {
 	for _, st := range s.Steps {
@@ -68,11 +84,12 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	config := &b.config.Config
 	source := take.Stage{Name: st.Copy.From.String(), Architecture: b.platform.Architecture,
 		Path:        cmp.Or(lookup(from.config.Config.Env, "PATH"), defaultPath),
-		LibraryPath: lookup(from.config.Config.Env, "LD_LIBRARY_PATH")}
+		LibraryPath: lookup(from.config.Config.Env, "LD_LIBRARY_PATH"),
+		Locale:      localeOf(from.config.Config.Env), RemovesTargets: g.RemovesTargets}
 	if source.Files, err = g.Open(from.state, from.platform); err != nil {
 		return err
 	}
-	target := take.Target{User: cmp.Or(r.Config.User, config.User)}
+	target := take.Target{User: cmp.Or(r.Config.User, config.User), HasLocale: localeOf(config.Env) != nil}
 	if b.state.Output() != nil {
 		if target.Files, err = g.Open(b.state, b.platform); err != nil {
 			return err
@@ -85,7 +102,8 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	if g.Warn != nil && len(layer.Warnings) > 0 {
 		g.Warn(layer.Warnings)
 	}
-	b.taken = append(slices.Clip(b.taken), sourceOf(st, source, from))
+	b.taken = append(slices.Clip(b.taken), sourceOf(st, source, from, layer.Omitted))
+	config.Env = slices.Concat(config.Env, layer.Env)
 	config.User = cmp.Or(config.User, layer.User)
 	config.Env = withDirs(config.Env, "PATH", layer.Path)
 	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)
@@ -102,6 +120,17 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 		b.state = b.state.File(files, opts...)
 	}
 	return nil
+}
+
+// localeOf returns the variables that choose a locale.
+func localeOf(env []string) (out []string) {
+	for _, variable := range env {
+		name, _, _ := strings.Cut(variable, "=")
+		if name == "LANG" || name == "LANGUAGE" || strings.HasPrefix(name, "LC_") {
+			out = append(out, variable)
+		}
+	}
+	return out
 }
 
 // copyPart copies the files of one layer from another stage. They are collected apart from the stage, so that
@@ -135,7 +164,7 @@ func fileActions(from llb.State, actions []take.Action) *llb.FileAction {
 	for _, x := range actions {
 		switch x.Kind {
 		case take.Copy:
-			a = a.Copy(from, x.Path, x.Path, &llb.CopyInfo{})
+			a = a.Copy(from, x.Path, cmp.Or(x.To, x.Path), &llb.CopyInfo{CreateDestPath: x.To != ""})
 		case take.Remove:
 			a = a.Rm(x.Path, llb.WithAllowNotFound(true)) // BuildKit doesn't find a link whose target is missing
 		case take.MakeDir:

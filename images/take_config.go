@@ -18,6 +18,9 @@ import (
 // LostConfig is the word in allow that accepts an image without the configuration of its original.
 const LostConfig = "lost-config"
 
+// Gained is the word in allow that accepts an image without what its original has gained.
+const Gained = "gained"
+
 // completeTake returns a take step with its defaults. If the step keeps the configuration of its
 // stage, b gets that.
 func (g *Graph) completeTake(r *Recipe, s *Stage, st Step, b *built) (*Step, error) {
@@ -87,7 +90,13 @@ func startOf(c dockerspec.DockerOCIImageConfig) (start take.Start, scripts []str
 			commands[1] = []string{"/bin/sh", "-c", h.Test[1]}
 		}
 	}
+	for _, variable := range c.Env {
+		if _, value, _ := strings.Cut(variable, "="); path.IsAbs(value) {
+			start.Words = append(start.Words, take.Words(value)...)
+		}
+	}
 	for _, command := range commands {
+		start.Words = append(start.Words, take.Words(strings.Join(command, " "))...)
 		if len(command) > 0 {
 			start.Programs = append(start.Programs, command[0])
 		}

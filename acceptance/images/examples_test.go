@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -35,13 +36,13 @@ var examples = []struct {
 		}
 	}},
 	{"image-java", "app:1.0", 0, func(t *testing.T, layout, tag string) {
-		_, port := serveConfined(t, layout, tag, []string{"/run/app"}, "BIND_ADDRESS=127.0.0.1")
-		want(t, get(t, port, "/"), `^hello from Java, costs \$\{price\}\n$`)
+		_, port := serveConfined(t, layout, tag, []string{"/run/app"}, "BIND_ADDRESS=127.0.0.1", `SHOP= Müller\t#🔑`)
+		want(t, get(t, port, "/"), `^hello from  Müller\\t#🔑, costs \$\{price\}\n$`)
 		missing(t, layout, tag, "BIND_ADDRESS", "server.properties")
 	}},
 	{"image-python", "app:1.0", 0, func(t *testing.T, layout, tag string) {
-		c, port := serveConfined(t, layout, tag, []string{"/run/app"}, "GREETING=50% off, $HOME and \"quotes\"")
-		want(t, get(t, port, "/"), `^hello from Python, 50% off, \$HOME and "quotes"\n$`)
+		c, port := serveConfined(t, layout, tag, []string{"/run/app"}, "GREETING=5€ or 50% off, $HOME and \"quotes\"")
+		want(t, get(t, port, "/"), `^hello from Python, 5€ or 50% off, \$HOME and "quotes"\n$`)
 		want(t, get(t, port, "/status"), `^\d{3} authorities, and the cube root of 27 is 3\n$`)
 		out, err := c.Exec(t.Context(), "python3", "-c",
 			`import os; s = os.stat("/run/app/app.ini"); print("%o" % s.st_mode, s.st_uid, open("/proc/1/comm").read())`)
@@ -140,6 +141,27 @@ func TestExamples(t *testing.T) {
 			if now := digestOf(t, layout); now != first {
 				t.Errorf("the digest was %s and is %s", first, now)
 			}
+		})
+	}
+}
+
+// TestExamplesAsTheirSources puts each app on its whole source image, which must pass the same checks.
+func TestExamplesAsTheirSources(t *testing.T) {
+	needBuildKit(t)
+	step := regexp.MustCompile(`(?s)from += "scratch"\n  take \{\s+from += ("\w+").*?\n  \}`)
+	for _, e := range examples {
+		if _, hasRuntime := trimmedByHand[e.name]; !hasRuntime {
+			continue
+		}
+		t.Run(e.name, func(t *testing.T) {
+			d := example(t, e.name)
+			text, err := os.ReadFile(filepath.Join(d.Path, "main.cf.hcl"))
+			if err != nil || !step.Match(text) {
+				t.Fatal("there is no take step:", err)
+			}
+			write(t, d, "main.cf.hcl", step.ReplaceAllString(string(text), "from = $1\nuser = \"65532\""))
+			must(t, d, 0, "image", "build")
+			e.run(t, filepath.Join(d.Path, "image"), e.tag)
 		})
 	}
 }

@@ -85,7 +85,7 @@ image "app" {
       source = "app"
       to     = "/srv/app/"
     }
-    run { command = "seq 100000 | sed 's/^/# /' >/usr/local/lib/python3.11/dist-packages/installed.py" }
+    run { command = "seq 100000 | sed 's/^/# /' >/usr/local/lib/python3.11/site-packages/installed.py" }
   }
   from = "scratch"
   take {

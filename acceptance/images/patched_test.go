@@ -206,3 +206,20 @@ image "all" {
 		t.Errorf("syft finds only %d packages", n)
 	}
 }
+
+// TestMovedBase: no archive has the runtime of an official image, so only its tag tells of a new one.
+func TestMovedBase(t *testing.T) {
+	needBuildKit(t)
+	tag := shared.Registry.Host + "/team/moving:1"
+	publish := func(version string) {
+		const base = "image \"a\" {\nfrom = \"scratch\"\ntags = [%q]\ncopy {\ncontent = %q\nto = \"/version\"\n}\n}"
+		must(t, at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(base, tag, version)}), 0, "image", "build")
+	}
+	publish("1")
+	d, _ := imageWith(t, fmt.Sprintf("from = %q\nenv = { MODE = \"a\" }", tag))
+	must(t, d, 0, "image", "build")
+	must(t, d, 0, "image", "outdated", "a")
+	publish("22")
+	want(t, must(t, d, 2, "image", "outdated", "a").Stdout, `moving:1 is another image now`)
+	want(t, must(t, d, 0, "image", "diff", "./image", tag).Stdout, `- ENV MODE +"a"`, `~ /version +1 B.* -> 2 B`)
+}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // withScript is an image whose entrypoint is a script. Its stage has settings that lead to a plugin.
@@ -166,11 +168,11 @@ image "small" {
 		`"8080/tcp"`, `"/data"`, `"SIGQUIT"`, `"team": ?"shop"`)
 }
 
-func TestShrink(t *testing.T) {
+func TestShrinkUsedOnly(t *testing.T) {
 	needBuildKit(t)
 	d := at(t, shop())
-	r := must(t, d, 0, "image", "shrink", "-json", "-name=shop", ".")
-	want(t, r.Stderr, `Probes don't use the whole image.*paths += \["/opt/reports"\]`)
+	r := must(t, d, 0, "image", "shrink", "-used-only", "-json", "-name=shop", ".")
+	want(t, r.Stderr, `only what the probes used.*/opt/reports \(6.3 MB\)`)
 	var got struct {
 		Size     int64
 		Original int64    `json:"original_size"`
@@ -203,7 +205,10 @@ func TestShrink(t *testing.T) {
 	wantOutput(t, layout, "^0cc175b9c0f1b6a831c399e269772661", "./run.sh", "sum")
 	wantOutput(t, layout, "^a", "sh", "-c", "echo a | gzip | gunzip")
 
-	want(t, must(t, d, 7, "image", "shrink", "-name=differs", "-args=list", "image.shop_original").Stderr,
+	write(t, d, "Dockerfile", shop()["Dockerfile"]+"USER root\nRUN truncate -s 7M /opt/maps\nUSER shop\n")
+	want(t, must(t, d, 0, "image", "build", "out").Stderr, `Original has gained files.*:\s+/opt/maps \(7.3 MB\)\n\n`)
+
+	want(t, must(t, d, 7, "image", "shrink", "-used-only", "-name=differs", "-args=list", "image.shop_original").Stderr,
 		`Small image answers differently.*line \d+ is`)
 	want(t, must(t, d, 7, "image", "shrink", "-name=fails", "-command=ls /gone", shared.Bases()+"/debian:12").Stderr,
 		`original doesn't work.*No such file`)
@@ -212,12 +217,87 @@ func TestShrink(t *testing.T) {
 	}
 }
 
+// edit replaces a text everywhere in a file.
+func edit(t *testing.T, d harness.Dir, file, old, with string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(d.Path, file))
+	if err != nil || !strings.Contains(string(text), old) {
+		t.Fatalf("%q isn't in %s: %v", old, text, err)
+	}
+	write(t, d, file, strings.ReplaceAll(string(text), old, with))
+}
+
+const withOutput = "output \"oci\" {\npath = \"image\"\nname = \"a:1\"\n}\nshrink {"
+
+// TestShrink needs no probe, follows its original, and gets a program back by the line that image diff gives.
+func TestShrink(t *testing.T) {
+	needBuildKit(t)
+	files := shop()
+	files["Dockerfile"] = strings.Replace(files["Dockerfile"], "/debian:12", "/gcc:12\nRUN echo a >/root/.netrc", 1)
+	d := at(t, files)
+	want(t, must(t, d, 0, "image", "shrink", "-name=shop", ".").Stdout, `MB +build-tools`, `credentials\s+/root/.netrc`)
+	must(t, d, 0, "fmt", "-check")
+	edit(t, d, "shop.cf.hcl", "shrink {", withOutput)
+	if said := must(t, d, 0, "image", "build").Stderr; strings.Contains(said, "Warning") {
+		t.Error(said)
+	}
+	var diff struct {
+		Before, After struct{ Size int64 }
+		Settings      []any
+		Files         []struct{ Action, Name, Why string }
+	}
+	r := must(t, d, 2, "image", "diff", "-json", "-detailed-exitcode", "shop")
+	if err := json.Unmarshal([]byte(r.Stdout), &diff); err != nil {
+		t.Fatal(err)
+	}
+	if diff.After.Size > diff.Before.Size/2 || len(diff.Settings) > 0 {
+		t.Errorf("%v became %v, with the settings %v", diff.Before, diff.After, diff.Settings)
+	}
+	for _, f := range diff.Files {
+		if f.Why == "" && f.Name != "/var/lib/dpkg/status" && !strings.HasPrefix(f.Name, "/.clusterform") {
+			t.Errorf("%s is %s without a reason", f.Name, f.Action)
+		}
+	}
+
+	before, _ := blobsOf(t, d, "image")
+	edit(t, d, "Dockerfile", "USER shop", "RUN mkdir /srv/later && echo terms >/srv/later/a\nUSER shop")
+	must(t, d, 0, "image", "build")
+	after, _ := blobsOf(t, d, "image")
+	for i := range before[:len(before)-1] {
+		if before[i].Digest != after[i].Digest {
+			t.Errorf("a file of the app has changed layer %d", i+1)
+		}
+	}
+	line := regexp.MustCompile(`keep = .*`).FindString(must(t, d, 0, "image", "diff", "-path=/bin/make", "shop").Stdout)
+	edit(t, d, "shop.cf.hcl", "shrink {", "shrink {\n"+line)
+	must(t, d, 0, "image", "build")
+	wantOutput(t, filepath.Join(d.Path, "image"), "^"+startOfShop+".*terms\nGNU Make",
+		"sh", "-c", "./run.sh serve && flock /tmp/a cat /srv/later/a && make -v && ! command -v gcc")
+}
+
+// TestShrinkAlpine: no package lists the links to BusyBox.
+func TestShrinkAlpine(t *testing.T) {
+	needBuildKit(t)
+	for block, flag := range map[string]string{"shrink {": "-used-only=false", "take {": "-used-only"} {
+		d := at(t, nil)
+		want(t, must(t, d, 0, "image", "shrink", flag, shared.Bases()+"/alpine:3.20").Stdout, `without:.* apk-tools`)
+		edit(t, d, "alpine.cf.hcl", block, strings.Replace(withOutput, "shrink {", block, 1))
+		must(t, d, 0, "image", "build")
+		wantOutput(t, filepath.Join(d.Path, "image"), "^ID=alpine\n$", "/usr/bin/head", "-1", "/etc/os-release")
+	}
+}
+
 func TestShrinkServer(t *testing.T) {
 	needBuildKit(t)
 	d := at(t, nil)
 	r := must(t, d, 0, "image", "shrink", "-url=http://localhost/", shared.Bases()+"/nginx:1.22")
 	want(t, r.Stdout, `image.nginx is in nginx.cf.hcl`, `MB instead of`, `without:.* apt `,
-		`same +test http://localhost/\n`)
+		`same +test http://localhost/\n`, `unused +\d`)
+	edit(t, d, "nginx.cf.hcl", `# "`, `"`)
+	if said := must(t, d, 0, "image", "build").Stderr; strings.Contains(said, "Warning") {
+		t.Errorf("with all proposals: %s", said)
+	}
+	want(t, must(t, d, 0, "image", "diff", "-path=mke2fs", "nginx").Stdout, `by "remove".*keep = \["e2fsprogs"\]`)
 }
 
 // TestShrinkInDocker has Docker's own BuildKit, with Docker's seccomp profile.
@@ -227,11 +307,7 @@ func TestShrinkInDocker(t *testing.T) {
 	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address, "PATH=/nowhere")
 	write(t, d, "main.cf.hcl", `builder "docker" { address = "docker://" }`)
 	r := must(t, d, 0, "image", "shrink", "-builder=docker", "-command=echo a | gzip | zcat", shared.Bases()+"/debian:12")
-	want(t, r.Stdout, `same +test /bin/sh -ec echo a \| gzip \| zcat, read-only`)
-	text, err := os.ReadFile(filepath.Join(d.Path, "debian.cf.hcl"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	write(t, d, "debian.cf.hcl", strings.Replace(string(text), `"gzip", `, "", 1))
-	want(t, must(t, d, 7, "image", "build").Stderr, `Add them to take:\s+programs = \["gzip", "zcat"\]`)
+	want(t, r.Stdout, `same +test /bin/sh -ec echo a \| gzip \| zcat`)
+	edit(t, d, "debian.cf.hcl", "remove = [", `remove = ["gzip",`)
+	want(t, must(t, d, 7, "image", "build").Stderr, `Add them to shrink:\s+keep = \["gzip"\]`)
 }

@@ -113,7 +113,7 @@ print(ssl.create_default_context().cert_store_stats()["x509_ca"] > 100, getpass.
 	wantOutput(t, layout, "^hello\n$", "sh", "-c", "echo hello | gzip | zcat")
 
 	want(t, must(t, d, 0, "image", "inspect", "-files", layout).Stdout,
-		`/libssl.so.3 +\(library of /usr/lib/python3.11/lib-dynload/_ssl`, `/os.py +\(part of Python`,
+		`/libssl.so.3 +\(library of /usr/local/lib/python3.11/lib-dynload/_ssl`, `/os.py +\(part of Python`,
 		`/usr/bin/dash +\(interpreter of /usr/bin/zcat\)`, `/etc/passwd +\(with user\)`, `/templates/a +\(write templates\)`)
 	want(t, must(t, d, 0, "image", "sbom", "a").Stdout, "pkg:deb/debian/libssl3@", "pkg:deb/debian/libc6@", "pkg:deb/debian/gzip@")
 

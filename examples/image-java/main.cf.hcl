@@ -7,7 +7,7 @@
 #     cache "/root/.m2" {}
 #   }
 #
-# server.properties is filled in when a container starts: PORT may be left out,
+# server.properties is filled in when a container starts: PORT and SHOP may be left out,
 # BIND_ADDRESS must be set, and ${price} in it is none of our business.
 
 variable "images" {
@@ -48,18 +48,20 @@ image "app" {
   entrypoint = ["/opt/jre/bin/java", "-XX:+UseSerialGC", "-jar", "/app/app.jar", "/run/app/server.properties"]
 
   template "server.properties" {
-    source = "server.properties"
-    to     = "/run/app/server.properties"
+    source  = "server.properties"
+    to      = "/run/app/server.properties"
+    quoting = "properties"
     variables = {
       PORT         = { default = "8080" }
+      SHOP         = { default = "Java" }
       BIND_ADDRESS = {}
     }
   }
 
   test {
-    env       = { BIND_ADDRESS = "0.0.0.0" }
+    env       = { BIND_ADDRESS = "0.0.0.0", SHOP = "Müller" }
     url       = "http://localhost:8080/"
-    contains  = "hello from Java"
+    contains  = "hello from Müller"
     tmpfs     = ["/run/app"]
     user      = "12345"
     read_only = true

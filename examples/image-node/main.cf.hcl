@@ -28,7 +28,7 @@ image "app" {
     from     = "build"
     programs = ["node"]
     paths    = ["/srv/app"]
-    with     = ["certificates", "user"]
+    with     = ["user"] # Node has its own certificate authorities
   }
   expose     = [8080]
   entrypoint = ["node", "/srv/app/server.mjs"]

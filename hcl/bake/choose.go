@@ -15,7 +15,8 @@ func (s *source) choose(names []string) diag.List {
 	if len(names) == 0 && exists("default") {
 		names = []string{"default"}
 	} else if len(names) == 0 {
-		names, s.unasked = slices.DeleteFunc(sorted(s.targets), func(name string) bool { return s.templates[name] }), true
+		s.unasked = true
+		names = slices.DeleteFunc(sorted(s.targets), func(name string) bool { return s.templates[name] })
 	}
 	chosen, seen := map[string]target{}, map[string]bool{}
 	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
@@ -34,13 +35,16 @@ func (s *source) choose(names []string) diag.List {
 	}
 	for queue := sorted(chosen); len(queue) > 0; queue = queue[1:] {
 		for _, context := range object(chosen[queue[0]]["contexts"]) {
-			if name, isTarget := targetOf(s.plain(text(context))); isTarget && chosen[name] == nil && s.targets[name] != nil {
+			name, isTarget := targetOf(s.plain(text(context)))
+			if isTarget && chosen[name] == nil && s.targets[name] != nil {
 				chosen[name], queue = s.targets[name], append(queue, name)
 				delete(chosen[name], "output") // it is only built for the other one
 			}
 		}
 	}
-	others := slices.DeleteFunc(sorted(s.targets), func(name string) bool { return chosen[name] != nil || s.templates[name] })
+	others := slices.DeleteFunc(sorted(s.targets), func(name string) bool {
+		return chosen[name] != nil || s.templates[name]
+	})
 	if len(others) > 0 {
 		s.losef("These targets aren't converted, because they aren't part of %s: %s. Choose them with -target.",
 			strings.Join(names, " or "), diag.Listed(others, 30))

@@ -311,7 +311,8 @@ func (e *evaluation) matrix(a *hcl.Attribute) ([]map[string]term, hcl.Diagnostic
 	invalid := errorAt(a.Range, "Invalid matrix",
 		"Expected an object of lists, with at most %d combinations.", mostCombinations)
 	if variables, _ := e.references(matrix.code); len(variables) > 0 {
-		e.losef("The matrix in line %d is written with the defaults of %s.", a.Range.Start.Line, strings.Join(variables, ", "))
+		e.losef("The matrix in line %d is written with the defaults of %s.",
+			a.Range.Start.Line, strings.Join(variables, ", "))
 	}
 	axes := object(native(matrix.value))
 	if axes == nil {

@@ -290,7 +290,7 @@ func (im *image) push() string {
 		case o["name"] != "":
 			im.losef("it isn't pushed, because its output has another name. Write that in tags, and set push = true.")
 		case im.unasked:
-			im.losef("it isn't pushed, because the file has no default group. Set push = true, or choose it with -target.")
+			im.losef("it isn't pushed, because the file has no default group. Set push = true, or use -target.")
 		case marker.MatchString(o["push"]):
 			return "tostring(" + im.quote(o["push"]) + `) == "true"`
 		default:

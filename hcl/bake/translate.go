@@ -324,7 +324,8 @@ func (s scope) loop(e *hclsyntax.ForExpr) term {
 	s.loops++
 	s.optional = true
 	key, item := fmt.Sprint("key", s.loops), fmt.Sprint("item", s.loops)
-	s = s.with(map[string]term{e.KeyVar: {value: cty.DynamicVal, code: key}, e.ValVar: {value: cty.DynamicVal, code: item}})
+	s = s.with(map[string]term{e.KeyVar: {value: cty.DynamicVal, code: key},
+		e.ValVar: {value: cty.DynamicVal, code: item}})
 	if e.KeyVar != "" {
 		item = key + ", " + item
 	}

@@ -21,6 +21,12 @@ const mostFindings = 10
 func (l *lane) announce(r *images.Recipe, warn func(string)) {
 	examined, _ := l.findings.LoadAndDelete(r.Addr)
 	findings, _ := examined.([]minimal.Finding)
+	if r.Shrinks() { // the others are about the original, like those about a base
+		findings = slices.Clone(findings)
+		for i := range findings {
+			findings[i].Severity = minimal.Note
+		}
+	}
 	for _, line := range findingLines(findings) {
 		warn(line)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
+	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/outdated"
 	"github.com/clusterform/clusterform/plan/limits"
@@ -44,10 +46,31 @@ func (b *Builders) Outdated(ctx context.Context, builder string, p *images.Produ
 	}
 	var report outdated.Report
 	err = l.withImage(ctx, p, where, platform, func(name string, img output.Platform) (err error) {
-		report, err = l.compare(ctx, name, img, archives)
+		if report, err = l.compare(ctx, name, img, archives); err == nil {
+			report.MovedBases, err = l.movedBases(ctx, img)
+		}
 		return err
 	})
 	return &report, err
+}
+
+// movedBases tells of new versions of runtimes that no archive has, such as those of official images.
+func (l *lane) movedBases(ctx context.Context, img output.Platform) (moved []string, err error) {
+	built, err := store.FactOf(img.Image)
+	if err != nil {
+		return nil, err
+	}
+	for _, ref := range slices.Sorted(maps.Keys(built.Parts.Bases)) {
+		r := &images.Recipe{Stages: []*images.Stage{{From: images.Origin{Kind: images.FromRegistry, Name: ref}}}}
+		facts, err := l.status(ctx, []*images.Product{{Recipe: r}}, nil)
+		if err != nil {
+			return nil, err
+		}
+		if now := (images.Input{Bases: facts[0].Input.Bases}); !now.Fits(images.Input{Bases: built.Parts.Bases}) {
+			moved = append(moved, ref)
+		}
+	}
+	return moved, nil
 }
 
 const nameArchive = "Name an image that has apt with the same archive, as in -archive=debian:12"

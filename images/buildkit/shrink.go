@@ -9,14 +9,16 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
 	"github.com/clusterform/clusterform/images/take"
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Survey is what the probes of an original image have shown.
 type Survey struct {
-	// Keep is the take step of the small image. Unused is what that leaves out, although the app
-	// may need it.
-	Keep, Unused *take.Request
-	Original     take.Contents
+	// Outcome has only the contents of the original if the small image has a take step.
+	take.Outcome
+	// Take is that step, and Omitted is what it leaves out, although the app may need it.
+	Take    *take.Request
+	Omitted []take.Omission
 
 	probes []probe // those that the original passes
 }
@@ -29,12 +31,16 @@ type probe struct {
 // strangerID is a user that no image knows.
 const strangerID = "12345"
 
-// variants returns a test, and the stricter ways in which platforms start an image.
-func variants(t images.Test) []probe {
+// variants returns a test, and the stricter ways in which platforms start an image. Only a list of files
+// can miss what these need.
+func variants(small *images.Recipe, t images.Test) []probe {
+	name := t.Describe()
+	if small.Shrinks() {
+		return []probe{{test: t, name: name}}
+	}
 	readOnly, stranger := t, t
 	readOnly.ReadOnly, readOnly.Tmpfs = true, []string{"/tmp"}
 	stranger.User = strangerID
-	name := t.Describe()
 	return []probe{{test: t, name: name}, {test: readOnly, name: name + ", read-only"},
 		{test: stranger, name: name + ", as user " + strangerID}}
 }
@@ -45,7 +51,7 @@ func (b *Builders) Survey(ctx context.Context, builder string, small *images.Pro
 	var out Survey
 	failure := b.examine(ctx, builder, originalOf(small.Recipe), say, func(s *solve.Subject) (err error) {
 		for _, t := range small.Recipe.Tests {
-			for i, p := range variants(t) {
+			for i, p := range variants(small.Recipe, t) {
 				got, err := s.Probe(p.test, p.name, false)
 				switch required := i == 0; {
 				case err != nil:
@@ -60,7 +66,12 @@ func (b *Builders) Survey(ctx context.Context, builder string, small *images.Pro
 				}
 			}
 		}
-		if out.Keep, out.Unused, err = s.Shrink(); err != nil {
+		if small.Recipe.Shrinks() {
+			outcome, err := s.Subtract()
+			out.Outcome = *outcome
+			return err
+		}
+		if out.Take, out.Omitted, err = s.UsedOnly(); err != nil {
 			return err
 		}
 		out.Original, err = take.ContentsOf(s.Stage.Files)
@@ -71,7 +82,7 @@ func (b *Builders) Survey(ctx context.Context, builder string, small *images.Pro
 
 func originalOf(small *images.Recipe) *images.Recipe {
 	r := *small
-	r.Stages = []*images.Stage{{At: small.At, From: small.Final().Steps[0].Copy.From}}
+	r.Stages = []*images.Stage{{At: small.At, From: small.Original()}}
 	return &r
 }
 
@@ -93,7 +104,10 @@ type ComparedProbe struct {
 // Compare runs the probes of a survey on the small image.
 func (b *Builders) Compare(ctx context.Context, builder string, small *images.Product, survey *Survey,
 	say func(string)) (*Comparison, *solve.Failure) {
-	var out Comparison
+	out := Comparison{Small: survey.Small, Probes: []ComparedProbe{}}
+	if len(survey.probes) == 0 {
+		return &out, nil
+	}
 	differing := map[int]string{}
 	failure := b.examine(ctx, builder, small.Recipe, say, func(s *solve.Subject) (err error) {
 		for i, p := range survey.probes {
@@ -108,7 +122,9 @@ func (b *Builders) Compare(ctx context.Context, builder string, small *images.Pr
 				differing[i] = got.Answer
 			}
 		}
-		out.Small, err = take.ContentsOf(s.Stage.Files)
+		if survey.Take != nil {
+			out.Small, err = take.ContentsOf(s.Stage.Files)
+		}
 		return err
 	})
 	if failure != nil || len(differing) == 0 {
@@ -131,10 +147,14 @@ func (b *Builders) Compare(ctx context.Context, builder string, small *images.Pr
 	})
 }
 
+// processID matches how logs name a process. Two runs may get the same number by chance.
+var processID = lazy.Compile(`(?i)(tini \(|\bpid[ =:]+|[a-z]\[|\] \[)\d+`)
+
 // difference describes the first line in which an answer differs from two answers of the original.
 // Lines in which these two differ, such as those with a time, don't count.
 func difference(first, second, answer string) string {
-	want, again, got := strings.Split(first, "\n"), strings.Split(second, "\n"), strings.Split(answer, "\n")
+	lines := func(text string) []string { return strings.Split(processID.ReplaceAllString(text, "${1}PID"), "\n") }
+	want, again, got := lines(first), lines(second), lines(answer)
 	if len(want) != len(again) { // the positions of lines mean nothing
 		for _, line := range want {
 			if slices.Contains(again, line) && !slices.Contains(got, line) {
@@ -160,7 +180,7 @@ func (b *Builders) examine(ctx context.Context, builder string, r *images.Recipe
 	if err != nil {
 		return &solve.Failure{Err: err}
 	}
-	p := &images.Product{Recipe: r}
+	p := &images.Product{Recipe: r, Ignore: []string{images.Untested}}
 	facts, err := l.status(ctx, []*images.Product{p}, nil)
 	if err != nil {
 		return &solve.Failure{Err: err}

@@ -45,7 +45,7 @@ func (e *member) content() *content {
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member, with the guess of secrets, and with what is looked for in programs.
 var form = func() string {
-	text := "9"
+	text := "10"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
@@ -130,7 +130,7 @@ func uncompressed(l v1.Layer) (io.ReadCloser, error) {
 // keeps are the files whose text later questions need.
 var keeps = []string{ReasonsDir + "/*", "/etc/passwd", "/etc/group", "/etc/ld.so.conf", "/etc/ld.so.conf.d/*.conf", "/etc/ld.so.cache", "/etc/ld-musl-*.path",
 	"/etc/os-release", "/usr/lib/os-release", "/var/lib/dpkg/status", "/var/lib/dpkg/status.d/*", "/lib/apk/db/installed", "/usr/lib/apk/db/installed",
-	"/var/lib/dpkg/info/*.list", templates.SpecPath}
+	"/var/lib/dpkg/info/*.list", templates.SpecPath, RemovedFile}
 
 const mostKept = 16 << 20
 

@@ -53,6 +53,10 @@ func Packages(ctx context.Context, img v1.Image, memory Memory) (Software, error
 	if err != nil {
 		return Software{}, err
 	}
+	return t.software(), nil
+}
+
+func (t *tree) software() Software {
 	s := Software{Unread: map[string]string{}}
 	s.Distro, s.Release = t.distribution()
 	packaged := t.packaged()
@@ -98,7 +102,7 @@ func Packages(ctx context.Context, img v1.Image, memory Memory) (Software, error
 		a.Guessed = b.Guessed
 		return a == b
 	})
-	return s, nil
+	return s
 }
 
 // homeOf returns how the paths of a package's other files begin, from the file that describes it.

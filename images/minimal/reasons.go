@@ -13,6 +13,12 @@ import (
 // ReasonsDir has one file for each take step of an image, with its Reasons as JSON.
 const ReasonsDir = "/.clusterform/taken"
 
+// RemovedFile has the Reasons for which a shrink block removed files.
+const RemovedFile = "/.clusterform/removed.json"
+
+// OfPackage separates such a reason from the name of the file's package, if that was removed whole.
+const OfPackage = ", package "
+
 // ReasonsFile is the path of the reasons of a step that makes this many layers. It is in the last one.
 func ReasonsFile(text []byte, layers int) string {
 	sum := sha256.Sum256(text)

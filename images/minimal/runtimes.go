@@ -56,8 +56,9 @@ var runtimes = []Runtime{
 		Files: []string{"$1/share/nodejs/{acorn,acorn-walk,cjs-module-lexer,minimatch}/{package.json,lexer.js,dist}",
 			"$1/share/nodejs/undici/{package.json,undici-fetch.js,lib/llhttp}"}},
 	{Name: "Ruby", file: lazy.Compile(`^(.*)/lib(?:64)?` + multiarch + `/libruby[-.\d]*\.so.*$`),
-		Files: []string{"$1/{lib,lib64,lib/*-linux-*,share}/{ruby,rubygems-integration}", "/var/lib/gems"},
-		Omit:  []string{"$1/lib/ruby/*/rdoc/generator/template", "{$1/lib/ruby,/var/lib}/gems/*/{cache,doc}"}},
+		Files: []string{"$1/{lib,lib64,lib/*-linux-*,share}/{ruby,rubygems-integration}", "/var/lib/gems", "$1/bundle"},
+		Omit: []string{"$1/lib/ruby/*/rdoc/generator/template", "{$1/lib/ruby,/var/lib}/gems/*/{cache,doc}",
+			"$1/bundle/{cache,doc}"}},
 	// Debian's PHP reads the time zones of the system, and fails without them.
 	{Name: "PHP", file: lazy.Compile(`^(.*)/s?bin/php(?:-fpm)?[\d.]*$`),
 		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo",

@@ -190,6 +190,8 @@ var versioned = []struct {
 	{"node", []string{"node", "libnode.so*"}, lazy.Compile(`node\.js/v(\d+\.\d+\.\d+)`)},
 	{"nginx", []string{"nginx"}, lazy.Compile(`nginx version: nginx/(\d+\.\d+\.\d+)`)},
 	{"python", []string{"python3*", "libpython3*.so*"}, lazy.Compile(`\x00(3\.\d+\.\d+(?:(?:a|b|rc)\d+)?)\x00`)},
+	{"php", []string{"php", "php-fpm", "php-cgi", "libphp*.so"}, lazy.Compile(`X-Powered-By: PHP/(\d+\.\d+\.\d+)`)},
+	{"ruby", []string{"ruby", "libruby*.so*"}, lazy.Compile(`\x00ruby (\d+\.\d+\.\d+)(?:p\d+)? \(`)},
 	{"busybox", []string{"busybox"}, lazy.Compile(`BusyBox v(\d+\.\d+\.\d+)`)},
 }
 

@@ -17,6 +17,8 @@ type Report struct {
 	Unknown []string `json:"unknown"`
 	// Others counts the packages of other ecosystems.
 	Others int `json:"others"`
+	// MovedBases are the tags that the image was built from, and that name another image now.
+	MovedBases []string `json:"moved_bases,omitempty"`
 }
 
 // Package is one for which an archive has a newer version.

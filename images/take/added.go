@@ -1,6 +1,8 @@
 package take
 
 import (
+	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -85,4 +87,52 @@ func (a *advisor) takeLogins() {
 			a.cover([]Access{{Use: Executes, Path: f[6]}}, true)
 		}
 	}
+}
+
+// Omission is a package or a place that somebody added to a stage, and of which a step takes nothing.
+type Omission struct {
+	Name string // a place begins with a slash
+	Size int64
+	// Expected says that UsedOnly would take it without any probe, or that a taken script starts it.
+	Expected bool
+}
+
+func (o Omission) String() string {
+	if path.IsAbs(o.Name) {
+		return fmt.Sprintf("%s (%s)", o.Name, minimal.Bytes(o.Size))
+	}
+	return fmt.Sprintf("the package %s (%s)", o.Name, minimal.Bytes(o.Size))
+}
+
+// omitted leaves out the tools of a build, and what the step excludes.
+func (s *selection) omitted() (out []Omission) {
+	defer func(dirs []string) { s.layer.Path = dirs }(s.layer.Path) // looking for programs adds to it
+	a := advisor{selection: s}
+	started := map[*node]bool{}
+	for _, x := range a.usesOfOwnScripts(map[*node]bool{}) {
+		started[s.find(x.Path)] = true
+	}
+	used, _ := s.usedPackages()
+	for _, p := range a.chosenPackages() {
+		if slices.Contains(used, p) || p.kind() != "" {
+			continue
+		}
+		o := Omission{Name: p.name}
+		for _, file := range p.files {
+			if a.lacksWorking(file) {
+				o.Size += s.entry(file).bytes()
+				o.Expected = o.Expected || started[s.find(file)]
+			}
+		}
+		if o.Size > 0 && !slices.Contains(out, o) {
+			out = append(out, o)
+		}
+	}
+	for _, n := range a.addedPlaces() {
+		if !a.present(n) && !s.excluded(n.path) {
+			size := sizeOf(s.find(n.path))
+			out = append(out, Omission{n.path, size, size <= smallPlace && !strings.HasPrefix(n.Name, ".")})
+		}
+	}
+	return out
 }

@@ -47,7 +47,7 @@ func (t *tree) condaPackages(root string) (out []*pkg) {
 	inParallel(records, func(i int, n *node) {
 		var record struct {
 			Name           string
-			Files          []string
+			Files, Depends []string
 			RequestedSpec  string   `json:"requested_spec"`
 			RequestedSpecs []string `json:"requested_specs"`
 		}
@@ -57,8 +57,14 @@ func (t *tree) condaPackages(root string) (out []*pkg) {
 		requested := strings.TrimPrefix(record.RequestedSpec, "None") != "" || len(record.RequestedSpecs) > 0
 		// conda adds pip to every request for Python.
 		p := &pkg{name: condaPrefix + record.Name, record: n, automatic: !requested || record.Name == "pip"}
+		for _, spec := range record.Depends {
+			name, _, _ := strings.Cut(spec, " ")
+			p.requires = append(p.requires, condaPrefix+name)
+		}
 		for _, file := range record.Files {
-			if !minimal.Covers(forBuilds, "/"+file) {
+			if minimal.Covers(forBuilds, "/"+file) {
+				p.buildFiles = append(p.buildFiles, path.Join(dir.parent.path, file))
+			} else {
 				p.files = append(p.files, path.Join(dir.parent.path, file))
 			}
 		}

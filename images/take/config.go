@@ -16,6 +16,8 @@ type Start struct {
 	// Paths are taken whole if they exist, as Docker fills a new volume from its directory.
 	Paths   []string
 	Workdir string
+	// Words are those of its command lines and variables, which may name programs and files.
+	Words []string
 }
 
 // KeepsConfig reports whether the image gets the configuration of the stage.

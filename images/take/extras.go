@@ -34,6 +34,7 @@ var extras = []extra{
 	{name: "tmp", opened: []string{"/tmp"}, more: func(s *selection, _ cause) { s.tmp = true }},
 	{name: "locale", files: []string{"/usr/lib/locale/C.{utf8,UTF-8}"}, pkg: "libc-bin"},
 	{name: "charsets", files: []string{"/usr/{lib/*-linux-gnu*,lib64,lib}/gconv"}, pkg: "libc6"},
+	{name: "links", more: (*selection).links},
 	{name: "bytecode"}, // needs to run Python, so package images adds it
 }
 
@@ -63,6 +64,49 @@ func (s *selection) extra(e extra) {
 		e.more(s, c)
 	}
 	s.link() // the later extras serve the libraries that this one brings
+}
+
+// links takes the other names of the taken programs.
+func (s *selection) links(c cause) {
+	for _, file := range s.otherNames() {
+		s.add(file, c)
+	}
+}
+
+// otherNames returns the links in PATH that lead to taken programs, and aren't taken.
+func (s *selection) otherNames() (files []string) {
+	for _, dir := range dirList(s.stage.Path) {
+		for _, n := range s.entries(literal.Replace(dir) + "/*") {
+			end := s.find(n.path)
+			_, hasProgram := s.taken[end]
+			if _, hasName := s.taken[n]; hasProgram && !hasName && end.Mode.IsRegular() {
+				files = append(files, n.path)
+			}
+		}
+	}
+	return files
+}
+
+// locale keeps the stage's locale for programs that ask for one. Without it, Java before 18 and Ruby use ASCII for
+// texts and for the names of files.
+func (s *selection) locale(to Target) {
+	asks := func(n *node) bool {
+		return s.queued[n] && s.origins[n] != cLibrary && n.object().needed != nil && n.object().mentions("setlocale")
+	}
+	wanted := !to.HasLocale && slices.ContainsFunc(s.sorted(), asks)
+	if s.request.KeepsConfig() {
+		wanted = slices.Contains(s.request.With.List, "locale")
+	} else if wanted {
+		s.layer.Env = s.stage.Locale
+	}
+	for _, variable := range s.stage.Locale {
+		_, name, _ := strings.Cut(variable, "=")
+		language, _, hasCharset := strings.Cut(name, ".")
+		c := cause{why: "locale " + name, rank: data, at: s.request.At, optional: true}
+		if wanted && hasCharset && !s.addAll([]string{"/usr/lib/locale/" + literal.Replace(language) + ".*"}, c) {
+			s.add("/usr/lib/locale/locale-archive", c)
+		}
+	}
 }
 
 // authorities puts the certificate authorities where each taken OpenSSL reads them.

@@ -1,6 +1,7 @@
 package take
 
 import (
+	"cmp"
 	"io/fs"
 	"maps"
 	"path"
@@ -19,6 +20,10 @@ type Layer struct {
 	// User is for an image that has none; "" leaves it.
 	User     string
 	Warnings diag.List
+	// Env are variables for the target, as NAME=VALUE.
+	Env []string
+	// Omitted is set for a step that keeps the configuration.
+	Omitted []Omission
 }
 
 // Part is the files of one origin.
@@ -46,6 +51,7 @@ const (
 type Action struct {
 	Kind     Kind
 	Path     string
+	To       string      // of a Copy to another path
 	Mode     fs.FileMode // as chmod takes it; of MakeDir, as are UID and GID
 	UID, GID int
 	Content  []byte // of Write
@@ -74,6 +80,7 @@ func (s *selection) reconcile() {
 	if s.target.files == nil {
 		return
 	}
+	s.unmerge()
 	for _, n := range s.sorted() {
 		c := s.taken[n]
 		for dir := n.parent; dir != s.root; dir = dir.parent {
@@ -81,9 +88,11 @@ func (s *selection) reconcile() {
 				s.conflict(dir, there)
 			}
 		}
-		there := s.target.entry(n.path)
+		there := s.target.entry(cmp.Or(s.moved[n], n.path))
 		switch {
 		case there == nil:
+		case n.parent == s.root && s.isSplit(n.Name) && len(s.moved) > 0:
+			delete(s.taken, n)
 		case there.Mode.IsDir() != n.Mode.IsDir():
 			s.conflict(n, there)
 		case n.Mode.IsDir():
@@ -96,6 +105,29 @@ func (s *selection) reconcile() {
 			s.errorf(s.request.At, "Conflicting file", "This stage has another %s than %s (%s). Mixing two releases "+
 				"can break both programs. Begin both stages with the same image, or add the file to exclude to keep this stage's.",
 				n.path, s.stage.Name, c.why)
+		}
+	}
+}
+
+// isSplit reports whether the stage has a link such as /lib into /usr, where the target has a directory.
+func (s *selection) isSplit(name string) bool {
+	there := s.target.root.child(name)
+	return s.mergedUsr(name) && there != nil && there.Mode.IsDir()
+}
+
+// unmerge moves files to where their packages list them, for a target that consists of unpacked packages, as
+// distroless does.
+func (s *selection) unmerge() {
+	s.moved = map[*node]string{}
+	for _, p := range s.packages.packages {
+		for _, file := range p.files {
+			top, _, isBelow := strings.Cut(file[1:], "/")
+			if !isBelow || !s.isSplit(top) {
+				continue
+			}
+			if n := s.entry(file); n != nil && !n.Mode.IsDir() {
+				s.moved[n] = file
+			}
 		}
 	}
 }

@@ -14,8 +14,10 @@ type pkg struct {
 	name, arch string
 	paragraph  string   // its record in the database
 	files      []string // as the database names them
+	buildFiles []string // those of conda that forBuilds matches; files lacks them
 	sums       *node    // dpkg's list of checksums; may be nil
 	record     *node    // in conda-meta; nil for other packages
+	requires   []string // the dependencies in that record
 	automatic  bool     // installed only as a dependency; see markAutomatic
 }
 

@@ -3,6 +3,7 @@ package take
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"path"
 	"slices"
 
@@ -14,6 +15,8 @@ type part struct {
 	Part
 	// own are the taken files of its origin. needed has them and the directories above them.
 	own, needed map[*node]bool
+	// trimmed are directories that are cheaper to copy whole, and to remove from.
+	trimmed map[*node]bool
 }
 
 func (p *part) need(n *node) {
@@ -28,11 +31,12 @@ func (p *part) act(a Action) { p.Actions = append(p.Actions, a) }
 func (s *selection) finish() {
 	parts := map[origin]*part{}
 	for o := cLibrary; o <= appFiles; o++ {
-		parts[o] = &part{Part: Part{Origin: o.String()}, own: map[*node]bool{}, needed: map[*node]bool{}}
+		parts[o] = &part{Part: Part{Origin: o.String()}, own: map[*node]bool{}, needed: map[*node]bool{},
+			trimmed: map[*node]bool{}}
 	}
 	app, generated := parts[appFiles], parts[dependencies]
 	for n := range s.taken {
-		if _, replaced := s.written[n.path]; !replaced {
+		if _, replaced := s.written[n.path]; !replaced && s.moved[n] == "" {
 			p := parts[s.originOf(n)]
 			p.own[n] = true
 			p.need(n)
@@ -45,7 +49,15 @@ func (s *selection) finish() {
 	}
 	for _, p := range parts {
 		for _, n := range s.root.children() {
+			if s.request.Shrink != nil {
+				s.estimate(p, n)
+			}
 			s.emit(p, n, false)
+		}
+	}
+	for _, n := range s.sorted() {
+		if to := s.moved[n]; to != "" {
+			parts[s.originOf(n)].act(Action{Kind: Copy, Path: n.path, To: to})
 		}
 	}
 	for _, file := range written {
@@ -58,6 +70,9 @@ func (s *selection) finish() {
 		if parts[o].Actions != nil {
 			s.layer.Parts = append(s.layer.Parts, parts[o].Part)
 		}
+	}
+	if s.removed != nil {
+		app.act(Action{Kind: Write, Path: minimal.RemovedFile, Content: s.removed})
 	}
 	// Reasons name the programs, so they are in the last part: others are equal in different images.
 	text, _ := json.Marshal(s.reasons(written)) // strings always can be
@@ -101,7 +116,7 @@ func (s *selection) emit(p *part, n *node, present bool) {
 		}
 		return
 	case present:
-	case s.walked[n] && p.own[n] || p.complete(n):
+	case s.walked[n] && p.own[n] || p.trimmed[n] || p.complete(n):
 		p.act(Action{Kind: Copy, Path: n.path})
 		present = true
 	default:
@@ -115,4 +130,33 @@ func (s *selection) emit(p *part, n *node, present bool) {
 // complete reports whether a node is needed with everything below it.
 func (p *part) complete(n *node) bool {
 	return p.needed[n] && !slices.ContainsFunc(n.children(), func(child *node) bool { return !p.complete(child) })
+}
+
+// The work of a builder, in bytes that it copies in the same time.
+const (
+	fileCost   = 30e3
+	actionCost = 500e3
+)
+
+// estimate sets trimmed. It returns the work for copying a node whole, for removing from that copy what the part
+// doesn't need, and for the cheapest way to the same result. Only a whole copy keeps hard links.
+func (s *selection) estimate(p *part, n *node) (whole, trim, least float64) {
+	whole, least = fileCost+float64(n.bytes()), actionCost
+	if n.Alias {
+		least += 100 * float64(n.Size) // a second copy also stays in the image
+	}
+	for _, child := range n.children() {
+		w, t, l := s.estimate(p, child)
+		whole, trim, least = whole+w, trim+t, least+l
+	}
+	switch {
+	case !p.needed[n] && n.Link != "" && s.stage.RemovesTargets:
+		return whole, math.Inf(1), 0
+	case !p.needed[n]:
+		return whole, actionCost, 0
+	case !n.Mode.IsDir():
+		return whole, 0, least + whole
+	}
+	p.trimmed[n] = actionCost+whole+trim < least
+	return whole, trim, min(least, actionCost+whole+trim)
 }

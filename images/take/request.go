@@ -4,7 +4,7 @@
 //
 // It reads stages through the interface Files, and returns actions as values. It must not import
 // BuildKit, providers or HCL. Runtimes are rows in package minimal, which checks the finished
-// image by the same table. Start reading at Select.
+// image by the same table. Start reading at Select; subtract.go has the opposite way, for shrink blocks.
 package take
 
 import (
@@ -29,6 +29,8 @@ type Request struct {
 	With     Names      `json:",omitzero"`
 	Exclude  Names      `json:",omitzero"`
 	At       diag.Range `json:"-"`
+	// Shrink takes all files of the stage but some. With then has Config.
+	Shrink *Removal `json:",omitempty"`
 
 	start Start // set by Completed
 }
@@ -56,6 +58,9 @@ func (r *Request) User() string {
 
 // Check reports the mistakes that show without the stage.
 func (r *Request) Check() diag.List {
+	if r.Shrink != nil {
+		return r.Shrink.check()
+	}
 	var ds diag.List
 	if r.String() == "" {
 		ds = diag.Errorf(r.At, "Nothing to take", "The step names nothing. Set programs, paths, packages or with.")
@@ -68,14 +73,7 @@ func (r *Request) Check() diag.List {
 	}
 	for _, names := range []Names{r.Paths, r.Exclude} {
 		for _, p := range names.List {
-			switch {
-			case !path.IsAbs(p) || path.Clean(p) == "/":
-				ds = append(ds, diag.Errorf(names.At, "Path is not absolute",
-					"%q must be an absolute path below /. To match a name in any directory, write /**/NAME.", p)...)
-			case !doublestar.ValidatePattern(p):
-				ds = append(ds, diag.Errorf(names.At, "Unsuitable pattern",
-					"%q isn't a valid pattern. Close its brackets, or put a backslash before them.", p)...)
-			}
+			ds = append(ds, checkPattern(p, names.At)...)
 		}
 	}
 	for _, word := range r.With.List {
@@ -85,4 +83,16 @@ func (r *Request) Check() diag.List {
 		}
 	}
 	return ds
+}
+
+func checkPattern(p string, at diag.Range) diag.List {
+	switch {
+	case !path.IsAbs(p) || path.Clean(p) == "/":
+		return diag.Errorf(at, "Path is not absolute",
+			"%q must be an absolute path below /. To match a name in any directory, write /**/NAME.", p)
+	case !doublestar.ValidatePattern(p):
+		return diag.Errorf(at, "Unsuitable pattern",
+			"%q isn't a valid pattern. Close its brackets, or put a backslash before them.", p)
+	}
+	return nil
 }

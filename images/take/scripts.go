@@ -21,8 +21,11 @@ func (a *advisor) takeToolbox() {
 		return
 	}
 	a.cover([]Access{{Use: Executes, Path: "/bin/sh"}, {Use: Executes, Path: a.which("awk")}}, true)
+	isCat := func(file string) bool { return path.Base(file) == "cat" && a.find(file) == a.find("/bin/cat") }
 	for _, p := range a.packages.packages {
-		if !slices.Contains(toolbox, p.name) {
+		// coreutils may be a metapackage.
+		isToolbox := slices.Contains(toolbox, p.name) || slices.ContainsFunc(p.files, isCat)
+		if !isToolbox || !slices.ContainsFunc(p.files, a.isWorking) {
 			continue
 		}
 		a.addPackage(p)
@@ -65,9 +68,8 @@ func (a *advisor) usesOf(script, dir string, seen map[*node]bool) (out []Access)
 var toolPackages = slices.Concat(toolbox,
 	[]string{"bash", "dash", "debianutils", "diffutils", "gawk", "gettext-base", "hostname", "mawk"})
 
-// toolsOfScripts takes the tools that the app's own scripts and those of whole packages use. It returns their other
-// programs, which may be large.
-func (a *advisor) toolsOfScripts() (others []string) {
+// toolsOfScripts takes the tools that the app's own scripts and those of whole packages use.
+func (a *advisor) toolsOfScripts() {
 	isTool, seen := map[*node]bool{}, map[*node]bool{}
 	uses := a.usesOfOwnScripts(seen)
 	for _, p := range a.packages.packages {
@@ -87,12 +89,6 @@ func (a *advisor) toolsOfScripts() (others []string) {
 		}
 	}
 	a.cover(slices.DeleteFunc(slices.Clone(uses), func(x Access) bool { return !isTool[a.find(x.Path)] }), true)
-	for _, x := range uses {
-		if n := a.find(x.Path); x.Use == Executes && n != nil && n.Mode.IsRegular() && !a.present(n) {
-			others = appendOnce(others, path.Base(x.Path))
-		}
-	}
-	return others
 }
 
 // usesOfOwnScripts returns the interpreters and commands of the taken scripts that no package manager installed.

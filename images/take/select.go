@@ -18,12 +18,17 @@ type Stage struct {
 	Architecture string // of the image
 	// Path and LibraryPath are its variables PATH and LD_LIBRARY_PATH.
 	Path, LibraryPath string
+	// Locale are its variables LANG, LANGUAGE and LC_*, as NAME=VALUE.
+	Locale []string
+	// RemovesTargets says that its builder, when told to remove a link, removes the target. Docker 20.10 does.
+	RemovesTargets bool
 }
 
 // Target is the stage that gets the files.
 type Target struct {
-	Files Files  // nil if it is empty
-	User  string // of the image, "" if it has none
+	Files     Files  // nil if it is empty
+	User      string // of the image, "" if it has none
+	HasLocale bool   // its variables choose one
 }
 
 // rank says what happens if the target has a file already. The highest rank of a file counts.
@@ -67,6 +72,7 @@ type selection struct {
 	queue   []pending        // objects whose libraries aren't taken yet
 	queued  map[*node]bool
 	written map[string]generated
+	moved   map[*node]string // files that get another path in the target
 	// credited are packages that get a record although none of their own files is taken.
 	credited []string
 	// accounts are the users that the taken runtimes switch to.
@@ -77,6 +83,7 @@ type selection struct {
 	programs []*node
 	tmp      bool // the image gets /tmp
 	problems diag.List
+	removed  []byte // the content of minimal.RemovedFile, for a shrink block
 
 	libraries libraries
 	packages  *database
@@ -93,6 +100,11 @@ func newSelection(r *Request, from Stage, to Target) *selection {
 // can't be found, the error is a diag.List.
 func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s := newSelection(r, from, to)
+	if r.Shrink != nil {
+		newSubtraction(s).selectRest()
+		s.finish()
+		return &s.layer, s.err
+	}
 	s.readPackages()
 	for _, name := range r.Programs.List {
 		s.program(name, cause{why: "program " + name, rank: named, at: r.Programs.At}, 0)
@@ -110,9 +122,13 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	s.mediaTypes()
 	s.extras()
 	s.link()
+	s.locale(to)
 	s.runtimeAccounts()
 	s.trimCache()
 	s.warnOfLeftovers()
+	if r.KeepsConfig() {
+		s.layer.Omitted = s.omitted()
+	}
 	s.reconcile()
 	s.records()
 	s.reconcile()

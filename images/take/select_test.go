@@ -291,3 +291,35 @@ func TestAgreesWithTheLoader(t *testing.T) {
 		}
 	}
 }
+
+func TestLocaleOfTheStage(t *testing.T) {
+	const archive = "/usr/lib/locale/locale-archive"
+	files := debian.plus(memory{archive: "a",
+		"/usr/bin/java": so{interp: ld, needs: "libc.so.6", symbols: "setlocale"}.file()})
+	from := stage(files)
+	from.Locale = []string{"LANG=en_US.UTF-8"}
+	for _, c := range []struct {
+		program   string
+		own, want bool
+	}{{"java", false, true}, {"java", true, false}, {"sh", false, false}} {
+		layer := mustSelect(t, Request{Programs: list(c.program)}, from, Target{HasLocale: c.own})
+		if got, _ := made(t, files, layer); (got[archive] != "") != c.want || (layer.Env != nil) != c.want {
+			t.Errorf("%+v: the archive is %q, and the variables are %v", c, got[archive], layer.Env)
+		}
+	}
+}
+
+// Distroless has /lib as a directory, with the files that packages list there.
+func TestTargetWithoutMergedUsr(t *testing.T) {
+	const short = "/lib/x86_64-linux-gnu/"
+	listed := []string{ld, short + "ld-linux-x86-64.so.2", short + "libc.so.6",
+		short + "libz.so.1", short + "libz.so.1.2"}
+	files := debian.plus(memory{"/usr/bin/app": program("libz.so.1"), dpkgStatus: installed("libs", "Version: 1"),
+		dpkgInfo + "/libs.list": strings.Join(listed, "\n")})
+	target := memory{}
+	for _, file := range listed[:3] {
+		target[file] = files["/usr"+file]
+	}
+	got, _ := made(t, files, mustSelect(t, Request{Programs: list("app")}, stage(files), Target{Files: target}))
+	wantFiles(t, got, "/usr/bin/app "+dpkgRecords+"/libs "+strings.Join(listed[3:], " "))
+}

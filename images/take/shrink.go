@@ -9,8 +9,7 @@ import (
 	"github.com/clusterform/clusterform/images/minimal"
 )
 
-// This file finds the take step that makes an image small. Probes use only a part of an app, so it
-// errs on the side of keeping.
+// This file finds the take step for image shrink -used-only.
 
 // Original is an image to shrink.
 type Original struct {
@@ -23,9 +22,8 @@ type Original struct {
 	Accesses []Access
 }
 
-// Shrink returns the step for the small image. It also returns what the step leaves out although
-// somebody has put it into the image on purpose, or a script names it.
-func (o Original) Shrink() (keep, unused *Request, err error) {
+// UsedOnly returns a take step for what the probes have used, and what usually belongs to that.
+func (o Original) UsedOnly() (*Request, []Omission, error) {
 	a := advisor{selection: newSelection(&Request{start: o.Start}, o.Stage, Target{User: o.User})}
 	a.tmp = true
 	a.readPackages()
@@ -44,24 +42,29 @@ func (o Original) Shrink() (keep, unused *Request, err error) {
 	if slices.ContainsFunc(a.sorted(), func(n *node) bool { return a.queued[n] && convertsText(n) }) {
 		a.addExtras("charsets")
 	}
-	others := a.toolsOfScripts()
+	a.toolsOfScripts()
 	a.takeToolbox()
-	interpreters := a.settleLeftovers()
+	a.settleLeftovers()
 	a.takeLogins()
-
-	unused = a.unused(chosen)
-	others = slices.DeleteFunc(others, func(name string) bool {
-		return a.present(a.find(a.which(name))) || a.provides(unused.Packages.List, name)
-	})
-	unused.Programs.List = slices.Compact(slices.Sorted(slices.Values(append(others, interpreters...))))
-	return a.advice(), unused, a.err
+	if len(a.otherNames()) > 0 {
+		a.addExtras("links")
+	}
+	a.excludeCredentials(o)
+	return a.advice(), a.omitted(), a.err
 }
 
-// provides reports whether one of the named packages has a program.
-func (a *advisor) provides(packages []string, program string) bool {
-	return slices.ContainsFunc(a.packages.packages, func(p *pkg) bool {
-		return slices.Contains(packages, p.name) && p.hasProgram(program)
-	})
+// excludeCredentials leaves out those that only the build has used.
+func (a *advisor) excludeCredentials(o Original) {
+	s := subtraction{inventory: &inventory{selection: a.selection}, without: []string{credentials},
+		gone: map[*node]string{}}
+	s.dropPlaces()
+	s.drop(a.usedFiles(o.Accesses), "")
+	for n, kind := range s.gone {
+		if file := literal.Replace(n.path); kind != "" {
+			a.out.Paths.List = slices.DeleteFunc(a.out.Paths.List, func(p string) bool { return p == file })
+			a.out.Exclude.List = append(a.out.Exclude.List, file)
+		}
+	}
 }
 
 func (p *pkg) hasProgram(name string) bool {
@@ -69,8 +72,8 @@ func (p *pkg) hasProgram(name string) bool {
 }
 
 // settleLeftovers decides what each build would otherwise warn of. It keeps data, plugins and shells. It excludes
-// other interpreters, which are large, and returns their names.
-func (a *advisor) settleLeftovers() (interpreters []string) {
+// other interpreters, which are large.
+func (a *advisor) settleLeftovers() {
 	a.request.Programs, a.request.Packages = a.out.Programs, a.out.Packages
 	left := slices.Concat(a.leftPlugins(), a.leftData())
 	for _, files := range a.leftOfPrograms {
@@ -91,10 +94,8 @@ func (a *advisor) settleLeftovers() (interpreters []string) {
 			a.cover([]Access{{Use: Executes, Path: l.path}}, true)
 		} else {
 			a.out.Exclude.List = appendOnce(a.out.Exclude.List, literal.Replace(l.path))
-			interpreters = append(interpreters, name)
 		}
 	}
-	return interpreters
 }
 
 // librariesOf takes the libraries that the chosen packages in use depend on. Modules of interpreters load them by name.
@@ -188,17 +189,17 @@ func (a *advisor) chosenPackages() (chosen []*pkg) {
 }
 
 // markAutomatic reads which packages apt and apk installed only as dependencies. conda's records say that themselves.
-func (a *advisor) markAutomatic() {
+func (s *selection) markAutomatic() {
 	byApt := map[string]bool{}
-	for _, paragraph := range paragraphs(a.text("/var/lib/apt/extended_states")) {
+	for _, paragraph := range paragraphs(s.text("/var/lib/apt/extended_states")) {
 		byApt[field(paragraph, "Package")] = field(paragraph, "Auto-Installed") == "1"
 	}
-	world := a.packages.named(a.text("/etc/apk/world"))
-	for _, p := range a.packages.packages {
+	world := s.packages.named(s.text("/etc/apk/world"))
+	for _, p := range s.packages.packages {
 		switch {
 		case p.isConda():
-		case a.packages.apk != "":
-			p.automatic = !slices.Contains(world, p)
+		case s.packages.apk != "":
+			p.automatic = world != nil && !slices.Contains(world, p)
 		default:
 			p.automatic = byApt[p.name]
 		}
@@ -246,42 +247,6 @@ func (a *advisor) addPackage(p *pkg) {
 	a.withoutBroken(func() { a.wholePackage(p.name) })
 }
 
-// unused returns the wanted packages and the added places that nothing is taken of, and a missing toolbox.
-func (a *advisor) unused(chosen []*pkg) *Request {
-	var out Request
-	used, _ := a.usedPackages()
-	for _, p := range slices.Concat(chosen, a.helpersOf(chosen, used)) {
-		if !slices.Contains(used, p) && slices.ContainsFunc(p.files, a.lacksWorking) {
-			out.Packages.List = appendOnce(out.Packages.List, p.name)
-		}
-	}
-	for _, p := range a.packages.packages {
-		if slices.Contains(toolbox, p.name) && !slices.Contains(a.out.Packages.List, p.name) {
-			out.Packages.List = appendOnce(out.Packages.List, p.name)
-		}
-	}
-	for _, n := range a.addedPlaces() {
-		if !a.present(n) {
-			out.Paths.List = append(out.Paths.List, literal.Replace(n.path))
-		}
-	}
-	return &out
-}
-
-// helpersOf returns the packages with programs that the chosen packages in use depend on.
-func (a *advisor) helpersOf(chosen, used []*pkg) (helpers []*pkg) {
-	isProgram := func(file string) bool { return matches([]string{"/{,usr/}bin/*"}, file) && a.lacksWorking(file) }
-	for _, p := range chosen {
-		for _, d := range a.packages.dependencies(p) {
-			serves := slices.Contains(used, p) && !d.isBase() && !slices.Contains(installers, d.name)
-			if serves && slices.ContainsFunc(d.files, isProgram) {
-				helpers = append(helpers, d)
-			}
-		}
-	}
-	return helpers
-}
-
 // Contents is what an image has, in short.
 type Contents struct {
 	Size     int64    // of its files
@@ -304,9 +269,8 @@ func sizeOf(top *node) (size int64) {
 		inParallel(level, func(_ int, n *node) { n.children() })
 		var next []*node
 		for _, n := range level {
-			if next = append(next, n.children()...); n.Mode.IsRegular() {
-				size += n.Size
-			}
+			next = append(next, n.children()...)
+			size += n.bytes()
 		}
 		level = next
 	}

@@ -28,6 +28,8 @@ func (m memory) List(dir string) ([]Entry, error) {
 		name, _, deeper := strings.Cut(rest, "/")
 		e := Entry{Name: name, Mode: 0o644, Size: int64(len(content))}
 		switch target, link := strings.CutPrefix(content, "-> "); {
+		case name == "root":
+			e.Mode = fs.ModeDir | 0o700
 		case deeper || content == "/":
 			e.Mode = fs.ModeDir | 0o755
 		case link:
@@ -140,6 +142,8 @@ func madePart(t *testing.T, from memory, p Part, reasons minimal.Reasons) memory
 	for _, a := range p.Actions {
 		below := func(file, _ string) bool { return file == a.Path || strings.HasPrefix(file, a.Path+"/") }
 		switch {
+		case a.To != "":
+			out[a.To] = from[a.Path]
 		case a.Kind == Copy:
 			for file, content := range from {
 				if below(file, "") {

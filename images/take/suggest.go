@@ -307,31 +307,32 @@ func (r *Request) arguments() []argument {
 
 // Lines returns the arguments as a take block has them.
 func (r *Request) Lines() (lines []string) {
-	const width = 88
-	escape := strings.NewReplacer("${", "$${", "%{", "%%{")
 	for _, arg := range r.arguments() {
-		var rows []string
-		for _, name := range arg.list {
-			word := escape.Replace(strconv.Quote(name)) + ","
-			if last := len(rows) - 1; last >= 0 && len(rows[last])+len(word) < width {
-				rows[last] += " " + word
-			} else {
-				rows = append(rows, word)
-			}
-		}
-		switch len(rows) {
-		case 0:
-		case 1:
-			lines = append(lines, fmt.Sprintf("%-8s = [%s]", arg.name, strings.TrimSuffix(rows[0], ",")))
-		default:
-			lines = append(lines, fmt.Sprintf("%-8s = [", arg.name))
-			for _, row := range rows {
-				lines = append(lines, "  "+row)
-			}
-			lines = append(lines, "]")
-		}
+		lines = append(lines, Argument(fmt.Sprintf("%-8s", arg.name), arg.list)...)
 	}
 	return lines
+}
+
+// Argument returns the lines of an argument with a list; none if that is empty.
+func Argument(name string, list []string) []string {
+	const width = 88
+	escape := strings.NewReplacer("${", "$${", "%{", "%%{")
+	var rows []string
+	for _, text := range list {
+		word := escape.Replace(strconv.Quote(text)) + ","
+		if last := len(rows) - 1; last >= 0 && len(rows[last])+len(word) < width+2 {
+			rows[last] += " " + word
+		} else {
+			rows = append(rows, "  "+word)
+		}
+	}
+	switch len(rows) {
+	case 0:
+		return nil
+	case 1:
+		return []string{name + " = [" + strings.Trim(rows[0], " ,") + "]"}
+	}
+	return slices.Concat([]string{name + " = ["}, rows, []string{"]"})
 }
 
 // matches is minimal.Covers without the directories above a file.

@@ -28,6 +28,7 @@ type Entry struct {
 	Size     int64
 	UID, GID int
 	Link     string // the target of a symbolic link
+	Alias    bool   // a hard link to another entry of the directory
 }
 
 // node is an entry at its place. Directories and ELF headers are read once, on demand.

@@ -33,6 +33,7 @@ type imageBlock struct {
 	stageBody
 	Stages      []stageBlock                         `cf:"stage,block" doc:"a stage that others use; unused ones aren't built"`
 	Dockerfile  *dockerfileBlock                     `cf:"dockerfile,block" doc:"an existing Dockerfile instead of stages and steps"`
+	Shrink      *shrinkBlock                         `cf:"shrink,block" doc:"instead of from: another image with its configuration, without the files that a running app doesn't need"`
 	Builder     providers.Attr[providers.Ref]        `cf:"builder" doc:"a builder block; default: detected"`
 	Nodes       []nodeBlock                          `cf:"node,block" doc:"a separate builder for one of the platforms, to avoid emulation"`
 	Platforms   providers.Attr[providers.StringList] `cf:"platforms" doc:"such as linux/amd64 and linux/arm64; default: the builder's own"`

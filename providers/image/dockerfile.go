@@ -54,7 +54,9 @@ func (x *expander) dockerfilePath() string {
 
 func (x *expander) dockerfile() {
 	d := x.b.Dockerfile
-	if x.b.From.Set || len(x.b.Runs)+len(x.b.Copies)+len(x.b.Accounts)+len(x.b.Directories)+len(x.b.Stages)+len(x.b.Templates) > 0 {
+	steps := len(x.b.Runs) + len(x.b.Copies) + len(x.b.Accounts) + len(x.b.Directories) +
+		len(x.b.Stages) + len(x.b.Templates)
+	if x.b.From.Set || x.b.Shrink != nil || steps > 0 {
 		x.errorf(d.Range, "Dockerfile and steps", "Stages, steps and a Dockerfile are mutually exclusive. To extend the image of a Dockerfile, declare it in a separate image block, and write from = image.NAME here.")
 	}
 	b := x.b

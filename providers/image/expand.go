@@ -252,7 +252,7 @@ func (x *expander) stageNames() []string {
 }
 
 func (x *expander) stages() {
-	if !x.b.From.Set {
+	if !x.b.From.Set && x.b.Shrink == nil {
 		x.errorf(x.in.Range, "Missing required argument", "The argument \"from\" is required: scratch, a stage, an image with a tag, or another image block. To use an existing Dockerfile, add a dockerfile block.")
 	}
 	for i := range x.b.Stages {
@@ -265,12 +265,15 @@ func (x *expander) stages() {
 		x.r.Stages = append(x.r.Stages, st)
 	}
 	x.r.Stages = append(x.r.Stages, x.stage(&x.b.stageBody, x.in.Range))
+	if x.b.Shrink != nil {
+		x.shrink(x.b.Shrink, x.r.Final())
+	}
 }
 
 func (x *expander) stage(b *stageBody, at diag.Range) *images.Stage {
 	s := &images.Stage{At: at, From: x.origin(b.From), Workdir: b.Workdir.V, Env: b.Env.V,
 		Arg: b.Arg.V, Path: b.Path.V, Shell: b.Shell.V}
-	if s.From.Kind == images.FromContext {
+	if b.From.Set && s.From.Kind == images.FromContext {
 		x.errorf(b.From.At, "Unsuitable beginning", "The context can't be the base of a stage. Write from = \"scratch\" and copy the files.")
 	}
 	for i := range b.Runs {

@@ -3,6 +3,7 @@ package rig
 import (
 	"context"
 	"crypto/sha256"
+	_ "embed"
 	"encoding/hex"
 	"fmt"
 	"os"
@@ -25,35 +26,21 @@ import (
 // debian is the image that all others begin with.
 const debian = "debian:12"
 
-// dockerfile makes an image of packages without what apt and dpkg keep for
-// themselves. The images are named like those of a public registry whose place they
-// take in the suites.
-const dockerfile = `
-FROM %s AS debian
-FROM debian AS lists
-RUN apt-get update
-FROM debian AS tidy
-ARG packages
-RUN --mount=type=bind,from=lists,source=/var/lib/apt/lists,target=/var/lib/apt/lists,rw --mount=type=tmpfs,target=/var/cache/apt \
-    apt-get install -y --no-install-recommends $packages && rm -rf /var/log/* /var/cache/debconf/*-old /var/lib/dpkg/*-old
-FROM tidy AS plain
-FROM tidy AS nginx
-RUN mkdir -p /var/log/nginx && ln -sf /dev/stdout /var/log/nginx/access.log && ln -sf /dev/stderr /var/log/nginx/error.log
-EXPOSE 80
-STOPSIGNAL SIGQUIT
-CMD ["nginx", "-g", "daemon off;"]
-`
+// dockerfile makes the images that take the place of those of a public registry.
+//
+//go:embed bases.Dockerfile
+var dockerfile string
 
 // base is an image that is made of packages.
 type base struct{ ref, target, packages string }
 
 var bases = []base{
 	{"gcc:12", "plain", "gcc libc6-dev make"},
-	{"eclipse-temurin:17-jdk", "plain", "openjdk-17-jdk-headless"},
-	{"eclipse-temurin:17-jre", "plain", "openjdk-17-jre-headless"},
-	{"python:3.11-slim", "plain", "python3"},
-	{"python:3.11", "plain", "python3-dev gcc libc6-dev tzdata"},
-	{"node:18-slim", "plain", "nodejs"},
+	{"eclipse-temurin:17-jdk", "temurin", "openjdk-17-jdk-headless locales"},
+	{"alpine:3.20", "alpine", "busybox-static musl"},
+	{"python:3.11-slim", "python", "python3 netbase tzdata"},
+	{"python:3.11", "python", "python3-dev netbase gcc libc6-dev tzdata"},
+	{"node:18-slim", "node", "nodejs"},
 	{"nginx:1.22", "nginx", "nginx-light gettext-base"},
 }
 
@@ -121,7 +108,7 @@ func (r *Rig) makeBases(ctx context.Context, root, tmp string) error {
 		return err
 	}
 	file := filepath.Join(tmp, "Dockerfile")
-	if err := os.WriteFile(file, fmt.Appendf(nil, dockerfile, r.Bases()+"/"+debian), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(dockerfile), 0o644); err != nil {
 		return err
 	}
 	defer os.Remove(file)
@@ -129,6 +116,7 @@ func (r *Rig) makeBases(ctx context.Context, root, tmp string) error {
 	for _, b := range bases {
 		g.Go(func() error {
 			_, err := r.Buildctl(ctx, "build", "--progress=plain", "--frontend=dockerfile.v0", "--local", "dockerfile="+tmp, "--local", "context="+tmp,
+				"--opt", "build-arg:debian="+r.Bases()+"/"+debian,
 				"--opt", "target="+b.target, "--opt", "build-arg:packages="+b.packages, "--output", "type=image,push=true,name="+r.Bases()+"/"+b.ref)
 			return err
 		})

@@ -16,8 +16,8 @@ import (
 func (a *app) imageCommand() *cobra.Command {
 	return a.parentOf("image", "Builds, inspects and pushes the images of a configuration", `Builds, inspects and pushes the images of a configuration. plan and apply also build
 images, together with everything else.`,
-		a.imageBuild(), a.imageRun(), a.imageShrink(), a.imageInspect(), a.imageSBOM(), a.imageOutdated(),
-		a.imagePush(), a.imagePrune(), a.imageDoctor())
+		a.imageBuild(), a.imageRun(), a.imageShrink(), a.imageInspect(), a.imageDiff(), a.imageSBOM(),
+		a.imageOutdated(), a.imagePush(), a.imagePrune(), a.imageDoctor())
 }
 
 func (a *app) imageBuild() *cobra.Command {

@@ -23,7 +23,7 @@ are compared.
 Pass an image of the configuration (its build on this machine, or else its first tag),
 a reference in a registry, or the path of an OCI layout or archive.
 
-The exit code is 2 if a package is outdated.`,
+The exit code is 2 if a package is outdated, or if the tag of a base image has moved.`,
 		Example: `  clusterform image outdated web
   clusterform image outdated -archive=debian:12 registry.example.com/web:1.0`}
 	f.register(c.Flags())
@@ -40,7 +40,7 @@ The exit code is 2 if a package is outdated.`,
 				return code
 			}
 			a.out.PrintOutdated(report, asJSON)
-			if len(report.Outdated) > 0 {
+			if len(report.Outdated)+len(report.MovedBases) > 0 {
 				return exitChanges
 			}
 			return exitOK

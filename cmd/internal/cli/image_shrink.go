@@ -16,15 +16,16 @@ func (a *app) imageShrink() *cobra.Command {
 	c := &cobra.Command{Use: "shrink REFERENCE|DOCKERFILE|image.NAME",
 		Short: "Makes a small copy of an image, and writes its block",
 		Args:  argsBetween(1, 1, "a reference of a registry, a Dockerfile or its directory, or an image block"),
-		Long: `Runs probes on an image, and records the files that they use. It writes an image block
-with these files and the original's configuration to NAME.cf.hcl, builds it, and
-compares the answers of both images. It delivers nothing.
+		Long: `Writes an image block to NAME.cf.hcl that removes documentation, caches, build tools
+and the like from an image, at every build. Everything else stays. It delivers nothing.
 
-Each -port, -url, -args and -command is one probe, in a new container without network.
-Without any, the image's own command must exit with status 0.
+Probes are optional. Each -port, -url, -args and -command is one, in a new container
+without network. The files that they use stay, and the block lists large unused
+packages and paths as lines to uncomment. The answers of both images are compared.
 
 The exit code is 7 if a probe fails, or if the answers differ.`,
-		Example: `  clusterform image shrink -url=http://localhost:8080/ -url=http://localhost:8080/report .
+		Example: `  clusterform image shrink .
+  clusterform image shrink -url=http://localhost:8080/ -url=http://localhost:8080/report .
   clusterform image shrink -port=5432 -env=POSTGRES_PASSWORD=test postgres:17
   clusterform image shrink -args='init /tmp/a' -command='ssh -V' image.git`}
 	flags := c.Flags()
@@ -38,6 +39,8 @@ The exit code is 7 if a probe fails, or if the answers differ.`,
 	flags.StringArrayVar(&request.Env, "env", nil, "`NAME=VALUE` for the probes, which is written to the file"+repeats)
 	flags.DurationVar(&request.Timeout, "probe-timeout", 0, "wait `DURATION` for each probe, instead of 1m")
 	bound(flags, "probe-timeout", true)
+	flags.BoolVar(&request.UsedOnly, "used-only", false,
+		"keep only what the probes use: smaller, but other features and later additions may break")
 	flags.StringVar(&request.Name, "name", "", "`NAME` of the block and its file; default: from the original")
 	flags.StringVar(&request.Builder, "builder", "", "build with the builder block `NAME`")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
@@ -52,13 +55,7 @@ The exit code is 7 if a probe fails, or if the answers differ.`,
 			return code
 		}
 		return a.with(ctx, f.hostFlags, ".", "image shrink", func(s *session) int {
-			build := imageops.Request{Names: []string{draft.Name}, Options: f.options(), Local: true}
-			list, _, ds := imageops.Build(s.ctx, s.Session, build)
-			if ds.HasErrors() {
-				return exitCode(ds)
-			}
-			s.renew()
-			result, ds := imageops.Compare(s.ctx, s.Session, draft, list[0], survey)
+			result, ds := imageops.Compare(s.ctx, s.Session, draft, survey)
 			code := s.report(ds)
 			if result != nil {
 				a.out.PrintShrunk(result, asJSON)
@@ -75,7 +72,7 @@ func (a *app) writeShrunk(ctx context.Context, f hostFlags, d *imageops.Draft) (
 	if _, err := os.Lstat(d.File); err == nil {
 		return nil, a.fail(problem(unwritten, "%s exists. Remove it, or choose another name with -name.", d.File))
 	}
-	if err := replaceFile(d.File, d.Text(nil), 0o644); err != nil {
+	if err := replaceFile(d.File, d.Text(&buildkit.Survey{}), 0o644); err != nil {
 		return nil, a.fail(fileProblem(d.File, unwritten, err))
 	}
 	code = a.with(ctx, f, ".", "image shrink", func(s *session) int {
@@ -83,7 +80,7 @@ func (a *app) writeShrunk(ctx context.Context, f hostFlags, d *imageops.Draft) (
 		if survey = got; ds != nil {
 			return s.report(ds)
 		}
-		if err := replaceFile(d.File, d.Text(survey.Keep), 0o644); err != nil {
+		if err := replaceFile(d.File, d.Text(survey), 0o644); err != nil {
 			return s.report(fileProblem(d.File, unwritten, err))
 		}
 		return exitOK

@@ -16,6 +16,8 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/write"
+	"github.com/clusterform/clusterform/images/buildkit"
+	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
@@ -32,18 +34,21 @@ type Shrinking struct {
 	URLs, Commands, Args []string
 	Env                  []string // NAME=VALUE, for all probes
 	Timeout              time.Duration
+	// UsedOnly asks for a take step instead of a shrink block.
+	UsedOnly bool
 }
 
-// Draft is the file that shrink writes, except for the arguments of its take step.
+// Draft is the file that shrink writes, except for what a survey finds.
 type Draft struct {
 	Name, File            string
 	before, from, builder string
 	tests                 []string
+	usedOnly              bool
 }
 
 // Draft checks the request.
 func (s Shrinking) Draft() (*Draft, diag.List) {
-	d := &Draft{}
+	d := &Draft{usedOnly: s.UsedOnly}
 	if ds := d.setOriginal(s.Original, s.Name); ds != nil {
 		return nil, ds
 	}
@@ -129,7 +134,7 @@ func (d *Draft) setTests(s Shrinking) diag.List {
 	if s.Timeout > 0 {
 		common = append(common, "timeout = "+quoted(s.Timeout.String()))
 	}
-	if probes == nil {
+	if probes == nil && s.UsedOnly {
 		probes = []string{""}
 	}
 	for _, probe := range probes {
@@ -153,15 +158,43 @@ func needsShell(line string) bool {
 	return strings.Contains(program, "=") || strings.ContainsAny(singleQuoted.ReplaceAllString(line, ""), "|&;<>()$`*?~#\n")
 }
 
-// Text returns the file. Without a step, the image only keeps the configuration.
-func (d *Draft) Text(step *take.Request) []byte {
-	step = cmp.Or(step, &take.Request{With: take.Names{List: []string{take.Config}}})
-	text := fmt.Appendf(nil, "%simage %q {\n%sfrom = \"scratch\"\ntake {\nfrom = %s\n%s\n}\n\n%s}\n",
-		d.before, d.Name, d.builder, d.from, strings.Join(step.Lines(), "\n"), strings.Join(d.tests, ""))
+// Text returns the file. An empty survey gives the block that a survey needs.
+func (d *Draft) Text(survey *buildkit.Survey) []byte {
+	block, lines := "shrink", shrinkLines(survey.Outcome)
+	if d.usedOnly {
+		step := cmp.Or(survey.Take, &take.Request{With: take.Names{List: []string{take.Config}}})
+		block, lines = "from = \"scratch\"\ntake", step.Lines()
+	}
+	body := fmt.Sprintf("%s%s {\nfrom = %s\n%s\n}\n\n%s", d.builder, block, d.from, strings.Join(lines, "\n"),
+		strings.Join(d.tests, ""))
+	text := fmt.Appendf(nil, "%simage %q {\n%s\n}\n", d.before, d.Name, strings.TrimSpace(body))
 	if formatted, ds := config.Format(text, d.File); !ds.HasErrors() {
 		return formatted
 	}
 	return text // its evaluation shows the error
+}
+
+func shrinkLines(o take.Outcome) []string {
+	lines := take.Argument("without", take.Kinds())
+	if o.LosesBytecode {
+		lines = append(lines, "# bytecode = true # Python starts faster, and the image is larger")
+	}
+	if o.Keep != nil {
+		lines = append(lines, "", "# The probes use these.")
+		lines = append(lines, take.Argument("keep", o.Keep)...)
+	}
+	if o.Proposals == nil {
+		return lines
+	}
+	lines = append(lines, "", "# No probe uses these. Uncomment those that the app never needs.", "remove = [")
+	for _, p := range o.Proposals {
+		line := fmt.Sprintf("# %s, # %s", quoted(p.Name), minimal.Bytes(p.Size))
+		if p.After != nil {
+			line += ", together with " + strings.Join(p.After, ", ")
+		}
+		lines = append(lines, line)
+	}
+	return append(lines, "]")
 }
 
 func quoted(text string) string { return write.Literal(cty.StringVal(text)) }

@@ -3,6 +3,8 @@ package imageops
 import (
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/images/buildkit"
 )
 
 func TestDraftKeepsTheTextOfProbes(t *testing.T) {
@@ -12,10 +14,12 @@ func TestDraftKeepsTheTextOfProbes(t *testing.T) {
 		t.Fatal(ds)
 	}
 	const want = `image "webapp" {
-  from = "scratch"
-  take {
+  shrink {
     from = "registry.example.com/team/web.app:1"
-    with = ["config"]
+    without = [
+      "documentation", "caches", "headers", "static-libraries", "build-tools",
+      "package-manager", "unneeded-packages", "credentials",
+    ]
   }
 
   test { port = 80 }
@@ -25,7 +29,7 @@ func TestDraftKeepsTheTextOfProbes(t *testing.T) {
   test { command = "a | b" }
 }
 `
-	if got := string(d.Text(nil)); got != want || !strings.HasPrefix(d.File, "webapp.") {
+	if got := string(d.Text(&buildkit.Survey{})); got != want || !strings.HasPrefix(d.File, "webapp.") {
 		t.Errorf("%s:\n%s", d.File, got)
 	}
 }

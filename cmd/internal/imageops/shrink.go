@@ -21,39 +21,53 @@ func Survey(ctx context.Context, s *run.Session, d *Draft) (*buildkit.Survey, di
 		return nil, ds
 	}
 	h := list[0]
-	s.View().Say("Probing the original image.")
+	s.View().Say("Reading the original image.")
 	survey, failure := s.Builders().Survey(ctx, h.Builder.Name, h.Product, progressOf(s, h))
 	return survey, run.Ended(ctx, failed(failure, "Image can't be shrunk"))
 }
 
-// Compare runs the probes of a survey on the small image, which is built. The result is nil if one fails.
-func Compare(ctx context.Context, s *run.Session, d *Draft, h *image.Handle,
-	survey *buildkit.Survey) (*view.Shrunk, diag.List) {
+// Compare runs the probes of a survey on the small image. The result is nil if one fails.
+func Compare(ctx context.Context, s *run.Session, d *Draft, survey *buildkit.Survey) (*view.Shrunk, diag.List) {
+	list, ds := Choose(s, []string{d.Name})
+	if ds != nil {
+		return nil, ds
+	}
+	h := list[0]
 	got, failure := s.Builders().Compare(ctx, h.Builder.Name, h.Product, survey, progressOf(s, h))
 	if failure != nil {
 		return nil, run.Ended(ctx, failed(failure, "Small image doesn't work"))
 	}
 	r := h.Product.Recipe
-	out := &view.Shrunk{Addr: r.Addr, File: d.File, Probes: got.Probes,
+	out := &view.Shrunk{Addr: r.Addr, File: d.File, Probes: got.Probes, Outcome: survey.Outcome,
 		OriginalSize: survey.Original.Size, Size: got.Small.Size, Packages: got.Small.Packages,
 		RemovedPackages: slices.DeleteFunc(slices.Clone(survey.Original.Packages), func(name string) bool {
 			return slices.Contains(got.Small.Packages, name)
 		})}
-	var ds diag.List
-	if lines := survey.Unused.Lines(); lines != nil {
-		ds = diag.Warnf(r.Final().Steps[0].At, "Probes don't use the whole image", "The app may need these parts of "+
-			"the original, but no probe uses them, so %s lacks them:\n    %s\n\n"+
-			"Add those that the app needs to take.", r.Addr, strings.Join(lines, "\n    "))
+	if d.usedOnly {
+		ds = diag.Warnf(r.Final().Steps[0].At, "Image has only what the probes used", "%s", risksOf(survey))
 	}
 	for _, p := range got.Probes {
 		if p.Difference != "" {
 			refusal := diag.Errorf(r.At, "Small image answers differently", "In the %s, %s. Add the files that the "+
-				"app lacks to take in %s, or choose a probe whose answer doesn't list files.", p.Name, p.Difference, d.File)
+				"app lacks to the block in %s, or choose a probe whose answer doesn't list files.",
+				p.Name, p.Difference, d.File)
 			refusal[0].Kind = diag.Refused
 			return out, append(ds, refusal...)
 		}
 	}
 	return out, ds
+}
+
+// risksOf says what an image with only the used files may lack.
+func risksOf(survey *buildkit.Survey) string {
+	text := "The app fails when it needs a program or a file that no probe used, or that the original gains later."
+	if survey.Omitted != nil {
+		text += " The image also lacks these, which were added on purpose:"
+	}
+	for _, o := range survey.Omitted {
+		text += "\n    " + o.String()
+	}
+	return text + "\n\nGive a probe for each feature of the app, or shrink without -used-only."
 }
 
 func progressOf(s *run.Session, h *image.Handle) func(string) {

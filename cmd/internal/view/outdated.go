@@ -26,6 +26,9 @@ func (s *Stream) PrintOutdated(r *outdated.Report, asJSON bool) {
 		b.WriteString("\n")
 	}
 	fmt.Fprintf(&b, "%s: %d of %s outdated.\n", oneLine(r.Image), len(r.Outdated), plural(r.Compared, "package"))
+	for _, ref := range r.MovedBases {
+		fmt.Fprintf(&b, "Its base %s is another image now. Build again to get it.\n", oneLine(ref))
+	}
 	if len(r.Unknown) > 0 {
 		fmt.Fprintf(&b, "Not in any archive: %s.\n", oneLine(strings.Join(r.Unknown, ", ")))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/images/take"
 )
 
 // Shrunk is the result of image shrink. Sizes are those of the files that a container sees.
@@ -17,6 +18,7 @@ type Shrunk struct {
 	Packages        []string                 `json:"packages"`
 	RemovedPackages []string                 `json:"removed_packages"`
 	Probes          []buildkit.ComparedProbe `json:"probes"`
+	take.Outcome
 }
 
 // PrintShrunk compares a small image with its original.
@@ -29,9 +31,22 @@ func (s *Stream) PrintShrunk(x *Shrunk, asJSON bool) {
 	row := func(name, text string) { fmt.Fprintf(&b, "  %s  %s\n", pad(name, 9), text) }
 	fmt.Fprintf(&b, "\n%s is in %s.\n", s.paint(bold, x.Addr), x.File)
 	row("size", minimal.Bytes(x.Size)+" instead of "+minimal.Bytes(x.OriginalSize))
+	savings := func(name string, list []take.Saving) {
+		for _, saving := range list {
+			row(name, fmt.Sprintf("%8s  %s", minimal.Bytes(saving.Size), oneLine(saving.Name)))
+			name = ""
+		}
+	}
+	savings("removed", x.Removed)
+	for _, file := range x.Credentials {
+		row("", strings.Repeat(" ", 12)+oneLine(file))
+	}
 	if removed := len(x.RemovedPackages); removed > 0 {
 		row("packages", fmt.Sprintf("%d instead of %d; without:", len(x.Packages), len(x.Packages)+removed))
 		b.WriteString(wrap(oneLine(strings.Join(x.RemovedPackages, " ")), s.width(), strings.Repeat(" ", 13)))
+	}
+	for _, note := range x.Notes {
+		row("kept", oneLine(note))
 	}
 	for _, p := range x.Probes {
 		switch {
@@ -42,6 +57,16 @@ func (s *Stream) PrintShrunk(x *Shrunk, asJSON bool) {
 		default:
 			row("same", oneLine(p.Name))
 		}
+	}
+	if x.Proposals != nil {
+		const shown = 10
+		savings("unused", x.Proposals[:min(shown, len(x.Proposals))])
+		least := x.Size
+		for _, p := range x.Proposals {
+			least -= p.Size
+		}
+		fmt.Fprintf(&b, "\nThe file has the unused parts as lines to uncomment. With all (%d), %s are left.\n",
+			len(x.Proposals), minimal.Bytes(least))
 	}
 	s.Print(b.String())
 }

@@ -14,7 +14,7 @@ public class App {
         }
         int port = Integer.parseInt(p.getProperty("server.port"));
         HttpServer server = HttpServer.create(new InetSocketAddress(p.getProperty("server.address"), port), 0);
-        byte[] answer = ("hello from Java, " + p.getProperty("greeting") + "\n").getBytes("UTF-8");
+        byte[] answer = ("hello from " + p.getProperty("shop") + ", " + p.getProperty("greeting") + "\n").getBytes();
         server.createContext("/", exchange -> {
             exchange.sendResponseHeaders(200, answer.length);
             try (OutputStream out = exchange.getResponseBody()) {

@@ -14,6 +14,7 @@ import (
 	"github.com/moby/buildkit/client/llb"
 	"github.com/moby/buildkit/exporter/containerimage/exptypes"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
+	"github.com/moby/buildkit/solver/pb"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 	fsutil "github.com/tonistiigi/fsutil/types"
 	"golang.org/x/sync/errgroup"
@@ -173,6 +174,8 @@ func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shar
 		return ref.ReadFile(ctx, gateway.ReadRequest{Filename: file})
 	}
 	g.graph.SmallSteps = competes(gw)
+	caps := gw.BuildOpts().LLBCaps
+	g.graph.RemovesTargets = caps.Supports(pb.CapFileRmNoFollowSymlink) != nil
 	g.graph.Open = func(files llb.State, p ocispecs.Platform) (take.Files, error) {
 		ref, err := evaluate(ctx, gw, files, p, imports)
 		if err != nil || ref == nil {

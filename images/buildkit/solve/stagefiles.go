@@ -59,8 +59,10 @@ func (s stageFiles) List(dir string) ([]take.Entry, error) {
 	out := make([]take.Entry, len(list))
 	for i, e := range list {
 		out[i] = take.Entry{Name: path.Base(e.Path), Mode: fs.FileMode(e.Mode), Size: e.Size, UID: int(e.Uid), GID: int(e.Gid)}
-		if out[i].Mode&fs.ModeSymlink != 0 { // hard links have a Linkname, too
+		if out[i].Mode&fs.ModeSymlink != 0 {
 			out[i].Link = e.Linkname
+		} else {
+			out[i].Alias = e.Linkname != ""
 		}
 	}
 	return out, nil

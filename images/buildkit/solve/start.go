@@ -51,10 +51,18 @@ func (l *Solver) checkStarts(ctx context.Context, gw gateway.Client, c *builder.
 				return err
 			}
 		}
+		if !x.takes() {
+			continue
+		}
 		l.warn(diag.Warnf(r.At, "Image isn't tested", "%s has no test block, and may lack files that its app opens. %s"+
 			"\n\nAdd a test block, or set %s.", r.Addr, result, skipStart))
 	}
 	return nil
+}
+
+// takes reports whether the image has a step that lists its files. A shrink block needs no test.
+func (x *trial) takes() bool {
+	return slices.ContainsFunc(x.sources, func(s images.Source) bool { return s.Request.Shrink == nil })
 }
 
 // checkStart describes the start, or refuses the image. Many apps fail without their variables or their
@@ -75,15 +83,19 @@ func (x *trial) checkStart(ctx context.Context) (string, error) {
 	source, cure := x.cure(ctx, images.StartCheck(at, idleInStage), "start the image"+x.on)
 	evidence := "which means that a program or a library is missing or can't run"
 	switch {
-	case source == nil && !got.LacksProgram():
+	case source == nil && (!got.LacksProgram() || !x.takes()):
 		output := strings.ReplaceAll(lastLines(got.Output), "\n", "\n    ")
 		return fmt.Sprintf("Without variables, volumes and network, it ends with exit status %d%s:\n    %s%s",
 			got.Status, x.on, output, x.leftVariables()), context.Cause(ctx)
 	case !got.LacksProgram():
 		at, evidence = source.At, "but it starts with all files of "+source.Name
 	}
-	reason := fmt.Sprintf("the program ended with exit status %d, %s. Add what it lacks to programs, paths or with. "+
-		"If a volume provides that, set %s", got.Status, evidence, skipStart)
+	arguments := "keep"
+	if x.takes() {
+		arguments = "programs, paths or with"
+	}
+	reason := fmt.Sprintf("the program ended with exit status %d, %s. Add what it lacks to %s. "+
+		"If a volume provides that, set %s", got.Status, evidence, arguments, skipStart)
 	return "", &failedTest{name: "start" + x.on, at: at, reason: reason, output: lastLines(got.Output), cure: cure}
 }
 

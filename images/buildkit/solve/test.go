@@ -78,6 +78,9 @@ func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, g
 		if err != nil {
 			return err
 		}
+		if len(sources) == 1 && !slices.Contains(product.Ignore, images.Gained) {
+			l.warnOfGains(r, sources[0])
+		}
 		if len(r.Tests) == 0 {
 			continue
 		}

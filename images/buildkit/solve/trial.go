@@ -218,7 +218,7 @@ func (x *trial) cure(ctx context.Context, t images.Test, name string) (*images.S
 			return &source, ""
 		}
 		return &source, fmt.Sprintf("The app works with all files of %s, and uses some that the image lacks. "+
-			"Add them to take:%s", source.Name, indented(lines))
+			"Add them to %s:%s", source.Name, source.Block(), indented(lines))
 	}
 	return nil, ""
 }
@@ -254,7 +254,11 @@ func (x *trial) missed(ctx context.Context, addr string, runs []run) (ds diag.Li
 				lacks.Accesses = append(lacks.Accesses, more...)
 			}
 			lacks.Loaded = nil
-			if lines, err = x.suggest(ctx, source, lacks); lines != nil {
+			if lines, err = x.suggest(ctx, source, lacks); lines != nil && source.Request.Shrink != nil {
+				ds = append(ds, diag.Warnf(source.At, "App looks for removed files", "%s passes its tests%s, but the "+
+					"app looks in vain for files that %s has. To keep them, add:%s",
+					addr, x.on, source.Name, indented(lines))...)
+			} else if lines != nil {
 				ds = append(ds, diag.Warnf(source.At, "App looks for files that aren't taken", "%s passes its tests%s, "+
 					"but the app looks in vain for files that %s has. To take them, add:%s\n\n"+
 					"Add those that the app doesn't need to exclude.", addr, x.on, source.Name, indented(lines))...)
@@ -275,6 +279,10 @@ func (x *trial) suggest(ctx context.Context, source images.Source, lacks take.La
 	}
 	if lacks.Image, err = x.open(ctx, x.files, x.image.Platform); err != nil {
 		return nil, err
+	}
+	if source.Request.Shrink != nil {
+		names, err := lacks.Keep(source.Request, x.image.Config.User)
+		return take.Argument("keep", names), err
 	}
 	request, err := lacks.Suggest()
 	return request.Lines(), err
