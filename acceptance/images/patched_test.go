@@ -216,7 +216,7 @@ func TestMovedBase(t *testing.T) {
 		must(t, at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(base, tag, version)}), 0, "image", "build")
 	}
 	publish("1")
-	d, _ := imageWith(t, fmt.Sprintf("from = %q\nenv = { MODE = \"a\" }", tag))
+	d, _ := imageWith(t, fmt.Sprintf("\nfrom = %q\nenv = { MODE = \"a\" }", tag))
 	must(t, d, 0, "image", "build")
 	must(t, d, 0, "image", "outdated", "a")
 	publish("22")

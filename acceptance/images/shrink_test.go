@@ -227,6 +227,9 @@ func edit(t *testing.T, d harness.Dir, file, old, with string) {
 	write(t, d, file, strings.ReplaceAll(string(text), old, with))
 }
 
+// warnsOfBlock ignores the warning about the suite's own variable, which has no position.
+func warnsOfBlock(stderr string) bool { return strings.Contains(stderr, ".cf.hcl line") }
+
 const withOutput = "output \"oci\" {\npath = \"image\"\nname = \"a:1\"\n}\nshrink {"
 
 // TestShrink needs no probe, follows its original, and gets a program back by the line that image diff gives.
@@ -238,7 +241,7 @@ func TestShrink(t *testing.T) {
 	want(t, must(t, d, 0, "image", "shrink", "-name=shop", ".").Stdout, `MB +build-tools`, `credentials\s+/root/.netrc`)
 	must(t, d, 0, "fmt", "-check")
 	edit(t, d, "shop.cf.hcl", "shrink {", withOutput)
-	if said := must(t, d, 0, "image", "build").Stderr; strings.Contains(said, "Warning") {
+	if said := must(t, d, 0, "image", "build").Stderr; warnsOfBlock(said) {
 		t.Error(said)
 	}
 	var diff struct {
@@ -294,10 +297,10 @@ func TestShrinkServer(t *testing.T) {
 	want(t, r.Stdout, `image.nginx is in nginx.cf.hcl`, `MB instead of`, `without:.* apt `,
 		`same +test http://localhost/\n`, `unused +\d`)
 	edit(t, d, "nginx.cf.hcl", `# "`, `"`)
-	if said := must(t, d, 0, "image", "build").Stderr; strings.Contains(said, "Warning") {
+	if said := must(t, d, 0, "image", "build").Stderr; warnsOfBlock(said) {
 		t.Errorf("with all proposals: %s", said)
 	}
-	want(t, must(t, d, 0, "image", "diff", "-path=mke2fs", "nginx").Stdout, `by "remove".*keep = \["e2fsprogs"\]`)
+	want(t, must(t, d, 0, "image", "diff", "-path=flock", "nginx").Stdout, `by "remove".*keep = \["util-linux"\]`)
 }
 
 // TestShrinkInDocker has Docker's own BuildKit, with Docker's seccomp profile.

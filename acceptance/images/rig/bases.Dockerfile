@@ -32,8 +32,8 @@ ln -s python3 bin/python
 cp -a /usr/lib/python3.11 lib
 rm -rf lib/python3.11/sitecustomize.py lib/python3.11/EXTERNALLY-MANAGED lib/python3.11/config-*
 find lib -name __pycache__ -prune -exec rm -r {} +
-sed -i s/dist-packages/site-packages/ lib/python3.11/site.py
 mkdir lib/python3.11/site-packages
+ln -s site-packages lib/python3.11/dist-packages # the name is compiled into Debian's program
 if [ -e /usr/bin/python3-config ]; then
   cp -rL /usr/include/python3.11 include
   cp /usr/include/*/python3.11/pyconfig.h include/python3.11
