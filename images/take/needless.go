@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // This file lists what a running app is known not to need. Everything else stays in a shrunk image.
@@ -117,6 +118,7 @@ func (p *pkg) kind() string {
 var (
 	licenceName = lazy.Compile(`(?i)copyright|copying|licen[cs]e|notice|/legal/`)
 	loginText   = lazy.Compile(`(?i)_auth|token|password|api_key|oauth|://[^/\s]+@`)
+	placeholder = lazy.Compile(`\$\{[\w.?]+\}`)
 )
 
 // isPackagedManual leaves out the documentation that somebody has added, or installed by name.
@@ -138,7 +140,29 @@ func (s *subtraction) isArchive(n *node) bool {
 	return path.Ext(n.Name) == ".a" && strings.HasPrefix(s.head(n), "!<arch>\n")
 }
 
-func (s *subtraction) hasLogin(n *node) bool { return loginText.MatchString(s.content(n)) }
+func (s *subtraction) hasLogin(n *node) bool {
+	return slices.ContainsFunc(strings.Split(s.content(n), "\n"), isLogin)
+}
+
+func isLogin(line string) bool { return loginText.MatchString(line) && !placeholder.MatchString(line) }
+
+// startSettings have a setting on each line, and also say how the app starts. Source: npmrc(5).
+var startSettings = []string{".npmrc", ".yarnrc"}
+
+// keepSettings writes such files again, without their logins.
+func (s *subtraction) keepSettings() {
+	for n, kind := range s.gone {
+		if kind != credentials || !slices.Contains(startSettings, n.Name) {
+			continue
+		}
+		lines := slices.DeleteFunc(strings.Split(s.content(n), "\n"), func(line string) bool {
+			return isLogin(line) || guess.Text(line)
+		})
+		if rest := strings.Join(lines, "\n"); strings.TrimSpace(rest) != "" {
+			s.written[n.path] = generated{rest, "settings without their logins"}
+		}
+	}
+}
 
 func (s *subtraction) isClosedToApp(n *node) bool {
 	user, _, _ := strings.Cut(s.user, ":")

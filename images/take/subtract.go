@@ -366,6 +366,7 @@ func (s *subtraction) selectRest() {
 		}
 	}
 	s.rewriteDatabase()
+	s.keepSettings()
 	s.removed, _ = json.Marshal(s.reasonsOfGone()) // strings always can be
 }
 

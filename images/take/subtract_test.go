@@ -160,3 +160,13 @@ func TestTraceKeepsAndProposes(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsOutlastTheirLogins(t *testing.T) {
+	const settings = "node-options=--no-warnings\n//a.example.com/:_authToken=${TOKEN}\n"
+	for _, login := range []string{"", "//b.example.com/:_authToken=hush\n"} {
+		_, small, _ := goneFrom(t, memory{"/root/.npmrc": login + settings}, Removal{}, "")
+		if small["/root/.npmrc"] != settings {
+			t.Errorf("with %q, the image has %q", login, small)
+		}
+	}
+}
