@@ -33,6 +33,7 @@ type imageBlock struct {
 	stageBody
 	Stages      []stageBlock                         `cf:"stage,block" doc:"a stage that others use; unused ones aren't built"`
 	Dockerfile  *dockerfileBlock                     `cf:"dockerfile,block" doc:"an existing Dockerfile instead of stages and steps"`
+	Shrink      *shrinkBlock                         `cf:"shrink,block" doc:"instead of from: another image with its configuration, without the files that a running app doesn't need"`
 	Builder     providers.Attr[providers.Ref]        `cf:"builder" doc:"a builder block; default: detected"`
 	Nodes       []nodeBlock                          `cf:"node,block" doc:"a separate builder for one of the platforms, to avoid emulation"`
 	Platforms   providers.Attr[providers.StringList] `cf:"platforms" doc:"such as linux/amd64 and linux/arm64; default: the builder's own"`
@@ -224,7 +225,7 @@ type templateBlock struct {
 	Content   providers.Attr[string]               `cf:"content" doc:"its text, in place of source"`
 	To        providers.Attr[string]               `cf:"to,required" doc:"path of the rendered file in the container"`
 	Variables providers.Attr[Variables]            `cf:"variables" doc:"variables to replace: {} for required ones, { default = \"80\" } for optional ones; all other text stays. Each can have its own quoting, and file = true to read NAME_FILE in spite of a default"`
-	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, url, or none (default)"`
+	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, toml, properties, env, url, or none (default)"`
 	Keep      providers.Attr[providers.StringList] `cf:"keep" doc:"names whose ${NAME} is meant for the app, and causes no warning"`
 	Mode      providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the rendered file; default: \"0644\" in containers that start as root, else \"0600\""`
 	Owner     providers.Attr[string]               `cf:"owner" doc:"user or user:group that owns the rendered file, in containers that start as root; default: the container's user"`
