@@ -212,6 +212,9 @@ func (d *diagnosis) history() string {
 	if n := len(d.seen.Failures); n > 1 {
 		return fmt.Sprintf("%d failures in %s, the last %s", n, Age(d.Now.Sub(d.seen.Failures[0].Ended)), when)
 	}
+	if d.seen.Incomplete {
+		return "at least one failure, " + when
+	}
 	return "a failure " + when
 }
 

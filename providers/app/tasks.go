@@ -54,8 +54,8 @@ func chooseEnded(w Workload, ask Ask, o LogOptions) ([]Instance, error) {
 	last := []Instance{all[len(all)-1]}
 	for _, t := range slices.Backward(all[:len(all)-1]) {
 		known := slices.ContainsFunc(last, func(l Instance) bool { return l.Container == t.Container })
-		sibling := t.Container != "" && last[0].Container != "" && t.Node == last[0].Node && t.Outdated == last[0].Outdated
-		if !known && sibling {
+		sibling := t.Container != "" && last[0].Container != "" && t.Node == last[0].Node
+		if !known && sibling && t.Outdated == last[0].Outdated {
 			last = append(last, t)
 		}
 	}

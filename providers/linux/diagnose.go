@@ -34,7 +34,7 @@ type LoggedError struct {
 var commonErrors = []LoggedError{
 	{Pattern: `No space left on device`, Remedy: "Free space on its disk. To find the full one: df -h; df -i"},
 	{Pattern: `Address already in use`, Remedy: "Stop the program that has its port. To find it: sudo ss -ltnp"},
-	{Pattern: `killed by the OOM killer`, Remedy: "Give it more memory. To see the limit that it met: sudo dmesg | tail"},
+	{Pattern: `killed by the OOM killer`, Remedy: "Give it more memory. To see its limit: sudo dmesg | tail"},
 }
 
 // Diagnose sets the finding of a daemon that doesn't work. why says what was observed, "" for nothing. If its service
@@ -42,20 +42,20 @@ var commonErrors = []LoggedError{
 func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
 	s, asked := steps.Service{Name: d.Unit}.In(f)
 	known, service := asked && s.Error == "", "the service "+d.Unit
-	journal := "sudo journalctl -u " + d.Unit + " -n 50"
+	remedy := "If clusterform drift shows a change by hand, undo it: clusterform apply\n" +
+		"Otherwise, read its log: sudo journalctl -u " + d.Unit + " -n 50"
 	var found plan.Finding
 	switch {
 	case known && !s.Loaded:
 		r.Findings = []plan.Finding{{Problem: service + " isn't installed", Remedy: "Install it: clusterform apply"}}
 		return
 	case s.Sub == "auto-restart", s.Active == "activating" && s.Restarts > 0:
-		found = plan.Finding{Problem: service + " ends soon after each start",
-			Remedy: "If clusterform drift shows a change by hand, undo it: clusterform apply\nIts whole log: " + journal}
+		found = plan.Finding{Problem: service + " ends soon after each start", Remedy: remedy}
 	case known && !s.Running():
 		found = plan.Finding{Problem: fmt.Sprintf("%s isn't running (%s)", service, s.Active),
 			Remedy: "Start it: clusterform apply"}
 	case why != "":
-		found = plan.Finding{Problem: why, Remedy: "Read its log: " + journal, Lacks: d.Needs}
+		found = plan.Finding{Problem: why, Remedy: remedy, Lacks: d.Needs}
 	default:
 		return
 	}
@@ -65,20 +65,22 @@ func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
 	r.Findings = []plan.Finding{found}
 }
 
-// The log of an earlier process explains the first minute of a daemon. Later, only its own last minutes do.
-const startup, lastMinutes = time.Minute, 10 * time.Minute
+// startup is how long the log of the previous process explains a daemon that has crashed. It is a little more than the
+// delay before the restart of Mesos' daemons.
+const startup = 25 * time.Second
 
 // Log returns the lines that may explain the present state of the daemon, once the report's Wants are read.
 func (d Daemon) Log(r *plan.Report, f plan.Facts) []string {
 	s, _ := steps.Service{Name: d.Unit}.In(f)
 	clock, _ := steps.Clock{}.In(f)
-	since := clock.Now.Add(-startup)
-	if uptime := clock.Now.Sub(s.StartedAt); s.Running() && uptime > startup {
-		since = clock.Now.Add(-min(uptime, lastMinutes))
-	} else if s.Running() {
-		since = s.StartedAt.Add(-startup)
-	} else if s.Active == "failed" {
+	since := clock.Now.Add(-time.Minute)
+	switch {
+	case s.Active == "failed":
 		since = time.Time{}
+	case s.Running() && s.Restarts > 0 && clock.Now.Sub(s.StartedAt) < startup:
+		since = s.StartedAt.Add(-startup)
+	case s.Running() && s.StartedAt.After(since):
+		since = s.StartedAt
 	}
 	q := steps.LogsSince(d.Unit, since)
 	r.Wants = append(r.Wants, q)
@@ -99,7 +101,7 @@ func (d Daemon) quote(found *plan.Finding, log []string, ended bool) {
 		if found.Quote = LastLogged(log, e.Pattern); found.Quote == "" {
 			continue
 		}
-		found.Remedy, found.Lacks = cmp.Or(e.Remedy, found.Remedy), nil
+		found.Remedy = cmp.Or(e.Remedy, found.Remedy)
 		if e.Follows {
 			found.Lacks = d.Needs
 		}

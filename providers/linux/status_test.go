@@ -77,6 +77,24 @@ func TestDiagnose(t *testing.T) {
 	}
 }
 
+// The errors of an earlier process explain only a daemon that has just crashed.
+func TestLogOfTheDiagnosis(t *testing.T) {
+	now := time.Unix(1000, 0)
+	for _, c := range []struct {
+		started, since int64
+		restarts       int
+	}{{990, 965, 1}, {990, 990, 0}, {960, 960, 3}, {100, 940, 3}} {
+		unit := steps.ServiceFact{Loaded: true, Active: "active", StartedAt: time.Unix(c.started, 0),
+			Restarts: c.restarts}
+		f := plan.Facts{steps.Service{Name: "x"}.Key(): unit, steps.Clock{}.Key(): steps.ClockFact{Now: now}}
+		var r plan.Report
+		Daemon{Unit: "x"}.Log(&r, f)
+		if r.Wants[0] != steps.LogsSince("x", time.Unix(c.since, 0)) {
+			t.Errorf("%+v: it reads another part of the log", c)
+		}
+	}
+}
+
 func TestEndOfCertificates(t *testing.T) {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -121,7 +121,11 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	}
 	r.Serves = h.Leads() && h.HasRegistry()
 	if well && !r.Serves && g.watch.view.Leaderless(in.Lanes) {
-		d.Diagnose(&r, in.Facts, "it runs, but no master leads")
+		why := "it runs, but no master leads"
+		if h.Leads() {
+			why = "it is elected, but can't read its registry: fewer masters answer than its quorum needs"
+		}
+		d.Diagnose(&r, in.Facts, why)
 		r.Findings[0].Symptom = plan.Advisory // the report of the cluster stops a run
 	}
 	r.Findings = append(r.Findings, g.watch.whitelist.findings(in)...)

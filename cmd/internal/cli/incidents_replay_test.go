@@ -24,7 +24,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-var recorded = flag.String("incident", "", "record the lab hosts of testdata/incidents/cluster as `NAME: WHAT WAS DONE`")
+var recorded = flag.String("incident", "", "record the hosts of testdata/incidents/cluster as `NAME: WHAT WAS DONE`")
 
 func recordIncident(t *testing.T, title string) {
 	name, comment, _ := strings.Cut(title, ": ")

@@ -59,7 +59,8 @@ func replayIncident(t *testing.T, hosts *replay) string {
 	connect := func(*eval.Result, run.HostOptions) (run.Hosts, diag.List) { return hosts, nil }
 	text, code := runOn(t.Context(), connect, "status")
 	metrics, _ := runOn(t.Context(), connect, "status", "-prometheus=-")
-	if alerts := regexp.MustCompile(`(?m)^clusterform_problems.* [1-9]$`).MatchString(metrics); alerts != (code != exitOK) {
+	alerts := regexp.MustCompile(`(?m)^clusterform_problems.* [1-9]$`).MatchString(metrics)
+	if alerts != (code != exitOK) {
 		t.Errorf("status exits with %d, and its metrics are\n%s", code, metrics)
 	}
 	reports, _ := runOn(t.Context(), connect, "status", "-json")

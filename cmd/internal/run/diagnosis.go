@@ -126,7 +126,7 @@ func (d *diagnosis) ask(asked map[string][]plan.Query, lane string, queries []pl
 	}
 }
 
-// suspectsAmong returns the members of groups if a daemon or an app lacks something: their connections may be the cause.
+// suspectsAmong returns the members of groups if a daemon or an app lacks something: a firewall may be the cause.
 func suspectsAmong(rs []*plan.Resource, reports [][]plan.Report) []*plan.Resource {
 	lacks := func(r plan.Report) bool {
 		return slices.ContainsFunc(r.Findings, func(f plan.Finding) bool { return len(f.Lacks) > 0 })

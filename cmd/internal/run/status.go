@@ -56,7 +56,8 @@ func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource) (s survey) {
 	rs, facts := readReachable(rs, statusQueries, read)
 	s.diagnosis = o.diagnosis(facts, began)
 	s.ledgers = ledgers
-	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took), lastChange(ledgers, len(facts)), lost(s.errs))
+	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took),
+		lastChange(ledgers, len(facts)), lost(s.errs))
 	s.reports = withDrains(merge(all), ledgers)
 	return s
 }

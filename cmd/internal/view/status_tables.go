@@ -225,7 +225,8 @@ func Apps(s *Stream, apps []App, asJSON bool) {
 			urls = append(urls, gridRow{cells: []string{a.Name, url}})
 		}
 		if asJSON {
-			o := map[string]any{"type": "app", "address": a.Of, "name": a.OnPlatform, "findings": findingObjects(a.Findings)}
+			o := map[string]any{"type": "app", "address": a.Of, "name": a.OnPlatform,
+				"findings": findingObjects(a.Findings)}
 			for _, f := range a.Facts {
 				o[f.Name] = f.Value
 			}

@@ -12,7 +12,8 @@ import (
 )
 
 func reportOn(kind, host, fact, text string) plan.Report {
-	return plan.Report{Kind: kind, Name: host, Host: host, Facts: []plan.ReportField{{Name: fact, Value: 97, Text: text}}}
+	return plan.Report{Kind: kind, Name: host, Host: host,
+		Facts: []plan.ReportField{{Name: fact, Value: 97, Text: text}}}
 }
 
 func TestReports(t *testing.T) {

@@ -23,7 +23,8 @@ func (v Verified) object() map[string]any {
 	for _, f := range v.Facts {
 		facts[f[0]] = f[1]
 	}
-	return map[string]any{"type": "verified", "host": v.Host, "passed": v.Passed, "state": v.State, "reason": v.Reason, "message": v.Message,
+	return map[string]any{"type": "verified", "host": v.Host, "passed": v.Passed, "state": v.State,
+		"reason": v.Reason, "message": v.Message,
 		"seconds_to_run": v.Started.Seconds(), "seconds": v.Took.Seconds(), "report": facts, "output": v.Output}
 }
 

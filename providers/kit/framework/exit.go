@@ -26,7 +26,7 @@ type cause struct {
 	passes bool
 }
 
-const newFrameworkID = `Give it a new id. All definitions stay, and their tasks start again, with new persistent volumes:
+const newFrameworkID = `Give it a new id. Definitions stay, and their tasks start again, with new persistent volumes:
   on all its hosts:       sudo systemctl stop UNIT
   in ZooKeeper, zkCli.sh: deleteall ZKPATH/state/framework-id
                           deleteall ZKPATH/state/instance
@@ -42,7 +42,7 @@ var causes = []cause{
 	{status: 108, says: "it has tasks, but no framework id", remedy: newFrameworkID},
 	{status: 106, says: "the masters reject the framework"},
 	{status: 109, logged: "UnsatisfiedLinkError", says: "it can't load libmesos",
-		remedy: "Install a libmesos with Java bindings"},
+		remedy: "Install a libmesos with Java bindings, and let its user read it"},
 	{status: 112, logged: "[scallop] Error", says: "a flag is invalid", remedy: "Correct flags"},
 	{status: 111, logged: "BindException", says: "it can't listen on its port",
 		remedy: "Stop the program that uses the port, or choose another one"},

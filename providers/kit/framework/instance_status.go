@@ -98,7 +98,8 @@ func (f *Framework) diagnoseRemoval(r *plan.Report, i Instance, facts plan.Facts
 	for _, gone := range f.Mesos.Removed(facts) {
 		if gone.ID.Value == said.FrameworkID || said.FrameworkID == "" && gone.Name == f.frameworkName() {
 			r.Findings = []plan.Finding{{Remedy: f.remedy(cause{remedy: newFrameworkID}),
-				Problem: "Mesos has removed the framework and ended its tasks, after a teardown or its failover_timeout"}}
+				Problem: "Mesos has removed the framework and ended its tasks, " +
+					"after a teardown or its failover_timeout"}}
 		}
 	}
 }

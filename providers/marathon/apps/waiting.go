@@ -142,7 +142,8 @@ func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 		why.Lacks = a.agentService()
 	}
 	if why.Attribute == "disk" && hasPersistent(now.def) {
-		why.Advice, why.Attribute = "Add disk to the agents, or declare the app under a new name with a smaller", "volume"
+		why.Advice = "Add disk to the agents, or declare the app under a new name with a smaller"
+		why.Attribute = "volume"
 	}
 	why.Text, why.Advice = "waiting: "+why.Text, cmp.Or(why.Advice, "Add agents, or end other tasks")
 	return why

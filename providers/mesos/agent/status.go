@@ -151,7 +151,8 @@ func (o *MastersView) ofFrameworks(in plan.Input) []plan.Report {
 			r.Findings = []plan.Finding{{
 				Symptom: plan.Advisory, // a declared framework has reports of its own
 				Problem: "isn't connected to the masters, which end its tasks after its failover_timeout",
-				Remedy:  "Start its scheduler again. Only if it will never return, end all its tasks:\n  " + o.teardown(f)}}
+				Remedy: "Start its scheduler again. Only if it will never return, end all its tasks:\n  " +
+					o.teardown(f)}}
 			if o.BlockOf != nil {
 				r.Findings[0].Lacks = []string{o.BlockOf(f.Name, in.Lanes)}
 			}

@@ -137,7 +137,8 @@ func (m Market) guaranteed(d Demand) (why, advice string) {
 		if kept > 0 && d.Needs[r] > max(0, rounded(free-kept)) {
 			why = fmt.Sprintf("the masters keep %s for the quota of the role %s, and only %g are free",
 				Amount(r, kept), strings.Join(names, ", "), rounded(free))
-			return why, fmt.Sprintf("Add agents, or lower guarantees in the quota of role %q, in the mesos block", names[0])
+			return why, fmt.Sprintf("Add agents, or lower guarantees in the quota of role %q, in the mesos block",
+				names[0])
 		}
 	}
 	return "", ""
@@ -154,7 +155,8 @@ func (m Market) held(d Demand) (why, advice string) {
 			most = cpus
 			why = fmt.Sprintf("the framework %s holds the offers, with %s and %s",
 				f.Info.Name, Amount("cpus", cpus), Amount("mem", total(f.Offered, "mem")))
-			advice = `Stop or repair its scheduler. To make offers expire, set offer_timeout = "30secs" in flags of the masters`
+			advice = "Stop or repair its scheduler. " +
+				`To make offers expire, set offer_timeout = "30secs" in flags of the masters`
 		}
 	}
 	return why, advice

@@ -33,8 +33,9 @@ var failures = []struct {
 		Advice: "If dmesg on the host confirms that, raise", Attribute: "memory"}},
 	{lazy.Compile(`^Abnormal executor termination|^Failed to launch container`), app.Reason{
 		Text: "its container doesn't start", Logged: `for executor 'TASK.* failed to start: (?P<quote>.+)`,
-		Daemons: []string{"mesos-slave", "mesos-agent"},
-		Advice:  "Give the agents what it needs, such as a containerizer or a network, or correct", Attribute: "container"}},
+		Daemons:   []string{"mesos-slave", "mesos-agent"},
+		Advice:    "Give the agents what it needs, such as a containerizer or a network, or correct",
+		Attribute: "container"}},
 }
 
 // notItsFault matches the reasons for which a task is lost with its agent or its master, as in a drain.
