@@ -233,8 +233,8 @@ func (e *editor) explainsCreation(x *shownItem) bool {
 		return x.Words.Explain != nil
 	}
 	return x.name() != "" && !slices.ContainsFunc(x.Change.Deltas, func(d plan.Delta) bool {
-		_, explained := e.explainer(x)(d)
-		return !explained
+		edits, explained := e.explainer(x)(d)
+		return !explained || len(edits) == 0
 	})
 }
 
