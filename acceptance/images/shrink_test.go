@@ -238,7 +238,7 @@ func TestShrink(t *testing.T) {
 	files := shop()
 	files["Dockerfile"] = strings.Replace(files["Dockerfile"], "/debian:12", "/gcc:12\nRUN echo a >/root/.netrc", 1)
 	d := at(t, files)
-	want(t, must(t, d, 0, "image", "shrink", "-name=shop", ".").Stdout, `MB +build-tools`, `credentials\s+/root/.netrc`)
+	want(t, must(t, d, 0, "image", "shrink", "-name=shop", ".").Stdout, `MB +build-tools`, `credentials in /root/.netrc`)
 	must(t, d, 0, "fmt", "-check")
 	edit(t, d, "shop.cf.hcl", "shrink {", withOutput)
 	if said := must(t, d, 0, "image", "build").Stderr; warnsOfBlock(said) {

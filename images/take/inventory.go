@@ -261,6 +261,8 @@ func (v *inventory) namedBy(n *node, libraries map[string][]string) (names []str
 	switch {
 	case slices.Contains(compilingModules, n.Name) && isInstallDir(n.parent):
 		return []string{"cc"}
+	case n.parent.Name == "_npx": // a program that npx has fetched, and only finds with its cache
+		return []string{"npx"}
 	case n.Mode.IsDir(), p != nil && !strings.Contains(p.paragraph, "\n "+n.path+" "): // not among its Conffiles
 		return nil
 	case n.Link != "":

@@ -23,6 +23,9 @@ const (
 	credentials      = "credentials"
 )
 
+// Credentials is the kind whose files are always named, however small they are.
+const Credentials = credentials
+
 // Kinds returns all words of the argument without.
 func Kinds() []string {
 	return []string{documentation, caches, headers, staticLibraries, buildTools, packageManager, unneededPackages,

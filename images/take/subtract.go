@@ -257,6 +257,10 @@ func (s *subtraction) dropPlaces() {
 		if slices.Contains(s.without, caches) && s.isStale(n) {
 			s.gone[n] = caches
 		}
+		isSettings := slices.Contains(startSettings, n.Name) && s.isOwn(n) // each project may have its own
+		if slices.Contains(s.without, credentials) && isSettings && s.hasLogin(n) {
+			s.gone[n] = credentials
+		}
 	}
 }
 

@@ -83,6 +83,8 @@ func TestSubtract(t *testing.T) {
 			"/Dockerfile": "RUN /usr/bin/gcc"}},
 		"a command line in code": {files: memory{"/a.js": "execSync(`cd ${dir} && apt-get check`)"},
 			stay: "apt-get"},
+		"npx has fetched a program": {
+			files: memory{"/usr/bin/npx": "n", "/root/.npm/_npx/1/a": "a", "/root/.npm/_cacache/index": "i"}},
 		"Perl by name": {files: memory{"/var/log/apt/history.log": "Commandline: apt-get install perl\n"},
 			stay: "A.pm", also: "history.log"},
 		"a script in Perl": {files: memory{"/job": "#!/usr/bin/perl\n"}, stay: "A.pm"},
@@ -164,8 +166,8 @@ func TestTraceKeepsAndProposes(t *testing.T) {
 func TestSettingsOutlastTheirLogins(t *testing.T) {
 	const settings = "node-options=--no-warnings\n//a.example.com/:_authToken=${TOKEN}\n"
 	for _, login := range []string{"", "//b.example.com/:_authToken=hush\n"} {
-		_, small, _ := goneFrom(t, memory{"/root/.npmrc": login + settings}, Removal{}, "")
-		if small["/root/.npmrc"] != settings {
+		_, small, _ := goneFrom(t, memory{"/app/.npmrc": login + settings}, Removal{}, "")
+		if small["/app/.npmrc"] != settings {
 			t.Errorf("with %q, the image has %q", login, small)
 		}
 	}

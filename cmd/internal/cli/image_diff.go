@@ -40,6 +40,7 @@ For a file that a shrunk image lacks, -path shows why, and the line that brings 
 				return s.report(ds)
 			}
 			if unbuilt != nil {
+				s.View().Say("Building the images for the comparison. Nothing is pushed or written.")
 				request := imageops.Request{Names: unbuilt, Options: f.options(), Local: true}
 				if _, _, ds := imageops.Build(s.ctx, s.Session, request); ds.HasErrors() {
 					return exitCode(ds)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/images/take"
 )
 
 var imageSigns = map[minimal.Action]string{minimal.Added: "+", minimal.Removed: "-", minimal.Changed: "~",
@@ -38,6 +39,8 @@ func (s *Stream) PrintImageDiff(c *minimal.Changes, each, asJSON bool) {
 	case each || len(c.Files) <= mostImageDirs:
 		section("Files", c.Files)
 	default:
+		isOther := func(f minimal.Change) bool { return f.Why != take.Credentials }
+		section("Credentials", slices.DeleteFunc(slices.Clone(c.Files), isOther))
 		fmt.Fprintf(&b, "\nFiles (%d), in the directories that differ most:\n%s", len(c.Files), imageDirs(c.Files))
 		b.WriteString("\n-files lists all of them. -path=NAME explains one.\n")
 	}

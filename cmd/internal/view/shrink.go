@@ -39,7 +39,7 @@ func (s *Stream) PrintShrunk(x *Shrunk, asJSON bool) {
 	}
 	savings("removed", x.Removed)
 	for _, file := range x.Credentials {
-		row("", strings.Repeat(" ", 12)+oneLine(file))
+		row("removed", "the credentials in "+oneLine(file))
 	}
 	if removed := len(x.RemovedPackages); removed > 0 {
 		row("packages", fmt.Sprintf("%d instead of %d; without:", len(x.Packages), len(x.Packages)+removed))
