@@ -287,7 +287,7 @@ func kubernetesApps(t *testing.T, c controlPlane) {
 	kubectl := func(args ...string) string { return c.kubectl(t, append(args, "-n", "shop")...) }
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
-	suite.Want(t, suite.Must(t, d, 0, "status").Stdout, `Apps +3/3`, `\nweb +\d/\d +\d+ +\d+[sm] `, `JOB.*backup`)
+	suite.Want(t, suite.Must(t, d, 0, "status").Stdout, `Apps +3/3`, `\nweb [^\n]*healthy`, `JOB.*backup`)
 	suite.Want(t, kubectl("get", "statefulsets,ingresses,cronjobs", "-o=name"), `statefulset.apps/db`, `/shop-web`, `/backup`)
 
 	exported := suite.Must(t, d, 0, "app", "export", "-to=kubernetes").Stdout

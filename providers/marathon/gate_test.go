@@ -64,7 +64,7 @@ func TestGateNamesTheCause(t *testing.T) {
 		{exited(5, 137, refusal), "status 137, because the masters refuse its secret"},
 		{exited(5, 106, "Error: Role 'x' is not allowed"), "the masters reject the framework (Error: Role 'x' is not"},
 		{exited(5, 107, "java.lang.UnsatisfiedLinkError: no mesos"), "can't load libmesos"},
-		{exited(5, 110, ""), "state/instance below /marathon"},
+		{exited(5, 110, ""), "deleteall /marathon/state/instance"},
 		{exited(6, 103, ""), ""},
 		{exited(6, 255, ""), ""},
 		{exited(7, 100, ""), "status 100, because it can't connect to ZooKeeper"},

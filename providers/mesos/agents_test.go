@@ -135,6 +135,7 @@ func TestAgentsWithoutWindow(t *testing.T) {
 	for v, moves := range map[string]bool{"0.24.0": false, "0.25.0": true} {
 		n := cluster.Node{Host: &providers.Host{Name: "a1"}}
 		c := &deployment{in: in, Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion(v)), Masters: onePlace(), Groups: []*cluster.Group{{Daemons: cluster.Daemons{Nodes: []cluster.Node{n}}}}}}
+		c.block = &cluster.Block{}
 		if w := c.window(n); (w != nil) != moves || c.mastersView() == nil {
 			t.Errorf("%s: %+v", v, w)
 		}

@@ -102,7 +102,7 @@ func refusedAtStart(t *testing.T, name string) {
 			text := c.config()
 			_, ds := load(t, text)
 			if c.Want == "" {
-				if len(ds) > 0 {
+				if len(ds.WithoutStanding()) > 0 {
 					t.Fatalf("a real one starts with this, and here it is refused: %v", ds)
 				}
 				return

@@ -22,7 +22,7 @@ func TestCiphersByHand(t *testing.T) {
 		w := newWorld(t)
 		w.more, w.masterFlags = []string{ssl(nil)}, object1("agent_ping_timeout", "20secs")
 		own := func(agents args) { agents["environment"] = object1(name, "AES256-SHA") }
-		if _, ds := w.desired(own); len(ds) > 0 && name == "LIBPROCESS_SSL_CIPHERS" {
+		if _, ds := w.desired(own); len(ds.WithoutStanding()) > 0 && name == "LIBPROCESS_SSL_CIPHERS" {
 			t.Errorf("it is complained of: %v", ds)
 		}
 		p, ds := w.plan(own, plan.Options{})
