@@ -164,7 +164,7 @@ rm -r /var/lib/zookeeper/* /srv/zookeeper-log /var/lib/mesos /var/lib/clusterfor
 	suite.On(t, l.s, "a1", "systemctl stop mesos-slave")
 	suite.On(t, l.s, "n1", "systemctl restart mesos-master")
 	l.await("a status that doesn't trust Marathon", func() bool {
-		return strings.Contains(l.run(2, nil, "status"), "web: 3 tasks on unregistered agents")
+		return strings.Contains(l.run(2, nil, "status", "-all"), "web: 3 tasks on unregistered agents")
 	})
 	suite.On(t, l.s, "a1", "systemctl start mesos-slave")
 

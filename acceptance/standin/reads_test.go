@@ -266,13 +266,14 @@ func (f *finder) decoded(call *ast.CallExpr) {
 	}
 	last := len(call.Args) - 1
 	into, isPointer := f.info.TypeOf(call.Args[last]).(*types.Pointer)
-	_, isAddress := call.Args[last].(*ast.UnaryExpr)
+	address, isAddress := call.Args[last].(*ast.UnaryExpr)
 	if !isPointer || !isAddress || !types.IsInterface(sig.Params().At(last).Type()) {
 		return
 	}
 	isError := types.ExprString(call.Fun) == "errors.As"
 	isSetting := strings.HasPrefix(types.ExprString(call.Args[0]), "[]byte(") // answers are bytes already
-	if isError || isSetting {
+	_, isLiteral := address.X.(*ast.CompositeLit)                             // nobody could look at the result
+	if isError || isSetting || isLiteral {
 		return
 	}
 	f.members(into, "", nil)

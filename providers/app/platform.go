@@ -146,8 +146,9 @@ type App interface {
 	// Endpoints lists the ports of the running tasks. It asks once, and Compare knows the health
 	// of single tasks if the answers are among its facts.
 	Endpoints(Ask) ([]Endpoint, error)
-	// Observe says how the tasks have fared. Its first question has all that Compare needs for the health of single
-	// tasks. It asks more only about an app that may be ill, and makes do without these answers.
+	// Observe says how the tasks have fared. Its Ask must also return the answers to Queries. After its first
+	// question, Compare knows the health of single tasks. It asks more only about an app that may be ill, and makes do
+	// without these answers.
 	Observe(Observer) (Observation, error)
 	// Outlines reads from the answers to Queries how the app is now, and returns how it is declared. Each is zero if
 	// there is none, and has no Instances.

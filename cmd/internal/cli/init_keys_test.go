@@ -15,7 +15,7 @@ func TestPublishedKeysAreNamedAndReplaced(t *testing.T) {
 		t.Fatal("no example has a key")
 	}
 	variables := map[string]string{
-"production": "-var=marathon_secret=sesame-1 -var=agent_secret=sesame-2 -var=operator_secret=sesame-3"}
+		"production": "-var=marathon_secret=sesame-1 -var=agent_secret=sesame-2 -var=operator_secret=sesame-3"}
 	for _, key := range keys {
 		name, _, _ := strings.Cut(key, "/")
 		validate := func(dir string) (string, int) {

@@ -40,6 +40,12 @@ var appCases = []testCase{
 				s.Errorf("%+v", e)
 			}
 		}
+		// An observation also uses the answers to Queries.
+		ask := func(qs ...plan.Query) (plan.Facts, error) { return l.Ask(append(qs, l.Workload.Queries()...)...) }
+		seen, err := l.Workload.(app.App).Observe(app.Observer{Ask: ask, Now: time.Now()})
+		if seen.Ready != 2 || len(seen.Hosts) != 2 || seen.Started.IsZero() || len(seen.Failures) > 0 {
+			s.Errorf("it observes %+v, %v", seen, err)
+		}
 	}},
 	{"logs", func(s *suite) { s.contains(s.output(app.LogOptions{Stream: app.Stderr}), "err-one") }},
 	{"exec", func(s *suite) { s.hasSecret() }},
