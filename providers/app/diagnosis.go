@@ -43,12 +43,6 @@ func (r Resource) Diagnose(addr plan.Addr, f plan.Facts, o Observer, differs fun
 	return report
 }
 
-// Bystanders is the spec of a reporter that finds the apps of a platform which no block declares.
-type Bystanders interface {
-	StatusQueries() []plan.Query
-	Undeclared(plan.Facts) []App
-}
-
 // DiagnoseUndeclared is like Diagnose, but finds only notes: the app is somebody else's concern.
 func DiagnoseUndeclared(a App, f plan.Facts, o Observer) plan.Report {
 	d := diagnosis{Observer: o, app: a, name: a.Name(), state: a.Compare(plan.Input{Facts: f})}

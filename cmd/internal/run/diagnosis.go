@@ -25,6 +25,9 @@ type diagnosis struct {
 	logs map[string]bool
 }
 
+// bystanders is the spec of a reporter that finds the apps of a platform which no block declares.
+type bystanders interface{ Undeclared(plan.Facts) []app.App }
+
 // mostLogs limits the apps whose logs are read: each takes three requests.
 const mostLogs = 10
 
@@ -52,7 +55,7 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 			report = spec.Diagnose(r.Addr, in.Facts, d.observer(r.Lane, spec.App), d.differs)
 		}
 		out = append(out, report)
-	case app.Bystanders:
+	case bystanders:
 		for _, a := range spec.Undeclared(in.Facts) {
 			out = append(out, app.DiagnoseUndeclared(a, in.Facts, d.observer(r.Lane, a)))
 		}

@@ -194,7 +194,7 @@ func (s shown) starting(state string) app.Reason {
 	return app.Reason{Text: state}
 }
 
-// bystanders implements app.Bystanders. Its App has no name, and is the model for those that it finds.
+// bystanders finds the undeclared apps for status. Its App has no name, and is the model for them.
 type bystanders struct{ App }
 
 func (p Platform) reporters(in *providers.Instance) []*plan.Resource {
