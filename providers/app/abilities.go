@@ -138,6 +138,9 @@ type NameUser interface {
 // SelfRouted is an app whose platform may serve its routes, so that proxies don't.
 type SelfRouted interface{ ServesRoutes() bool }
 
+// Sited is a workload that knows its Site.
+type Sited interface{ Site() Site }
+
 // CheckLogger is a workload whose platform keeps the output of health checks.
 type CheckLogger interface {
 	// FailedCheck returns what the last check of a task wrote, if it failed and that can be read.

@@ -18,9 +18,6 @@ type Site struct {
 	LacksOCI string
 }
 
-// Sited is a workload that knows its Site.
-type Sited interface{ Site() Site }
-
 // AnySite is the word in an image's allow that accepts any Site.
 const AnySite = "platform"
 

@@ -14,6 +14,7 @@ var without = []app.Excuse{
 	app.Without[app.Placer]("clusterform writes no job there"),
 	app.Without[app.Starter]("clusterform writes no job there"),
 	app.Without[app.JobComparer]("a plan refuses a job that differs from its block"),
+	app.Without[app.Sited]("clusterform writes no job there"),
 	app.Without[app.Renamer]("clusterform writes no job there"),
 	app.Without[plan.Heir]("clusterform writes no job there"),
 }

@@ -7,6 +7,7 @@ var appsWithout = []app.Excuse{
 	app.Without[app.Lister]("a plan reads its apps from the proxy's follower"),
 	app.Without[app.Catalog]("only Mesos is searched for a forgotten app or job"),
 	app.Without[app.Auditor]("its own effects name the settings that a takeover drops"),
+	app.Without[app.Sited]("the processors of nodes aren't read"),
 	app.Without[app.Renamer]("a plan lists all settings as new"),
 	app.Without[app.Comparer]("a move away from it names no drift"),
 	app.Without[app.Labeller]("proxies get the declared labels with the routes"),
@@ -19,6 +20,7 @@ var appsWithout = []app.Excuse{
 var jobsWithout = []app.Excuse{
 	app.Without[app.Catalog]("only Mesos is searched for a forgotten app or job"),
 	app.Without[app.Auditor]("its own effects name the settings that a takeover drops"),
+	app.Without[app.Sited]("the processors of nodes aren't read"),
 	app.Without[app.Renamer]("a plan lists all settings as new"),
 	app.Without[app.JobComparer]("a move away from it names no drift"),
 }

@@ -28,6 +28,7 @@ var abilities = []ability{
 	{reflect.TypeFor[app.Composite](), "", "the effects of a removal on its other objects"},
 	{reflect.TypeFor[app.Placer](), "", "the checks of files and calls on new hosts"},
 	{reflect.TypeFor[app.Starter](), "", "the checks against an `image` block"},
+	{reflect.TypeFor[app.Sited](), "", "the refusal of an image that its hosts can't run"},
 	{reflect.TypeFor[app.Comparer](), app.Apps, "the drift that a move drops"},
 	{reflect.TypeFor[app.JobComparer](), app.Jobs, "the drift that a move drops"},
 	{reflect.TypeFor[app.Renamer](), "", "the old values of the edits beside a new name"},
