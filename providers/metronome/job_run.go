@@ -1,6 +1,7 @@
 package metronome
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -74,7 +75,9 @@ func (j Job) Runs(ask app.Ask) (out []app.Run, err error) {
 	for _, r := range s.History.Failed {
 		out = append(out, r.of("FAILED"))
 	}
-	slices.SortFunc(out, func(a, b app.Run) int { return strings.Compare(b.ID, a.ID) }) // they begin with the time
+	slices.SortFunc(out, func(a, b app.Run) int {
+		return cmp.Or(b.Started.Compare(a.Started), strings.Compare(b.ID, a.ID))
+	})
 	return out, nil
 }
 
