@@ -1,13 +1,15 @@
-# Who may do what (Mesos Cookbook, chapter 3, "Configuring ACLs"). Traps:
+# Access rules for Mesos: who may register a framework, run tasks as root, end a
+# framework or change a quota.
 #
-# - the rules are JSON, where the Cookbook's comments stop the master: comments
-#   belong here;
-# - the first rule that matches decides. One that is never reached is found;
-# - a misspelt action, or one that the version dropped, is overlooked by Mesos
-#   without a word, which leaves the door open: both are refused here;
-# - with acl_permissive = false agents need register_agents (from 1.3), those who
-#   look at pages get_endpoints (from 1.0), and clusterform what it does itself,
-#   such as drain_agents (from 1.9): a rule that it lacks is named here as well.
+# Edit the addresses, and the principals and roles in the credential and acl blocks.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# The first rule that matches decides, and Mesos allows whatever no rule matches. To
+# deny that instead, set acl_permissive = false. Then clusterform validate prints the
+# rules that the agents and clusterform itself need.
+#
+#   export CLUSTERFORM_VAR_secrets='{ marathon = "…", operator = "…" }'
 
 variable "secrets" {
   description = "Secret by principal."
@@ -30,23 +32,41 @@ mesos "dev" {
   credential "marathon" { secret = var.secrets.marathon }
   credential "operator" { secret = var.secrets.operator }
 
-  # Marathon alone registers, and in one role alone.
+  # Rules need logins. Without this block, a framework can claim any principal.
+  authentication {
+    frameworks      = true
+    http_frameworks = true
+    http_readonly   = true
+    http_readwrite  = true
+    operator        = "operator"
+  }
+
+  # Marathon may register only in the role services. clusterform registers as the
+  # operator, to test changed agents with a task. Nobody else may register.
   acl "register_frameworks" {
     principals = ["marathon"]
     roles      = ["services"]
   }
   acl "register_frameworks" {
-    principals = "ANY"
-    roles      = "NONE"
+    principals = ["operator"]
+    roles      = "ANY"
+  }
+  acl "register_frameworks" {
+    principals = "NONE"
+    roles      = "ANY"
   }
 
-  # Nobody runs tasks as root.
+  # Only clusterform's test task may run as root.
+  acl "run_tasks" {
+    principals = ["operator"]
+    users      = ["root"]
+  }
   acl "run_tasks" {
     principals = "NONE"
     users      = ["root"]
   }
 
-  # The operator alone ends frameworks and changes quota.
+  # Only the operator may end frameworks and change quotas.
   acl "teardown_frameworks" {
     principals           = ["operator"]
     framework_principals = "ANY"

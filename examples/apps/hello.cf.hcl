@@ -62,7 +62,7 @@ app "hello" {
   memory    = "32MB"
   env       = { GREETING = "Good morning" }
 
-  # The proxy finds tasks on the same port of every agent, so that one agent has one of them.
+  # The proxy finds tasks on the same port of every agent, so an agent runs at most one.
   port "http" {
     container = 8080
     host      = 31080

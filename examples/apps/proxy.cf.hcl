@@ -1,5 +1,5 @@
-# HAProxy on the first host of Marathon serves the app under one address, and goes on doing so while tasks are
-# replaced.
+# HAProxy on the first host of Marathon serves the app under one address, also while
+# its tasks are replaced.
 
 variable "agents" {
   description = "Address by name of each agent of the cluster."

@@ -1,13 +1,14 @@
-# Attributes that frameworks choose agents by, and resources with roles (Mesos
-# Cookbook, chapter 3, "Using attributes", "Defining resources", "roles"). Traps:
+# Two groups of agents, with attributes for the constraints of frameworks, and with
+# ports that are reserved for roles.
 #
-# - an agent that has registered does not start with other attributes or resources:
-#   the plan says which change that is, and what it would cost. Additions alone are
-#   fine with reconfiguration_policy = "additive" (Mesos 1.5);
-# - mem and disk are counted in megabytes: 4096 are four gigabytes, not four
-#   terabytes. Write "4GB";
-# - resources as one file and as a directory exclude each other: they are always
-#   written as a directory.
+# Edit the addresses, the label disk that sorts hosts into the groups, and the attributes
+# and resources of each group. Write sizes with a unit: Mesos reads 4096 as megabytes.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# With reconfiguration_policy = "additive" (Mesos 1.5 or later), you can add attributes
+# and resources later, and the agents keep their tasks. Any other change re-creates the
+# agents; the plan shows which tasks that affects.
 
 host "m1" { address = "10.0.0.11" }
 

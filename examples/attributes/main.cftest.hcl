@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "tells fast disks from slow ones" {
+run "plans the attribute disk for each agent" {
   command = plan
 
   assert {

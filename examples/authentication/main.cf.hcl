@@ -1,12 +1,13 @@
-# Who must say who it is, and where daemons stand (Mesos Cookbook, chapter 3,
-# "Framework authentication", "Agent authentication"). Traps:
+# A cluster in three zones, whose agents, frameworks and HTTP clients must log in.
 #
-# - switched on in one go on a running cluster, it turns away everybody who has no
-#   credential yet. So the first apply only distributes the credentials. Give
-#   undeclared frameworks theirs, then apply again;
-# - with http_readonly nobody sees the metrics without a credential, not even
-#   clusterform: operator says which one it asks with;
-# - an agent has credentials for HTTP of its own, apart from those of the masters.
+# Edit the addresses and the zones, and add a credential block for each of your
+# frameworks. clusterform itself logs in as the operator. Agents accept only that
+# principal over HTTP; list others, such as your monitoring, in http_credentials.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# On a running cluster, the first apply only distributes the credentials. Give your other
+# frameworks theirs, and apply again.
 #
 #   export CLUSTERFORM_VAR_secrets='{ agent = "…", marathon = "…", ops = "…" }'
 
@@ -38,7 +39,7 @@ mesos "prod" {
   masters {
     hosts = host.m
 
-    # Masters stand in one region; what fails together is a zone.
+    # All masters must be in one region. Hosts that can fail together share a zone.
     domain {
       region = "eu"
       zones  = { m1 = "a", m2 = "b", m3 = "c" }

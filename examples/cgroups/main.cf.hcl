@@ -1,13 +1,13 @@
-# CPU and memory are limited by control groups, and tasks see only their own
-# processes (Mesos Cookbook, chapter 5, "Configuring cgroup isolators"). Traps:
+# Control groups limit the CPU time and memory of tasks, and each task sees only its own
+# processes.
 #
-# - the list of the Cookbook stops every agent from Mesos 1.1 on: namespaces/pid
-#   needs filesystem/linux beside it;
-# - cgroups/cpu shares CPU by weight; cgroups_enable_cfs makes it a limit;
-# - Mesos up to 1.11 knows control groups of version 1 alone: hosts that have
-#   version 2 only are refused by the plan, with what to boot them with;
-# - living containers do not fit another filesystem isolator: drain agents before
-#   they get it.
+# Edit the addresses. The agent's host must boot with cgroups v1, which Mesos 1.11 needs.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# To let tasks use idle CPU time beyond their share, remove cgroups_enable_cfs.
+# namespaces/pid needs filesystem/linux. Running containers can't switch to that
+# isolator, so agents must be drained before they get it.
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "limits CPU time" {
+run "plans the flag that limits CPU time" {
   command = plan
 
   assert {

@@ -1,10 +1,12 @@
-# Docker's classic Swarm on a Mesos cluster, for those who still depend on it. Its development has
-# ended: examples/leaving-mesos shows the way to swarm mode. Traps:
+# Docker's classic Swarm on an existing Mesos cluster. Its development has ended; the
+# example leaving-mesos shows the move to swarm mode.
 #
-# - every `docker run` needs -m or -c, or Mesos has nothing to reserve;
-# - create, start, stop, rm, pull and volume aren't supported;
-# - the agents must announce the address or the name that their host blocks have, because the manager
-#   checks it against their certificates.
+# Edit the addresses and masters. Each agent must announce the address or the name of its
+# host block, because the manager checks that against the agent's certificate.
+#
+# clusterform output shows the variables for Docker's client. Every docker run needs -m
+# or -c, so that Mesos has something to reserve. The commands create, start, stop, rm,
+# pull and volume aren't supported.
 
 host "m1" { address = "10.0.0.11" }
 

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "admits only clients with a certificate" {
+run "plans TLS with client certificates for the engines" {
   command = plan
 
   assert {

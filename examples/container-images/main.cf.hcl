@@ -1,13 +1,13 @@
-# Docker images without Docker, by the Mesos containerizer (Mesos Cookbook, chapter
-# 5, "Configuring Docker image support for the Mesos containerizer"). Traps:
+# An agent that runs Docker images in the Mesos containerizer, without a Docker engine.
 #
-# - image_providers needs filesystem/linux and docker/runtime; the second one is
-#   added where it is missing, the first one is asked for, since living containers
-#   do not fit it;
-# - the list of the Cookbook leaves out CPU and memory;
-# - pulling an image counts towards executor_registration_timeout, one minute by
-#   default;
-# - the backend is chosen by the agent from 1.2 on: overlay wants Linux 4.0.
+# Edit the addresses and docker_registry. Pulling an image counts towards
+# executor_registration_timeout, so raise it for large images. The backend overlay needs
+# Linux 4.0; without that flag, agents of Mesos 1.2 or later choose one themselves.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# Images need the isolator filesystem/linux. Running containers can't switch to it, so
+# agents must be drained before they get it.
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }

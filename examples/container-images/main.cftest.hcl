@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "leaves time for pulling" {
+run "plans five minutes for pulling an image" {
   command = plan
 
   assert {

@@ -1,19 +1,13 @@
-# The core of Mesos in containers (Docker in Practice, technique 91). By hand
-# that is a docker run per host with the host's processes, Docker's socket and
-# /sys passed in, and nobody who starts it again. Here Docker runs the daemons
-# from units that do.
+# A Mesos master and two agents that run in Docker containers, which systemd starts.
 #
-# The trap: a task of the Mesos containerizer is a process of the agent's
-# container and ends with it. With containerizers = ["docker"] tasks are
-# containers of their own, and the agent is told its image (docker_mesos_image),
-# so that executors outlive it too.
+# Edit the addresses, the ssh block and the image.
 #
-# Such agents can do with fewer rights than all: privileged = false, and
-# --cap-add=SYS_ADMIN among the options where tasks have persistent volumes.
+# Keep containerizers = ["docker"]: tasks and executors then have containers of their
+# own, and outlive a restart of the agent. Tasks of the Mesos containerizer would end
+# with the agent's container.
 #
-# Put in your own addresses and image, then:
-#
-#   clusterform apply
+# For fewer rights, set privileged = false in the container block. If tasks have
+# persistent volumes, also add --cap-add=SYS_ADMIN to its options.
 
 clusterform {
   required_version = ">= 0.1"
@@ -34,14 +28,13 @@ host "a" {
   address  = each.value
 }
 
-# The agents bring Docker themselves; the master needs it as well.
+# The agents get Docker from their docker block. The master also needs it.
 docker "master" { on = host.m }
 
 package_source "mesos" {
   container {
-    # Agents and executors call the program docker, which must be in the image:
-    # executors have containers of their own, with nothing of the host. It has no
-    # ENTRYPOINT, which would swallow their command.
+    # The image must contain the program docker, which agents and executors call.
+    # It must have no ENTRYPOINT, which would take their command as its arguments.
     image = "registry.example.com/mesos:1.11.0"
   }
 }

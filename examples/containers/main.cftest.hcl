@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "keeps executors over restarts" {
+run "plans to tell the agents their image" {
   command = plan
 
   assert {

@@ -1,9 +1,12 @@
-# One host for trying things out: a master without ZooKeeper and an agent beside
-# it. Traps:
+# A master and an agent on one host, without ZooKeeper, for trying things out.
 #
-# - without ZooKeeper there is no second master, and frameworks find this one by
-#   its address;
-# - tasks compete with the master for memory, which allow_colocated accepts.
+# Set address, and edit the agent's resources. Leave memory for the master: tasks share
+# the host with it, which allow_colocated accepts.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# Give frameworks the master's address. A second master needs ZooKeeper, as in the
+# example high-availability.
 
 variable "address" {
   description = "Address of the host."

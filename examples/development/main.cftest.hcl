@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "needs no ZooKeeper" {
+run "plans no ZooKeeper" {
   command = plan
 
   assert {

@@ -1,11 +1,12 @@
-# Tasks are held to the disk that they were given (Mesos Cookbook, chapter 5,
-# "Enabling the POSIX disk isolator"). Traps:
+# An agent that kills tasks whose sandbox outgrows the disk space that they asked for.
 #
-# - isolators = ["disk/du"] alone drops CPU and memory from the list;
-# - without enforce_container_disk_quota the isolator only measures;
-# - du walks every sandbox: the Cookbook's five minutes find a full disk late, and
-#   a few seconds keep disks busy. Short peaks go unseen either way;
-# - before Mesos 1.0 the isolator is called posix/disk.
+# Edit the addresses and the agent's resources. To only measure, remove
+# enforce_container_disk_quota. Before Mesos 1.0, write posix/disk for disk/du.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# The agent runs du on every sandbox. A shorter container_disk_watch_interval finds a full
+# sandbox sooner, but keeps the disk busy. Peaks between two runs go unnoticed.
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "enforces the quota" {
+run "plans the flag that enforces the quota" {
   command = plan
 
   assert {

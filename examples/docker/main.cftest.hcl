@@ -5,7 +5,7 @@ variables {
   ops_secret        = "sesame-shut"
 }
 
-run "leaves time for pulling" {
+run "plans five minutes for pulling an image" {
   command = plan
 
   assert {

@@ -5,6 +5,9 @@
 #   production/   its hosts come from an Ansible inventory
 #   shop/         the apps of a team, on the Marathon of production
 #
+# Edit the addresses here and in production/hosts.ini, the cluster in cluster/, and the
+# app in shop/. Then:
+#
 #   clusterform apply               try a change on staging
 #   clusterform apply production    then on production
 #   clusterform apply shop

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "the module makes the whole cluster" {
+run "plans only the resources of the module" {
   command = plan
 
   assert {

@@ -1,15 +1,12 @@
-# Three masters over three ZooKeeper servers, and agents beside them (Mesos
-# Cookbook, chapter 2, "Building a highly available cluster"). Traps:
+# Three masters, three ZooKeeper servers on the same hosts, and seven agents. The cluster
+# keeps working if one master's host fails.
 #
-# - a quorum that does not fit the number of masters loses the registry: it is
-#   computed, and refused when it is written wrong;
-# - changing it by hand leaves masters with two quorums for a while: a rollout
-#   raises it before masters are added and lowers it after they left;
-# - myid must stand in the data directory; on Debian that is a link that a package
-#   makes. The numbers are the last part of the address, or those of ids;
-# - without hostnames the daemons announce what a lookup gives, which may be
-#   another name on every start: the address is announced unless a name is given;
-# - all masters must be up within a minute of each other on the first start.
+# Edit the addresses, the hostnames, the number of agents and their resources.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# The quorum follows from the number of masters, so for five, only add two hosts, with
+# their ids and hostnames. Never change the id of a running ZooKeeper server.
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }
@@ -38,12 +35,12 @@ mesos "prod" {
   masters {
     hosts = host.m
     flags = {
-      # An agent that is silent for 20 x 5 seconds is taken for lost ...
+      # An agent counts as lost after five pings of 20 seconds without an answer.
       agent_ping_timeout      = "20secs"
       max_agent_ping_timeouts = 5
 
-      # ... but never more than one in ten minutes, so that a broken network
-      # does not empty the cluster.
+      # Masters remove at most one agent in ten minutes, so that a broken network
+      # doesn't empty the cluster.
       agent_removal_rate_limit = "1/10mins"
     }
   }
@@ -51,8 +48,8 @@ mesos "prod" {
   agents "default" {
     hosts = host.a
 
-    # Pinned: what an agent measures itself changes with its disk and memory,
-    # and an agent with other resources does not start again.
+    # Without this, an agent measures its host, and fails to start after a change
+    # of its disk or memory.
     resources = { cpus = 8, mem = "30GB", disk = "200GB", ports = "31000-32000" }
   }
 

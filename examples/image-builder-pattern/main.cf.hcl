@@ -1,11 +1,15 @@
-# The builder pattern with two Dockerfiles and a script that carries the program
-# from one to the other (Dockerfile.build, Dockerfile and build.sh, kept here to
-# compare), as one image block. README.md has the sizes of both.
+# One image block that replaces the builder pattern: two Dockerfiles, and a script that
+# carries the program from one to the other. Dockerfile.build, Dockerfile and build.sh
+# are here only for comparison, and README.md has the sizes.
+#
+# For your own program, edit the source and the command in the stage build. Then:
+#
+#   clusterform image build
 
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 image "hello" {

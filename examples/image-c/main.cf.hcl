@@ -1,5 +1,7 @@
-# A C program that is built in Debian and linked dynamically, in an image from
-# scratch with only its libraries and their loader.
+# A dynamically linked C program, built in Debian, in an image with only its libraries
+# and their loader.
+#
+# For your own program, edit the stage build, programs, entrypoint and the test. Then:
 #
 #   clusterform image build
 #   clusterform image inspect -files root    why each file is there
@@ -7,7 +9,7 @@
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 image "root" {

@@ -1,31 +1,32 @@
-# A Go program from scratch: the image holds one static file and the list of
-# certificate authorities, and nothing that could be broken into.
+# A Go program in an image with only its static binary and the certificate authorities.
+#
+# Put your sources into app/, copy your own go.mod in the stage build, and edit the test.
+# To download modules, remove network = "none". To push the image, set tags. Then:
 #
 #   clusterform image build          build it, and write ./image
 #   clusterform image push app       push the last build to its tags
-#   clusterform image inspect app    what is in it, and what it lacks
+#   clusterform image inspect app    what it contains, and what it lacks
 #
-# The compiler runs where the builder runs and makes programs for every platform
-# of the image, so that nothing is emulated:
+# Go cross-compiles, so other platforms need no emulation:
 #
 #   clusterform image build -var 'platforms=["linux/amd64", "linux/arm64"]'
 
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 variable "tags" {
   type        = list(string)
   default     = []
-  description = "names to push it under, such as registry.example.com/team/app:1.0"
+  description = "Names to push it under, such as registry.example.com/team/app:1.0."
 }
 
 variable "platforms" {
   type        = list(string)
   default     = []
-  description = "what it is built for; none is the platform of the builder"
+  description = "Platforms to build for; by default that of the builder."
 }
 
 image "app" {
@@ -37,7 +38,7 @@ image "app" {
     platform = "builder"
     workdir  = "/src"
 
-    # Go wants a module, and this one has nothing else in it.
+    # Go needs a module. This one has no dependencies.
     copy {
       content = "module app\n\ngo 1.26\n"
       to      = "/src/go.mod"
@@ -47,9 +48,8 @@ image "app" {
       to     = "/src/"
     }
 
-    # TARGETOS and TARGETARCH are the platform of the image, this stage's is the
-    # builder's. -trimpath and -buildid= keep the name of the directory and the cache
-    # out of the file, so that it is the same bytes wherever it is built.
+    # TARGETOS and TARGETARCH name the platform of the image. -trimpath and -buildid=
+    # keep paths out of the binary, so every builder produces the same bytes.
     run {
       command = "GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags='-s -w -buildid=' -o /app ."
       env     = { CGO_ENABLED = "0" }

@@ -1,19 +1,21 @@
-# A Java app from scratch. jlink makes a runtime of the modules that the app uses, and
-# take adds the system's libraries that this JVM loads. Where the build runs Maven in
-# place of javac, the stage begins with maven:3 and gives the step a cache:
+# A Java app with its own runtime. jlink makes the runtime from the modules that the app
+# uses, and take adds the system's libraries that it loads.
+#
+# Put your sources into src/, edit the main class and the test, and run
+# clusterform image build. For Maven, start the stage from maven:3, and use a cache:
 #
 #   run {
 #     command = "mvn -B package"
 #     cache "/root/.m2" {}
 #   }
 #
-# server.properties is filled in when a container starts: PORT and SHOP may be left out,
-# BIND_ADDRESS must be set, and ${price} in it is none of our business.
+# server.properties is filled in when a container starts. BIND_ADDRESS must be set, and
+# PORT and SHOP have defaults. Names that the template doesn't list, such as ${price}, stay.
 
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 image "app" {
@@ -25,7 +27,7 @@ image "app" {
       source = "src"
       to     = "/src/"
     }
-    # A jar carries times; with a date of its own it is the same bytes every time.
+    # A jar contains file times. With a fixed date, every build gives the same bytes.
     run {
       command = <<-EOT
         mkdir classes /app

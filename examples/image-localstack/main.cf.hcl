@@ -1,10 +1,13 @@
-# LocalStack from PyPI, for the module localstack. 2026.3.0 is its last open version, and it doesn't
-# start with newer versions of the three packages that are pinned here, or without time zones.
+# An image of LocalStack from PyPI, for the example localstack.
+#
+# Add tags with the name in your registry, and run clusterform image build. Keep the
+# versions: 2026.3.0 is the last open release. It doesn't start with newer versions of
+# the three pinned packages, or without tzdata.
 
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 image "localstack" {

@@ -1,5 +1,8 @@
-# A Node server from scratch, without npm or a shell. An app with dependencies installs
-# them in the stage; take finds the libraries of native addons in node_modules:
+# A Node server in an image without npm or a shell.
+#
+# Replace server.mjs and package.json, edit the test, and run clusterform image build.
+# If your app has dependencies, also copy its lock file, and add this step to the stage.
+# take finds the libraries of native addons in node_modules.
 #
 #   run {
 #     command = "npm ci --omit=dev"
@@ -9,7 +12,7 @@
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 image "app" {

@@ -1,13 +1,15 @@
-# A Python server with a C extension and TLS, from scratch. take brings the standard
-# library, the libraries of all extensions, and the certificate authorities to where
-# this Python's OpenSSL reads them. Packages that pip installs in the stage come too.
+# A Python server with a C extension and TLS, in an image without a shell. take brings the
+# standard library, the libraries of all extensions, and the certificate authorities.
+#
+# Replace the sources, edit the stage's command and the test, and run
+# clusterform image build. Packages that pip installs in the stage also get into the image.
 #
 # app.ini is filled in when a container starts: GREETING must be set.
 
 variable "images" {
   type        = string
   default     = "docker.io/library"
-  description = "where the images come from that this one begins with"
+  description = "Registry and path of the base images."
 }
 
 image "app" {

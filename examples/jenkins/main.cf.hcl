@@ -1,10 +1,14 @@
-# A Jenkins controller whose builds run on a Mesos cluster. Traps:
+# A Jenkins controller whose builds run on an existing Mesos cluster.
 #
-# - Jenkins silently leaves out a plugin whose dependencies are missing. Let Jenkins' own tool
-#   collect them, and list all files in plugins.auto.cfvars.hcl:
-#     java -jar jenkins-plugin-manager.jar --war jenkins.war -d plugins --plugins mesos:2.0 configuration-as-code
-# - agents need the same major version of Java as the controller;
-# - the framework registers with the masters at the first build, not before.
+# Edit the address, masters and agents, and set the variables. Agents need the same major
+# version of Java as the controller.
+#
+# List every plugin with its dependencies in the variable plugins: Jenkins silently leaves
+# out a plugin that lacks one. Jenkins' own tool downloads them all:
+#
+#   java -jar jenkins-plugin-manager.jar --war jenkins.war -d plugins --plugins mesos:2.0 configuration-as-code
+#
+# The masters list the framework only after the first build.
 
 variable "admin_password" {
   type      = string

@@ -9,7 +9,7 @@ variables {
   }
 }
 
-run "configures the cloud before the first start" {
+run "plans the templates of agents, and hides the password" {
   command = plan
 
   assert {

@@ -1,9 +1,12 @@
-# Jobs that run by a schedule: Metronome beside the masters, and a report every night. Traps:
+# Metronome on the masters of a Mesos cluster, and a job that runs every weekday night.
 #
-# - Metronome has no packages: it comes from a release archive, or from source, and needs a Java
-#   runtime that you declare;
-# - its releases 0.6.41 to 0.6.47 don't find the jobs of earlier ones;
-# - a schedule with a day of month and a day of week runs only when both match, unlike a crontab.
+# Edit the addresses and the job. Metronome has no packages, so set url and sha256 to your
+# archive of it. Avoid 0.6.41 to 0.6.47, which don't find the jobs of earlier releases.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# Unlike a crontab, a schedule with a day of the month and a day of the week runs only when
+# both match.
 #
 #   clusterform job run report -wait=30m    runs it now, and fails if the run does
 
@@ -69,7 +72,7 @@ job "report" {
     concurrent = false
   }
 
-  # Everything else that a run has, under Metronome's names.
+  # Any other field of a run, under its name in Metronome.
   metronome {
     artifacts = [{ uri = "https://mirror.example.com/report.tgz" }]
     restart   = { policy = "ON_FAILURE", activeDeadlineSeconds = 3600 }

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "runs Metronome on every master" {
+run "plans Metronome on every master" {
   command = plan
 
   assert {

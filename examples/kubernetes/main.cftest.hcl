@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "installs a cluster with the app and the job" {
+run "plans all nodes, the app and the job" {
   command = plan
 
   assert {

@@ -1,6 +1,9 @@
 # A Mesos cluster with apps behind a proxy, ready to move to Docker Swarm on the same hosts.
 # docs/tutorials/reusing-hosts.md takes it there without a failed request.
 #
+# Set the variables to your packages of Mesos and Marathon. The addresses suit clusterform lab up;
+# edit them for other hosts. The apps are in apps.cf.hcl and shop.cf.hcl.
+#
 #   clusterform app check-move -to=swarm    shows what the move takes
 
 clusterform {

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "deploys the apps behind the proxy" {
+run "plans six apps and the proxy" {
   command = plan
 
   assert {

@@ -1,7 +1,9 @@
-# S3 and SQS for tests, from LocalStack on a swarm. examples/image-localstack builds the image. Traps:
+# S3 and SQS for tests, from LocalStack on a swarm of one host.
 #
-# - aws.example.com must resolve to the proxy, also in the tasks that use it;
-# - a new task starts empty, so tests must create their buckets and queues.
+# Edit the address, the services, and the image, which the example image-localstack builds.
+# Set host to a name that resolves to the proxy, also in the tasks that use it.
+#
+# A new task starts empty, so tests must create their buckets and queues.
 
 host "dev" { address = "10.0.0.11" }
 

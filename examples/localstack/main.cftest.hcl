@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "tells clients the route" {
+run "plans the app, and has its route as an output" {
   command = plan
 
   assert {

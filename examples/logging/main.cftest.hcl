@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "has a level for each role" {
+run "plans a log level for each role" {
   command = plan
 
   assert {

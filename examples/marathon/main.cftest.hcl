@@ -4,7 +4,7 @@ variables {
   secrets = { marathon = "sesame-one", api = "sesame-two" }
 }
 
-run "runs Marathon on every master" {
+run "plans Marathon on every master" {
   command = plan
 
   assert {

@@ -1,11 +1,13 @@
-# Metrics of masters and agents, for Graphite and for a Prometheus beside it (Mesos Cookbook,
-# chapter 3, "Monitoring"). Traps:
+# Metrics of the masters and agents of an existing cluster, for Graphite and for Prometheus.
 #
-# - the daemons listen on the host's address, not on 127.0.0.1;
-# - the book uses Diamond, which needs Python 2 and isn't in today's distributions. The method
-#   carbon sends the same names with a shell, curl and a timer. If you have a Diamond, use the
-#   method graphite with diamond_package or diamond_archive;
-# - carbon creates only MAX_CREATES_PER_MINUTE new metrics a minute, and a master has hundreds.
+# Edit the addresses and graphite_host. For only one of the two, remove the other's blocks;
+# without Prometheus, also remove fetcher and depends_on from the module graphite.
+#
+# The method carbon sends the same names as Diamond, and needs only a shell and curl. If you
+# have Diamond, use the method graphite with diamond_package or diamond_archive.
+#
+# A master has hundreds of metrics. Graphite creates only MAX_CREATES_PER_MINUTE of them a
+# minute, so the first graphs take a while.
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }

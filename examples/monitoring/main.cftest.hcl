@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "measures masters and agents" {
+run "plans to scrape all masters and agents" {
   command = plan
 
   assert {

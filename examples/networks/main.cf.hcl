@@ -1,13 +1,10 @@
-# Networks that containers join by name (Mesos Cookbook, chapter 5, "Using
-# container network interface"). Traps:
+# Agents with a CNI bridge network, in which each container gets its own address.
 #
-# - the isolator is on by default, and yet no network exists until both
-#   directories are named, that of networks and that of plugins: they are set
-#   together;
-# - every file in the directory of networks is one: a backup that an editor left
-#   there stops the agent. The directory holds declared networks alone;
-# - Mesos only finds a task's address in answers of cniVersion 0.2.0 or older;
-# - tasks ask for the name within the file, not for that of the file.
+# Edit the addresses, and choose a subnet that your hosts don't use. Add a cni block for each
+# further network; tasks ask for a network by the block's label. Keep cniVersion at 0.2.0 or
+# older, because Mesos finds no address in the answers of later versions.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
 
 host "m" { address = "10.0.0.11" }
 

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "joins the CNI networks" {
+run "plans the directory of CNI networks for each agent" {
   command = plan
 
   assert {

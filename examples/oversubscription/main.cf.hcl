@@ -1,11 +1,11 @@
-# Tasks that may be taken back use what others leave idle (Mesos Cookbook, chapter
-# 3, "Oversubscription"). Traps:
+# Agents that offer four more CPUs to revocable tasks, and kill these tasks when the load
+# gets too high.
 #
-# - the recipe's JSON of modules is not well-formed, and the agent ends with it; it
-#   is written from blocks here;
-# - libraries of modules fit one version of Mesos and are in a package of their
-#   own on some systems: the plan looks for them on the hosts;
-# - the durations are Mesos' own: 60secs, not 60s.
+# Edit the addresses, the agents' resources, the revocable resources and the load thresholds.
+# Set each library to its path on your hosts. The libraries must match the version of Mesos,
+# and some distributions have them in a separate package.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
 
 host "m" { address = "10.0.0.11" }
 

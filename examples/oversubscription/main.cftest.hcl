@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "lends unused resources" {
+run "plans a resource estimator for each agent" {
   command = plan
 
   assert {

@@ -1,11 +1,8 @@
-# Mesos from RPM packages on CentOS or RHEL 7 and their successors (Mesos Cookbook,
-# chapter 1, "Installing Mesos on CentOS 7 from packages"). Traps:
+# Mesos from a yum repository on CentOS or RHEL 7 or later, with an existing ZooKeeper.
 #
-# - the package enables master and agent on every host: the role of a host decides
-#   which one runs here, and the other is off after every step of the package;
-# - Apache's own RPMs read other directories than those of Mesosphere: family says
-#   which they are, and a host whose start script says otherwise is refused;
-# - yum keeps changed files as .rpmnew, which would be flags: they are removed.
+# Edit the addresses and zk. The vendor's repositories are gone, so set baseurl and gpgkey
+# to your own mirror. Set family to the maker of the packages: Apache's RPMs read other
+# directories than Mesosphere's.
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
@@ -23,7 +20,7 @@ mesos "dev" {
   version = "1.11.0"
   source  = package_source.mesos
 
-  # An ensemble that is there already.
+  # clusterform doesn't manage these servers.
   zk = "zk://10.0.0.1:2181,10.0.0.2:2181,10.0.0.3:2181/mesos"
 
   masters { hosts = host.m1 }

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "uses the ensemble that is there" {
+run "plans no ZooKeeper" {
   command = plan
 
   assert {

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "installs the pinned version" {
+run "plans the pinned version" {
   command = plan
 
   assert {

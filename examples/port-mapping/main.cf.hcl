@@ -1,11 +1,11 @@
-# Tasks get ports of the host to themselves, without an address of their own (Mesos
-# Cookbook, chapter 5, "Configuring the port mapping isolator"). Traps:
+# An agent whose tasks share the host's address, but can use only their own ports.
 #
-# - the isolator alone stops the agent: it needs ephemeral_ports among the
-#   resources, apart from ports and from those that the kernel gives away itself;
-# - it is unknown to agents that were built without --with-network-isolator, which
-#   packages are; the plan says so;
-# - it needs Linux 3.15, libnl3, ethtool and tc, and excludes network/cni.
+# Edit the addresses and the three ranges, which must not overlap: the host's local ports,
+# ports and ephemeral_ports.
+#
+# Add a package_source for a Mesos that was built with --with-network-isolator; the usual
+# packages weren't. The example source shows how to build one. The agent also needs Linux
+# 3.15, libnl3, ethtool and tc, and can't use network/cni.
 
 sysctl "local_ports" {
   on    = host.a1

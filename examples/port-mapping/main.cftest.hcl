@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "keeps the ports of tasks and host apart" {
+run "plans the range of local ports for the host" {
   command = plan
 
   assert {

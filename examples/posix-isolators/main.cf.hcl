@@ -1,12 +1,10 @@
-# CPU and memory are measured and not limited (Mesos Cookbook, chapter 5, "Enabling
-# the Mesos containerizer", "Enabling POSIX isolators"). Traps:
+# An agent that measures the CPU time and memory of tasks, but doesn't limit them. It needs
+# no control groups. For limits, see the example cgroups.
 #
-# - posix isolators only measure: a task may take more than it was given. See
-#   ../cgroups for limits;
-# - an agent that runs as root takes the launcher linux, which needs control groups
-#   of version 1; posix needs nothing of the kernel;
-# - naming isolators replaces the default list: one that leaves out CPU and memory
-#   measures neither.
+# Edit the addresses. The list in isolators replaces the default one, so keep posix/cpu and
+# posix/mem when you add others.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "runs without root" {
+run "plans the POSIX launcher" {
   command = plan
 
   assert {

@@ -1,6 +1,6 @@
 # A small cluster: ZooKeeper and masters share hosts, agents have their own.
+# Set your hosts and your package of Mesos in my.auto.cfvars.hcl. Then:
 #
-#   (set the variables in my.auto.cfvars.hcl)
 #   clusterform plan      show what would change
 #   clusterform apply     change it
 #   clusterform drift     show what somebody changed on the hosts
@@ -20,16 +20,16 @@ variable "mesos_deb" {
   type        = string
 }
 
-# One place to get packages from. Others are: deb { url, sha256 }, rpm { … },
-# apt { … }, yum { … }, archive { … }.
+# Where the hosts get Mesos. Instead of a file, you can write deb { url, sha256 },
+# rpm { … }, apt { … }, yum { … } or archive { … }.
 package_source "mesos" {
   deb {
     file = var.mesos_deb
   }
 }
 
-# The number of a server is the last part of its address, unless ids says
-# otherwise; it stays the same when hosts are added or taken away.
+# The id of a server is the last part of its address, unless you set ids. It stays
+# the same when you add or remove hosts.
 zookeeper "main" {
   hosts = host.m
   heap  = "256MB"
@@ -59,13 +59,13 @@ mesos "prod" {
       daemon  = { insecure-registries = ["http://${local.registry}"] }
     }
 
-    # Any flag of mesos-agent that has no attribute; misspelt ones are found
-    # before anything is touched.
+    # Any flag of mesos-agent that has no attribute. clusterform validate rejects
+    # unknown ones.
     flags = {
       executor_registration_timeout = "5mins"
 
-      # Hosts with control groups of version 2 alone have none that Mesos could
-      # share with systemd. Executors outlive restarts of the agent all the same.
+      # On hosts with only cgroups v2, agents start only without systemd support.
+      # Executors still outlive a restart of the agent.
       systemd_enable_support = "false"
     }
   }
@@ -76,13 +76,13 @@ mesos "prod" {
   }
 }
 
-# Executors run it for HTTP health checks, and no package of Mesos brings it.
+# Mesos runs HTTP health checks with curl, which its packages don't install.
 package "curl" {
   for_each = host.a
   on       = each.value
 }
 
-# Ordinary files and services are blocks as well.
+# Ordinary files and services are also blocks.
 file "motd" {
   for_each = merge(host.m, host.a)
   on       = each.value

@@ -4,7 +4,7 @@ variables {
   operator_secret = "sesame-open"
 }
 
-run "gives services more than batch" {
+run "plans a weight of 3" {
   command = plan
 
   assert {

@@ -4,7 +4,7 @@ variables {
   api_token = "not a real token"
 }
 
-run "installs everything on every host" {
+run "plans HAProxy on every host" {
   command = plan
 
   assert {

@@ -1,10 +1,12 @@
-# Every task sees a /tmp of its own (Mesos Cookbook, chapter 5, "Configuring the
-# shared filesystem isolator"). Traps:
+# An agent that gives each task its own /tmp, inside the task's sandbox.
 #
-# - the path must exist on the host, and must not hold the sandboxes: with a
-#   work_dir below /tmp the agent does not start;
-# - it fits executors that bring no ContainerInfo of their own, and excludes every
-#   other filesystem isolator; filesystem/linux does the same and more since 0.24.
+# Edit the addresses and the volumes. Each container_path must exist on the host, and must
+# not contain the agent's work_dir. Executors with their own ContainerInfo don't get them.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
+#
+# filesystem/shared excludes other filesystem isolators. Since Mesos 0.24, filesystem/linux
+# can do the same.
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }

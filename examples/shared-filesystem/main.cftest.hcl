@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "has a /tmp for each task" {
+run "plans a default volume for /tmp" {
   command = plan
 
   assert {

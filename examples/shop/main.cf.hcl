@@ -1,5 +1,8 @@
 # A Mesos cluster for a shop that clusterform doesn't know: shop.json is posted to Marathon with curl.
 # docs/tutorials/leaving-mesos.md adopts it, and moves it to Docker Swarm with its addresses and its data.
+#
+# Set the variables to your packages of Mesos and Marathon. The addresses suit clusterform lab up;
+# for other hosts, edit them here and in shop.json.
 
 clusterform {
   name = "shop"

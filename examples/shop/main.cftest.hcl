@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "installs Marathon and the file server" {
+run "plans Marathon and the file server" {
   command = plan
 
   assert {

@@ -1,15 +1,9 @@
-# Mesos built from source (Apache Mesos Cookbook, chapter 1). By hand that is a
-# list of packages for each distribution, an hour of make on every host, and
-# daemons in the foreground without units. Here it is built once on one host of
-# each kind and copied to the others; the units, and the packages that the build
-# and its result need, come by themselves (docs/platforms/source-build.md).
+# Agents with a Mesos that is built from source. One host builds it, and clusterform copies
+# the result to the others: see docs/platforms/source-build.md.
 #
-# The trap of the recipe: what was built runs only where release and libraries
-# are the same. A host of a kind that nobody builds for is refused by the plan.
-#
-# Put in your own addresses, compare the digest with the release's signature, then:
-#
-#   clusterform apply
+# Edit the addresses, the ssh block and the options in configure. Compare sha256 with the
+# release's signature. A build runs only on the distribution and release that made it, so
+# list one host of each kind in builders.
 
 clusterform {
   required_version = ">= 0.1"
@@ -47,8 +41,8 @@ package_source "mesos" {
   }
 }
 
-# Masters may come from elsewhere than agents: here from a repository of one's
-# own, whose packages win over those of others.
+# Masters can have another source than agents. Put in your own repository, or remove this
+# block and source in masters. pin makes apt prefer its packages.
 package_source "mirror" {
   apt {
     url        = "https://mirror.example.com/mesos"

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "builds once" {
+run "plans one build for all agents" {
   command = plan
 
   assert {

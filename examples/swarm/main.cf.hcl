@@ -1,7 +1,10 @@
-# A Docker Swarm of three managers and two workers, with a web app behind a proxy. Traps:
+# A Docker Swarm of three managers and two workers, with a web app behind a proxy.
 #
-# - overlay networks use 10.0.0.0/8 by default, and Docker can't change address_pool later;
-# - the proxy must reach port 2378 of every node, and www.example.com must resolve to the proxy.
+# Edit the addresses and the app. Set the route's host to a name that resolves to the proxy.
+# The proxy must reach port 2378 of every node.
+#
+# Before the first apply, set address_pool to a range that your network doesn't use. Docker
+# can't change it later, and its default is 10.0.0.0/8.
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }

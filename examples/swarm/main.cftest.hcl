@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "makes a swarm with the app" {
+run "plans five nodes and the app" {
   command = plan
 
   assert {

@@ -1,18 +1,17 @@
-# Sysdig on the agents of a cluster. As root on an agent:
+# Sysdig on the agents of an existing cluster, to trace the system calls of tasks.
 #
-#   mesos-sysdig -pm mesos.task.name=web   # the system calls of a task
-#   mesos-csysdig                          # the views, such as Mesos Tasks
+# Edit the addresses, masters, marathon and the principal. Set headers to the package for the
+# running kernel; with Secure Boot, also enrol the key of DKMS. The hosts need a Sysdig before
+# 0.35, which dropped the Mesos client. Debian 13 has none.
 #
-# Traps:
+# Then run these commands as root on the task's agent. Unlike sysdig -m URL, they work with
+# Mesos 1.8 and later, and don't show the secret to other users.
 #
-# - Sysdig only sees the host that it runs on;
-# - it asks the master for /master/state.json, which Mesos 1.8 removed; the two commands work around that;
-# - `sysdig -m URL` shows a password in the URL to all users; the two commands don't;
-# - Sysdig 0.35 dropped the Mesos client, and Debian 13 has no Sysdig;
-# - the kernel module needs the headers of the running kernel, and with Secure Boot an enrolled key of DKMS.
+#   mesos-sysdig -pm mesos.task.name=web   the system calls of a task
+#   mesos-csysdig                          the views, such as Mesos Tasks
 
 variable "secret" {
-  description = "secret of a principal that may read the state of the masters"
+  description = "Secret of a principal that may read the state of the masters."
   type        = string
   sensitive   = true
 }

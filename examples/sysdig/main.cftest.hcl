@@ -4,7 +4,7 @@ variables {
   secret = "sesame-open"
 }
 
-run "loads the driver on every agent" {
+run "plans the driver on every agent, and hides the secret" {
   command = plan
 
   assert {

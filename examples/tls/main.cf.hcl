@@ -1,8 +1,10 @@
-# TLS for masters, agents and executors (Mesos Cookbook, chapter 3, "Configuring SSL").
+# TLS for masters, agents and executors.
 #
 # Edit the addresses, and put a certificate that names all of them into tls/.
 # clusterform init writes a new key there; the one in the repository is public.
 # Mesos before 1.4 needs an RSA key.
+# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
+# the example packages-ubuntu.
 #
 # Executors read the key as the user of their task. If tasks don't run as root,
 # set key_group to a group of their users.

@@ -1,16 +1,16 @@
-# A cluster on its way from 0.27 to 1.11 (Mesos Cookbook, chapter 3, "Upgrading
-# Mesos"). Traps:
+# A Mesos cluster to upgrade from 0.27 to 1.11.
 #
-# - below 1.0 no minor version may be skipped, and 1.0 by nobody: a plan that would
-#   skip one is refused and names the next stop. Patch levels may be skipped;
-# - unknown flags stop a daemon: a new flag comes with its version and never before,
-#   a dead one goes in the same step. The flags here are checked against version;
-# - what the Cookbook removes as "metadata" lies in <work_dir>/meta, and removing it
-#   ends every task. An upgrade needs nothing of the kind;
-# - masters first, the leader last; then agents, a few at a time: a rollout does so.
+# Edit the addresses, and set version to the one that runs now. The hosts' repositories must
+# offer each version on the way; otherwise add a package_source, as in the example
+# packages-ubuntu.
 #
-#   clusterform mesos upgrade-path 0.27.3 1.11.0     the stops, and what changes
-#   clusterform plan                                 then set version = "0.28.3", and so on
+# Up to 1.0, you must install every minor version, including 1.0 itself. This command lists
+# these versions, and the flags to change at each:
+#
+#   clusterform mesos upgrade-path 0.27.3 1.11.0
+#
+# Set version to each of them in turn, and apply. The masters change first, the leader last;
+# then the agents, a few at a time. Don't delete the agents' meta directory: that ends their tasks.
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }
@@ -33,8 +33,8 @@ mesos "prod" {
   agents "default" {
     hosts = host.a
 
-    # Set before 1.0: what an agent takes by itself changed with versions, and
-    # another launcher loses the containers that live.
+    # Set these before you upgrade. Their defaults differ between versions, and an agent
+    # with another launcher loses its running containers.
     launcher  = "posix"
     isolators = ["posix/cpu", "posix/mem"]
     resources = { cpus = 4, mem = "14GB", disk = "100GB", ports = "31000-32000" }

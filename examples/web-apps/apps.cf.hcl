@@ -1,4 +1,4 @@
-# The apps. The proxy finds tasks on the same port of every agent, so that each app has its own
+# The apps. The proxy finds tasks on the same port of every agent, so each app has its own
 # host port, and an agent runs at most one task of it.
 
 variable "images" {

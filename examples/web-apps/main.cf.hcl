@@ -1,6 +1,9 @@
-# Web apps on Marathon, in the forms that they usually have (Mesos Cookbook, chapter 6), behind a
-# proxy that keeps their addresses the same while tasks move. The apps are in apps.cf.hcl, the
-# proxy is in proxy.cf.hcl; this file has the cluster: one master, and three agents with Docker.
+# Five web apps on Marathon in the usual forms, behind a proxy that keeps their addresses the same
+# while tasks move. This file has the cluster: one master, and three agents with Docker.
+#
+# Edit the addresses here, and the apps and their routes in apps.cf.hcl. List the routes of each app in
+# proxy.cf.hcl. The hosts' repositories must offer Mesos and Marathon; otherwise add a package_source,
+# as in the example packages-ubuntu. Then:
 #
 #   clusterform apply       the cluster, the apps, and the proxy in front of them
 #   clusterform app list    what runs, and where

@@ -1,6 +1,6 @@
 # clusterform test: needs no hosts, since it only plans.
 
-run "deploys the apps" {
+run "plans five apps, and a certificate for their routes" {
   command = plan
 
   assert {

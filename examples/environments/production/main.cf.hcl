@@ -1,3 +1,6 @@
+# Production: the same module as staging, on the hosts of an Ansible inventory.
+# Edit hosts.ini, or name your own inventory below.
+
 clusterform {
   name = "production"
 }

@@ -1,3 +1,5 @@
+# The apps of a team, on the Marathon of production. Replace the app with your own.
+
 clusterform {
   name = "shop"
 }

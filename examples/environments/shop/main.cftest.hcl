@@ -1,6 +1,6 @@
 # clusterform test shop: needs no hosts, since it only plans.
 
-run "changes only the app" {
+run "plans only the app" {
   command = plan
 
   assert {
