@@ -209,6 +209,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 		return false, false
 	}
 	s.run.addSecretArguments(b.schema, b.body)
+	s.run.report(warnOfPublishedKeys(b.body))
 	addr := b.addr + plan.Addr(in.suffix)
 	inst := &providers.Instance{
 		Addr: addr, Block: b.addr, Type: it.block.Type, Label: it.block.Label,

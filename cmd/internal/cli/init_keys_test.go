@@ -1,7 +1,11 @@
 package cli
 
 import (
+	"bytes"
+	"encoding/pem"
+	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,14 +13,60 @@ import (
 	"github.com/clusterform/clusterform/examples"
 )
 
-func TestPublishedKeysAreNamedAndReplaced(t *testing.T) {
-	keys, _ := fs.Glob(examples.FS, "*/*/*key*.pem") // fails only for a bad pattern
-	if len(keys) == 0 {
-		t.Fatal("no example has a key")
+// privateKeys returns the files that contain a private key in PEM.
+func privateKeys(t *testing.T, files fs.FS) (found []string) {
+	t.Helper()
+	err := fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err == nil && e.IsDir() && (name == ".git" || name == "dist"):
+			return fs.SkipDir
+		case err != nil || !e.Type().IsRegular():
+			return err
+		}
+		text, err := fs.ReadFile(files, name)
+		if at := bytes.Index(text, []byte("-----BEGIN ")); at >= 0 {
+			for block, rest := pem.Decode(text[at:]); block != nil; block, rest = pem.Decode(rest) {
+				if strings.HasSuffix(block.Type, "PRIVATE KEY") {
+					found = append(found, name)
+				}
+			}
+		}
+		return err
+	})
+	if err != nil || len(found) == 0 {
+		t.Fatalf("no file has a key: %v", err)
 	}
+	return found
+}
+
+// validate knows every key in the repository, in any argument.
+func TestPublishedKeysAreNamedInEveryBlock(t *testing.T) {
+	for _, name := range privateKeys(t, os.DirFS(checkout)) {
+		key, err := os.ReadFile(filepath.Join(checkout, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range []string{
+			"file \"key\" {\non = host.h\npath = \"/etc/key.pem\"\ncontent = sensitive(%q)\n}",
+			"command \"use\" {\non = host.h\ncommand = \"true\"\nenv = { KEY = %q }\n}",
+		} {
+			dir := t.TempDir()
+			text := "host \"h\" { address = \"192.0.2.1\" }\n" + fmt.Sprintf(block, key)
+			if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			said, code := runOn(t.Context(), nil, "validate", dir)
+			if code != exitOK || !strings.Contains(said, "Private key is public") {
+				t.Errorf("validate doesn't warn of %s:\n%s", name, said)
+			}
+		}
+	}
+}
+
+func TestPublishedKeysAreNamedAndReplaced(t *testing.T) {
 	variables := map[string]string{
 		"production": "-var=marathon_secret=sesame-1 -var=agent_secret=sesame-2 -var=operator_secret=sesame-3"}
-	for _, key := range keys {
+	for _, key := range privateKeys(t, examples.FS) {
 		name, _, _ := strings.Cut(key, "/")
 		validate := func(dir string) (string, int) {
 			args := append([]string{"validate"}, strings.Fields(variables[name])...)

@@ -156,9 +156,7 @@ func checkPEM(b *sslBlock) diag.List {
 		ds = append(ds, diag.Errorf(b.Key.At, "Private key has a passphrase", "The daemons can't ask for a passphrase, so they would fail to start. Use a key without one; clusterform writes it with mode 0600 and never shows it.")...)
 	}
 	if len(ds) == 0 {
-		if pair, err := tls.X509KeyPair(cert, key); err == nil {
-			ds = checkPublished(pair.Leaf, b.Key.At)
-		} else {
+		if _, err := tls.X509KeyPair(cert, key); err != nil {
 			ds = append(ds, diag.Errorf(b.Key.At, "Certificate and key don't match", "The daemons would fail to start with this certificate and key: %s.", strings.TrimPrefix(err.Error(), "tls: "))...)
 		}
 	}

@@ -1,0 +1,85 @@
+package eval
+
+import (
+	"crypto"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+)
+
+// publishedKeys are the digests of the public keys whose private keys are, or were, in the examples.
+var publishedKeys = []string{
+	"d3aac86b28257936c9312b038b8f72794e421aa7f60f6c500d4dc48d0889fed6",
+	"c2312b8f6bf9b0b5bff43952c5386481c9e34b58ad08f187ea39997a1dba7fee",
+}
+
+// warnOfPublishedKeys checks the arguments of a block and of its nested blocks.
+func warnOfPublishedKeys(b providers.Body) (ds diag.List) {
+	var found []string
+	for name, v := range b.Attrs {
+		if hasPublishedKey(v.Value) {
+			found = append(found, name)
+		}
+	}
+	slices.Sort(found)
+	for _, name := range found {
+		ds = append(ds, diag.Advisef(b.Attrs[name].At, "Private key is public", "This key is published with the "+
+			"examples of clusterform, so anybody can pose as its owner. Replace the key and its certificate; "+
+			"clusterform init -from=tls DIR writes a new pair.")...)
+	}
+	for _, nested := range b.Blocks {
+		ds = append(ds, warnOfPublishedKeys(nested.Body)...)
+	}
+	return ds
+}
+
+// hasPublishedKey looks at a string, or at the strings of a map, such as the certificates of a proxy.
+func hasPublishedKey(v cty.Value) bool {
+	v, _ = v.Unmark()
+	if t := v.Type(); v.IsNull() || !v.IsKnown() || !t.IsMapType() && !t.IsObjectType() {
+		return containsPublishedKey(stringIn(v))
+	}
+	for _, element := range v.Elements() {
+		if containsPublishedKey(stringIn(element)) {
+			return true
+		}
+	}
+	return false
+}
+
+func containsPublishedKey(text string) bool {
+	if !strings.Contains(text, "PRIVATE KEY-----") {
+		return false
+	}
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if slices.Contains(publishedKeys, publicDigest(block.Bytes)) {
+			return true
+		}
+	}
+	return false
+}
+
+// publicDigest is "" for anything but a private key. The published keys are elliptic, and these have two encodings.
+func publicDigest(der []byte) string {
+	key, err := x509.ParsePKCS8PrivateKey(der)
+	if err != nil {
+		key, err = x509.ParseECPrivateKey(der)
+	}
+	signer, isSigner := key.(crypto.Signer)
+	if err != nil || !isSigner {
+		return ""
+	}
+	public, err := x509.MarshalPKIXPublicKey(signer.Public())
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(public))
+}
