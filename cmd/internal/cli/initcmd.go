@@ -12,9 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/bake"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 )
 
 func (a *app) initCommand() *cobra.Command {
@@ -66,10 +68,6 @@ names the settings that it can't carry over.`,
 			return "", errors.New("init asks nothing")
 		}
 		res, ds := a.load(ctx, f, dir, false)
-		at := ""
-		if dir != "." {
-			at = " " + dir
-		}
 		// A configuration is fine if its only errors are variables without a value.
 		if n := strings.Count(missing, "\n"); n > 0 && errorsIn(ds) == n {
 			if from != "" && !converts { // a project may have a .gitignore already
@@ -81,24 +79,37 @@ names the settings that it can't carry over.`,
 
 Next:
   set them in %s, as name = value
-  clusterform plan%s      show what would change
-  clusterform apply%s     change it
-`, res.Name, missing, filepath.Join(dir, variablesFile), at, at))
+%s`, res.Name, missing, filepath.Join(dir, variablesFile), nextCommands(dir, converts)))
 			return exitOK
 		}
 		a.err.PrintDiagnostics(ds, sourcesOf(res))
 		if code := exitCode(ds); code != exitOK {
 			return code
 		}
-		a.out.Print(gap + fmt.Sprintf(`The configuration %s is ready: %d hosts, %d resources.
-
-Next:
-  clusterform plan%s      show what would change
-  clusterform apply%s     change it
-`, res.Name, len(res.Hosts), len(res.Desired.Resources), at, at))
+		images := len(run.Images(res))
+		onlyImages := images > 0 && images == len(res.Desired.Resources)
+		contents := providers.Count(len(res.Hosts), "host") + ", " +
+			providers.Count(len(res.Desired.Resources), "resource")
+		if onlyImages {
+			contents = providers.Count(images, "image")
+		}
+		a.out.Print(gap + fmt.Sprintf("The configuration %s is ready: %s.\n\nNext:\n%s",
+			res.Name, contents, nextCommands(dir, onlyImages)))
 		return exitOK
 	})
 	return c
+}
+
+// nextCommands returns the lines that say how to go on with the configuration in a directory.
+func nextCommands(dir string, onlyImages bool) string {
+	at, chdir := "", ""
+	if dir != "." {
+		at, chdir = " "+dir, " -chdir="+dir
+	}
+	if onlyImages {
+		return "  clusterform" + chdir + " image build     build, test and deliver\n"
+	}
+	return "  clusterform plan" + at + "      show what would change\n  clusterform apply" + at + "     change it\n"
 }
 
 const variablesFile = "my.auto.cfvars.hcl"
