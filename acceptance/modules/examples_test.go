@@ -29,7 +29,8 @@ var appliedExamples = []struct {
 	examples []string
 	hosts    []string // looked at before and after
 }{
-	{"one master", []string{"posix-isolators", "disk-quota", "cgroups", "container-images", "shared-filesystem", "logging", "attributes"}, []string{"0.11", "0.21"}},
+	{"one master", []string{"posix-isolators", "disk-quota", "cgroups", "container-images", "shared-filesystem",
+		"logging", "attributes"}, []string{"0.11", "0.21"}},
 	{"development", []string{"development"}, []string{"0.11"}},
 	// These hosts aren't compared: destroy removes the dependencies of the plugins' package,
 	// but their settings stay.

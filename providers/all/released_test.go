@@ -1,9 +1,9 @@
 package all
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -20,6 +20,7 @@ func TestStoredDataOfReleases(t *testing.T) {
 	t.Run("e5a773d5", func(t *testing.T) { readsWhole(t, "e5a773d5", 3, 10, 24) })
 	t.Run("a40d71ae", func(t *testing.T) { readsWhole(t, "a40d71ae", 3, 18, 25) })
 	t.Run("c452f354", func(t *testing.T) { readsWhole(t, "c452f354", 3, 18, 49) })
+	t.Run("d9cf4485", func(t *testing.T) { readsWhole(t, "d9cf4485", 3, 19, 49) })
 }
 
 // readsWhole checks the data of a release. Its ledgers list so many members, and own so many things.
@@ -61,7 +62,11 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if prints := s.Fingerprints(); len(s.Items) != strings.Count(string(text), `"address"`) || len(prints.Items) == 0 || prints.Config == "" {
+	var stored struct{ Items []json.RawMessage }
+	if err := json.Unmarshal(text, &stored); err != nil {
+		t.Fatal(err)
+	}
+	if prints := s.Fingerprints(); len(s.Items) != len(stored.Items) || len(prints.Items) == 0 || prints.Config == "" {
 		t.Errorf("%d items, %+v", len(s.Items), prints)
 	}
 }

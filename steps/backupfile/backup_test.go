@@ -178,15 +178,17 @@ func TestMemoryDoesNotGrowWithTheContent(t *testing.T) {
 	runtime.KeepAlive(content)
 }
 
-// The last build of 0.1.0 made this one, of a real ZooKeeper. Never write it again.
-func TestBackupOfLastRelease(t *testing.T) {
+// The last build of 0.1.0 and 0.2.0 made these, of a real ZooKeeper. Never write them again.
+func TestBackupsOfReleases(t *testing.T) {
 	passphrase := strings.TrimSpace(string(check(os.ReadFile("testdata/passphrase"))))
 	keys := []age.Identity{check(age.NewScryptIdentity(passphrase))}
-	f := check(Open("testdata/c452f354.backup", keys, func(Entry) error { return nil }))
-	defer f.Close()
-	data := f.Of(Data)
-	if len(data) != 2 || len(f.Entries) != 5 || data[1].Report.Damage != nil || len(data[1].Report.IDs) == 0 {
-		t.Errorf("the entries are %+v", f.Entries)
+	for _, commit := range []string{"c452f354", "d9cf4485"} {
+		f := check(Open("testdata/"+commit+".backup", keys, func(Entry) error { return nil }))
+		t.Cleanup(f.Close)
+		data := f.Of(Data)
+		if len(data) != 2 || len(f.Entries) != 5 || data[1].Report.Damage != nil || len(data[1].Report.IDs) == 0 {
+			t.Errorf("the entries of %s are %+v", commit, f.Entries)
+		}
 	}
 }
 
