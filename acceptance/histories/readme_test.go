@@ -2,7 +2,6 @@ package histories
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,12 +22,6 @@ func TestPlanOfReadme(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeek(t, []string{"m1", "m2", "m3", "a1", "a2"})
 		w.At.Mesos = "1.11.0"
-		certificate, key, _ := strings.Cut(sitePEM(t, 365), "-----BEGIN PRIVATE")
-		for name, text := range map[string]string{"cert.pem": certificate, "key.pem": "-----BEGIN PRIVATE" + key} {
-			if err := os.WriteFile(filepath.Join(w.At.Configurations, "test", name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
 		addresses := strings.NewReplacer("10.0.0.21", w.At.Addresses["a1"], "10.0.0.22", w.At.Addresses["a2"])
 		_, plan, _ := strings.Cut(w.output(addresses.Replace(after("```hcl\n")), "plan"), "will change test:\n\n")
 		if plan == "" || plan != after("$ clusterform plan\n") {

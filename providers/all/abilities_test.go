@@ -37,7 +37,7 @@ job "chronos" {
 
 // TestAbilities holds each platform to its excuses, and keeps their table in the manual.
 func TestAbilities(t *testing.T) {
-	const page, begin, end = "../../docs/internals/architecture.md", "<!-- abilities -->\n", "<!-- end -->\n"
+	const page, begin, end = "../../docs/internals/extending.md", "<!-- abilities -->\n", "<!-- end -->\n"
 	blocks := otherPlatforms
 	for _, words := range []string{"app marathon", "app swarm", "app kubernetes", "job metronome", "job kubernetes"} {
 		kind, platform, _ := strings.Cut(words, " ")

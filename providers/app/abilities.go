@@ -17,7 +17,7 @@ import (
 // Excuse is the reason why a kind of platform lacks an ability.
 type Excuse struct {
 	Ability reflect.Type
-	// Reason is a phrase for the table in docs/internals/architecture.md.
+	// Reason is a phrase for the table in docs/internals/extending.md.
 	Reason string
 }
 

@@ -54,6 +54,19 @@ func TestIncidents(t *testing.T) {
 	}
 }
 
+// The README and the manual quote the output of status for recorded incidents. A line "…" stands for omitted ones.
+func TestIncidentsOfManual(t *testing.T) {
+	manual := pages(t)
+	for page, name := range map[string]string{"README.md": "zookeeper-data", "docs/operate/status.md": "memory"} {
+		_, quoted, _ := strings.Cut(manual[filepath.Join(checkout, page)], "$ clusterform status\n")
+		quoted, _, _ = strings.Cut(quoted, "```")
+		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(quoted), "…\n", `(.*\n)+`) + "$")
+		if output := readIncident(t, incidentsDir+"/"+name+".txtar").Files[0].Data; !pattern.Match(output) {
+			t.Errorf("%s doesn't quote this output of status:\n%s", page, output)
+		}
+	}
+}
+
 // replayIncident returns the output of status, and checks that the other forms agree with it.
 func replayIncident(t *testing.T, hosts *replay) string {
 	connect := func(*eval.Result, run.HostOptions) (run.Hosts, diag.List) { return hosts, nil }

@@ -43,7 +43,7 @@ func expand(in *providers.Instance, b *block) (providers.Expansion, diag.List) {
 // TestManual keeps the examples of the manual true: its Go code is the code above, and both the Go
 // and the HCL version install the daemon and roll a change.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/internals/architecture.md")
+	page, err := os.ReadFile("../../../docs/internals/extending.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestManual(t *testing.T) {
 		return text
 	}
 	if own, _ := os.ReadFile("example_test.go"); example("go") == "" || !strings.Contains(string(own), example("go")) {
-		t.Error("the Go code in docs/internals/architecture.md isn't that of this file")
+		t.Error("the Go code in docs/internals/extending.md isn't that of this file")
 	}
 	for _, blocks := range []string{"memcached \"x\" {\non = host.cache\nmemory = 64\n}", example("hcl")} {
 		f := newFleet(t, "")

@@ -48,7 +48,7 @@ type Protections []Protection
 var protectionLost = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 	When: "An address of Mesos, ZooKeeper, Marathon, Metronome or Docker loses a login, access rules, TLS or " +
 		"its limit to one address.",
-	Unless: "None for the [protections](../operate/plan.md#protections-of-daemons) that only an explicit edit can " +
+	Unless: "None for the [protections](plans.md#protections-of-daemons) that only an explicit edit can " +
 		"end.",
 	Unchecked: "Kubernetes' API server, and programs in `service` and `container` blocks"}
 
