@@ -1,5 +1,5 @@
 // Package commit tells what git knows of a directory: the last commit that touched it, and
-// where the repository comes from. It changes nothing and fetches nothing. Start reading at
+// where the repository comes from. It changes no repository and fetches nothing. Start reading at
 // Last.
 package commit
 
