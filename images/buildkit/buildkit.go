@@ -16,6 +16,7 @@ import (
 	"log"
 	"maps"
 	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -53,6 +54,8 @@ type Options struct {
 	Version string
 	// Known are the digests of base images that needn't be asked for.
 	Known map[string]string
+	// Detour is that of registry.Client.
+	Detour http.RoundTripper
 }
 
 // Builders are the builders of a configuration, for one run.
@@ -124,6 +127,7 @@ func (b *Builders) lane(name string) (*lane, error) {
 		return nil, fmt.Errorf("there is no builder %s", name)
 	}
 	reg := registry.New(d.Registries, b.o.Version)
+	reg.Detour = b.o.Detour
 	reg.Manifests = filepath.Join(CacheDir(b.o.Env), "manifests")
 	l := &lane{b: b, decl: d, reg: reg, results: map[string]string{}, facts: map[string]images.StatusFact{},
 		finder: &builder.Finder{Decl: d, Env: b.o.Env, Dial: b.o.Dial, Cache: CacheDir(b.o.Env)},

@@ -19,17 +19,42 @@ type rule struct {
 	spec         []string
 }
 
+// iptables checks (-C), inserts (-I) or deletes (-D) the rule.
+func (r rule) iptables(ctx context.Context, command string) error {
+	args := append([]string{"-w", "20", "-t", r.table, command, r.chain}, r.spec...)
+	_, err := run(ctx, ipLimit, "", "iptables", args...)
+	return err
+}
+
 // rules let the hosts out through the machine's own address, and only answers
 // and each other's packets in. Each names the bridge, by which they are found.
+// Each goes to the top of its chain, because Docker and firewalls end these with a drop.
 func rules(s *State) []rule {
 	b := s.Bridge
-	return []rule{
-		{"nat", "POSTROUTING", []string{"-s", s.Network.String(), "!", "-o", b, "-j", "MASQUERADE"}},
-		// First in their chains: Docker and firewalls end these with a drop.
+	out := []rule{
 		{"filter", "FORWARD", []string{"-i", b, "-j", "ACCEPT"}},
-		{"filter", "FORWARD", []string{"-o", b, "-m", "conntrack", "--ctstate", "RELATED,ESTABLISHED", "-j", "ACCEPT"}},
 		{"filter", "INPUT", []string{"-i", b, "-j", "ACCEPT"}},
 	}
+	if s.Isolation != nil {
+		out = s.Isolation.rules(b)
+	}
+	return append(out,
+		rule{"nat", "POSTROUTING", []string{"-s", s.Network.String(), "!", "-o", b, "-j", "MASQUERADE"}},
+		rule{"filter", "FORWARD", append([]string{"-o", b}, acceptAnswers...)})
+}
+
+var acceptAnswers = []string{"-m", "conntrack", "--ctstate", "RELATED,ESTABLISHED", "-j", "ACCEPT"}
+
+func ensureRules(ctx context.Context, s *State) error {
+	for _, r := range rules(s) {
+		if r.iptables(ctx, "-C") == nil {
+			continue
+		}
+		if err := r.iptables(ctx, "-I"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ensureBridge makes the lab's network on the machine.
@@ -43,17 +68,7 @@ func ensureBridge(ctx context.Context, s *State) error {
 	if _, err := run(ctx, ipLimit, batch, "ip", "-batch", "-"); err != nil {
 		return err
 	}
-	for _, r := range rules(s) {
-		at := append([]string{"-w", "20", "-t", r.table}, "-C", r.chain)
-		if _, err := run(ctx, ipLimit, "", "iptables", append(at, r.spec...)...); err == nil {
-			continue
-		}
-		at[4] = "-I"
-		if _, err := run(ctx, ipLimit, "", "iptables", append(at, r.spec...)...); err != nil {
-			return err
-		}
-	}
-	return nil
+	return ensureRules(ctx, s)
 }
 
 // ownRoute is the command that restores the route to the lab's network. The kernel only adds

@@ -158,13 +158,14 @@ func packagesFor(commands []string) []string {
 
 // installTools installs the Debian packages the lab misses and returns their
 // names. It does nothing where nothing is missing.
-func installTools(ctx context.Context, d driver) ([]string, error) {
+func installTools(ctx context.Context, d driver, announce func(packages string)) ([]string, error) {
 	f := lookAtMachine("/", d)
 	packages := packagesFor(f.Missing)
 	f.Missing, f.Overlay, f.Groups = nil, false, true // Up reports these, with all other problems
 	if ds := judge(f); ds.HasErrors() || len(packages) == 0 {
 		return nil, ds.Err()
 	}
+	announce(strings.Join(packages, " "))
 	if err := Install(ctx, packages...); err != nil {
 		return nil, fmt.Errorf("installing the lab's tools: %w", err)
 	}

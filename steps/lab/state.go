@@ -38,6 +38,8 @@ type State struct {
 	Hosts   []Host       `json:"hosts"` // in the order they were made
 	Next    int          `json:"next"`  // index of the next host
 
+	Isolation *Isolation `json:"isolation,omitempty"` // nil lets the hosts reach everything
+
 	SSHConfig    string `json:"ssh_config"`    // for ssh -F and for clusterform
 	KnownHosts   string `json:"known_hosts"`   // keys of all hosts
 	IdentityFile string `json:"identity_file"` // private key all users of all hosts accept

@@ -39,7 +39,7 @@ func Up(ctx context.Context, spec Spec, events func(Event)) (*State, error) {
 		spec.VM, spec.Image = s.VM, s.Image
 	}
 	if spec.InstallTools {
-		packages, err := installTools(ctx, spec.driver())
+		packages, err := installTools(ctx, spec.driver(), func(names string) { note("", "tools", "installing "+names) })
 		if err != nil {
 			return nil, err
 		}

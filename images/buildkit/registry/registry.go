@@ -33,6 +33,8 @@ type Client struct {
 	// Manifests is a directory for manifests that were seen, whose content may be removed at any time;
 	// "" keeps none.
 	Manifests string
+	// Detour gets all requests instead of the registries; may be nil.
+	Detour http.RoundTripper
 
 	decl    map[string]images.Registry
 	version string
@@ -140,6 +142,9 @@ func (r *Client) failed(n name.Reference, ref string, err error) error {
 }
 
 func (r *Client) way(registry string) (http.RoundTripper, error) {
+	if r.Detour != nil {
+		return r.Detour, nil
+	}
 	if w := r.ways[registry]; w != nil {
 		return w, nil
 	}
