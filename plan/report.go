@@ -22,6 +22,8 @@ type Report struct {
 	// alone proves that the service works.
 	Service string `json:"-"`
 	Serves  bool   `json:"-"`
+	// Leads says that it is the leader of its peers.
+	Leads bool `json:"-"`
 	// Wants are further queries that may explain a finding, such as a log. The report is made again with their answers.
 	Wants []Query `json:"-"`
 }

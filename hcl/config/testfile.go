@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -19,7 +20,25 @@ type Test struct {
 	File   string // as shown
 	Source []byte
 	Vars   []*Attr // constants, for all runs
+	Lab    TestLab
 	Runs   []*TestRun
+}
+
+// TestLab is the lab block: how the hosts of a test differ from the declared ones.
+type TestLab struct {
+	// Isolated hosts connect to nothing but each other and Reach.
+	Isolated bool
+	Reach    []Word
+	// Omit are the addresses of blocks that the test leaves out.
+	Omit []Word
+	// MaxAgents is the number of hosts to which a larger group of agents shrinks; 0 keeps all.
+	MaxAgents int
+}
+
+// Word is a constant string with its place.
+type Word struct {
+	Text  string
+	Range diag.Range
 }
 
 // TestRun is a run block: a command, and what must hold after it.
@@ -29,8 +48,15 @@ type TestRun struct {
 	Vars    []*Attr
 	// On, Service and Script are arguments of the command; nil where it has none.
 	On, Service, Script *Attr
-	Timeout             time.Duration // how long conditions may take to hold
-	Asserts             []*Rule
+	// From is the commit or the directory with the configuration, if that isn't the one beside the file.
+	From Word
+	// Allow has consents, as in plan.Options.
+	Allow []string
+	// IfPossible skips a rollback that clusterform refuses.
+	IfPossible bool
+	Wait       time.Duration // between the command and the conditions
+	Timeout    time.Duration // how long conditions may take to hold
+	Asserts    []*Rule
 	// Expected are the blocks that must report an error in this run.
 	Expected []Reference
 	Range    diag.Range
@@ -39,29 +65,50 @@ type TestRun struct {
 // Heading is how messages name it: run "apply".
 func (r *TestRun) Heading() string { return "run \"" + r.Name + "\"" }
 
-// testCommands are the commands of run blocks, with the arguments that each needs.
-var testCommands = []struct {
-	name string
-	args []string
-}{
-	{"plan", nil},
-	{"apply", nil},
-	{"destroy", nil},
-	{"exec", []string{"on", "script"}},
-	{"kill", []string{"on", "service"}},
-	{"reboot", []string{"on"}},
+// Uses reports whether a condition of the run or its message refers to a name, such as output.
+func (r *TestRun) Uses(name string) bool {
+	return slices.ContainsFunc(r.Asserts, func(a *Rule) bool {
+		refs := slices.Concat(a.Condition.Expr.Variables(), a.Message.Expr.Variables())
+		return slices.ContainsFunc(refs, func(t hcl.Traversal) bool { return t.RootName() == name })
+	})
 }
+
+// testCommands are the commands of run blocks, with the arguments that each needs, and those that it accepts too.
+var testCommands = []struct {
+	name           string
+	args, optional []string
+}{
+	{"plan", nil, []string{"allow"}},
+	{"apply", nil, []string{"allow"}},
+	{"rollback", nil, []string{"allow", "if_possible"}},
+	{"destroy", nil, []string{"allow"}},
+	{"exec", []string{"on", "script"}, nil},
+	{"kill", []string{"on", "service"}, nil},
+	{"reboot", []string{"on"}, nil},
+	{"disconnect", []string{"on"}, nil},
+	{"reconnect", nil, nil},
+}
+
+// commandArguments are those that only some commands have.
+var commandArguments = []string{"on", "service", "script", "allow", "if_possible"}
 
 // testTimeout is how long conditions may take to hold unless a run says otherwise.
 const testTimeout = 30 * time.Second
 
 var (
-	testSchema = &hcl.BodySchema{Blocks: []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "run", LabelNames: []string{"name"}}}}
-	runSchema  = &hcl.BodySchema{
-		Attributes: []hcl.AttributeSchema{{Name: "command"}, {Name: "on"}, {Name: "service"}, {Name: "script"}, {Name: "timeout"}, {Name: "expect_failures"}},
+	testSchema = &hcl.BodySchema{
+		Blocks: []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "lab"}, {Type: "run", LabelNames: []string{"name"}}},
+	}
+	labSchema = &hcl.BodySchema{Attributes: optional("isolated", "reach", "omit", "max_agents")}
+	runSchema = &hcl.BodySchema{
+		Attributes: optional(append(commandArguments, "command", "from", "wait", "timeout", "expect_failures")...),
 		Blocks:     []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "assert"}},
 	}
 )
+
+func optional(names ...string) []hcl.AttributeSchema {
+	return providers.Map(names, func(name string) hcl.AttributeSchema { return hcl.AttributeSchema{Name: name} })
+}
 
 // IsTestFile reports whether a file of this name holds tests.
 func IsTestFile(name string) bool { return !ignored(name) && strings.HasSuffix(name, extTest) }
@@ -87,11 +134,17 @@ func ParseTest(src []byte, name string) (*Test, diag.List) {
 	content, hds := body.Content(testSchema)
 	d.add(hds)
 	for _, b := range content.Blocks {
-		if b.Type == "variables" {
+		switch b.Type {
+		case "variables":
 			t.Vars = append(t.Vars, d.assignments(b)...)
-		} else {
+		case "lab":
+			t.Lab = d.testLab(b)
+		default:
 			t.Runs = append(t.Runs, d.testRun(b))
 		}
+	}
+	if labs := content.Blocks.OfType("lab"); len(labs) > 1 {
+		d.errorf(Range(labs[1].DefRange), "Duplicate declaration", "A test file has one lab block. Join the two.")
 	}
 	seen := map[string]diag.Range{}
 	for _, r := range t.Runs {
@@ -112,6 +165,56 @@ func (d *decoder) assignments(b *hcl.Block) (out []*Attr) {
 	return out
 }
 
+func (d *decoder) testLab(b *hcl.Block) (lab TestLab) {
+	content, ds := b.Body.Content(labSchema)
+	d.add(ds)
+	for _, a := range attributes(content.Attributes) {
+		switch a.Name {
+		case "isolated":
+			d.literal(a, &lab.Isolated)
+		case "reach":
+			lab.Reach = d.words(a)
+		case "omit":
+			lab.Omit = d.words(a)
+		case "max_agents":
+			if d.literal(a, &lab.MaxAgents) && lab.MaxAgents < 0 {
+				d.errorf(Range(a.Expr.Range()), "Invalid value", "max_agents is a number of hosts, or 0 for all.")
+			}
+		}
+	}
+	if len(lab.Reach) > 0 && !lab.Isolated {
+		d.errorf(lab.Reach[0].Range, "Argument without effect",
+			"These hosts can reach everything. Set isolated = true, or remove reach.")
+	}
+	return lab
+}
+
+// words decodes a constant list of strings.
+func (d *decoder) words(a *hcl.Attribute) (out []Word) {
+	exprs, ds := hcl.ExprList(a.Expr)
+	d.add(ds)
+	for _, e := range exprs {
+		w := Word{Range: Range(e.Range())}
+		if len(e.Variables()) > 0 {
+			d.errorf(w.Range, "Constant needed", "The elements of %s are constant strings. Put this in quotes.", a.Name)
+		} else if d.literal(&hcl.Attribute{Name: a.Name, Expr: e}, &w.Text) {
+			out = append(out, w)
+		}
+	}
+	return out
+}
+
+func (d *decoder) consents(a *hcl.Attribute) (out []string) {
+	for _, w := range d.words(a) {
+		consents, err := plan.SplitConsents(w.Text)
+		if err != nil {
+			d.errorf(w.Range, "Invalid value", "The values are those of the flag: %s.", err)
+		}
+		out = append(out, consents...)
+	}
+	return out
+}
+
 func (d *decoder) testRun(b *hcl.Block) *TestRun {
 	r := &TestRun{Name: b.Labels[0], Command: "apply", Timeout: testTimeout, Range: Range(b.DefRange)}
 	before := len(d.ds)
@@ -127,6 +230,7 @@ func (d *decoder) testRun(b *hcl.Block) *TestRun {
 	d.add(ds)
 	given := map[string]*Attr{}
 	for _, a := range attributes(content.Attributes) {
+		given[a.Name] = attr(a)
 		switch a.Name {
 		case "command":
 			r.Command = d.testCommand(a)
@@ -134,8 +238,15 @@ func (d *decoder) testRun(b *hcl.Block) *TestRun {
 			d.duration(a, &r.Timeout)
 		case "expect_failures":
 			r.Expected = d.references(a)
-		default:
-			given[a.Name] = attr(a)
+		case "wait":
+			d.duration(a, &r.Wait)
+		case "from":
+			d.literal(a, &r.From.Text)
+			r.From.Range = Range(a.Expr.Range())
+		case "allow":
+			r.Allow = d.consents(a)
+		case "if_possible":
+			d.literal(a, &r.IfPossible)
 		}
 	}
 	r.On, r.Service, r.Script = given["on"], given["service"], given["script"]
@@ -143,11 +254,11 @@ func (d *decoder) testRun(b *hcl.Block) *TestRun {
 		if c.name != r.Command {
 			continue
 		}
-		for _, name := range []string{"on", "service", "script"} {
+		for _, name := range commandArguments {
 			switch needed := slices.Contains(c.args, name); {
 			case needed && given[name] == nil:
 				d.errorf(r.Range, "Missing required argument", "A run with command = %s needs the argument %q.", c.name, name)
-			case !needed && given[name] != nil:
+			case !needed && given[name] != nil && !slices.Contains(c.optional, name):
 				d.errorf(given[name].NameRange, "Argument without effect", "A run with command = %s has no argument %q.%s", c.name, name, forCommands(name))
 			}
 		}
@@ -169,7 +280,7 @@ func (d *decoder) testRun(b *hcl.Block) *TestRun {
 func forCommands(arg string) string {
 	var names []string
 	for _, c := range testCommands {
-		if slices.Contains(c.args, arg) {
+		if slices.Contains(c.args, arg) || slices.Contains(c.optional, arg) {
 			names = append(names, c.name)
 		}
 	}

@@ -202,19 +202,22 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 	if !ok {
 		return false, false
 	}
-	v := b.def.New()
-	ds := b.schema.Decode(b.body, v)
-	s.run.report(ds)
-	if ds.HasErrors() {
-		return false, false
-	}
-	s.run.addSecretArguments(b.schema, b.body)
-	s.run.report(warnOfPublishedKeys(b.body))
 	addr := b.addr + plan.Addr(in.suffix)
 	inst := &providers.Instance{
 		Addr: addr, Block: b.addr, Type: it.block.Type, Label: it.block.Label,
 		Range: it.at, Within: it.heading, On: b.on, Body: b.body, World: b.world,
 	}
+	if !s.run.opts.Placement.adapt(inst) {
+		return false, false
+	}
+	v := b.def.New()
+	ds := b.schema.Decode(inst.Body, v)
+	s.run.report(ds)
+	if ds.HasErrors() {
+		return false, false
+	}
+	s.run.addSecretArguments(b.schema, inst.Body)
+	s.run.report(warnOfPublishedKeys(inst.Body))
 	x, ds := b.def.Expand(inst, v)
 	s.run.report(ds)
 	if ds.HasErrors() {
@@ -223,7 +226,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 		}
 		x = providers.Expansion{Handle: x.Handle, Exports: x.Exports, Deferred: x.Deferred}
 	}
-	values := b.schema.Facts(b.body)
+	values := b.schema.Facts(inst.Body)
 	s.run.expanded = append(s.run.expanded, plan.Instance{Addr: addr, Source: it.at, Block: values})
 	b.adopt(in, addr, s.withoutResources(addr, x))
 	return !ds.HasErrors(), true

@@ -12,6 +12,7 @@
 package eval
 
 import (
+	"cmp"
 	"io/fs"
 	"maps"
 	"net/netip"
@@ -35,10 +36,13 @@ import (
 // Options say what to load. Only Dir and Providers are needed.
 type Options struct {
 	Dir       string // of the root module; "" means "."
+	Home      string // of the configuration if Dir has another version of it; it gives the default name
 	Cwd       string // path.cwd; "" means the working directory
 	Providers []providers.Provider
 	// Vars are -var and -var-file in the order given: later ones win.
 	Vars []Var
+	// SpareVars ignores the values of undeclared variables.
+	SpareVars bool
 	// Environ are the variables of the environment as NAME=VALUE; of equal
 	// names the last one counts.
 	Environ []string
@@ -82,13 +86,6 @@ type Options struct {
 	Known func(addr plan.Addr, x providers.Expansion) map[string]cty.Value
 	// Placement puts other machines in the place of all hosts: for tests. nil leaves them.
 	Placement *Placement
-}
-
-// Placement says where hosts are instead of at the addresses that their blocks give, and how
-// to log in there.
-type Placement struct {
-	Address func(host string) string
-	SSH     providers.SSH
 }
 
 // Var is one -var (Name and Value) or -var-file (File), or the variables of a test (Parsed).
@@ -274,7 +271,7 @@ func (r *run) load() {
 	if !r.readable(cfg) {
 		return
 	}
-	r.name = configName(cfg, r.dir)
+	r.name = configName(cfg, cmp.Or(r.opts.Home, r.dir))
 	r.checkSettings(cfg)
 	r.readBaseline(cfg.Settings)
 	prog := r.program(cfg, nil)

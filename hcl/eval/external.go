@@ -96,7 +96,7 @@ func (r *run) members() (names []string) {
 		}
 	}
 	for name, h := range r.hosts {
-		if !h.External || used[name] {
+		if (!h.External || used[name]) && !r.opts.Placement.lacks(name) {
 			names = append(names, name)
 		}
 	}

@@ -203,7 +203,7 @@ func (s *scope) host(it *item, in instance, body providers.Body, base providers.
 		}
 	}
 	if p := r.opts.Placement; p != nil {
-		h.Address, h.SSH = p.Address(h.Name), p.SSH
+		h.Address, h.SSH = p.Address(h), p.SSH
 	}
 	if !s.checkHost(it, h, &spec) {
 		return nil

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -25,9 +24,11 @@ type Look struct {
 	// host.a1.file["/etc/motd"].
 	Facts map[string]cty.Type
 	Ask   func(host, kind, key string) cty.Value
-	// HTTP answers http("…"), a value of this type.
-	HTTP     func(url string) cty.Value
-	HTTPType cty.Type
+	// Functions give answers too.
+	Functions map[string]function.Function
+	// Never says why a part of Values can't equal a constant, "" if it can. A path has * for the elements of a
+	// list, as in plan.effects.*.kind. May be nil.
+	Never func(path string, constant cty.Value) string
 }
 
 // Verdict is the result of a condition of a test.
@@ -59,6 +60,7 @@ type Condition struct {
 func (res *Result) Condition(rl *config.Rule, l Look) (c *Condition, ds diag.List) {
 	r := res.run
 	defer r.aside(&ds)()
+	r.checkComparisons(rl.Condition.Expr, l)
 	condition, ok := r.inTest(rl.Condition.Expr, l)
 	message, readable := r.inTest(rl.Message.Expr, l)
 	if !ok || !readable {
@@ -85,17 +87,23 @@ func (c *Condition) Judge(last bool) (v Verdict, ds diag.List) {
 	return v, nil
 }
 
-// Argument evaluates an argument of a run block.
-func (res *Result) Argument(a *config.Attr, l Look) (v cty.Value, ds diag.List) {
+// Argument returns a function that evaluates an argument of a run block with the answers so far. Like Condition, it
+// changes the expression.
+func (res *Result) Argument(a *config.Attr, l Look) func() (cty.Value, diag.List) {
 	r := res.run
-	defer r.aside(&ds)()
+	var mistakes diag.List
+	end := r.aside(&mistakes)
 	x, ok := r.inTest(a.Expr, l)
-	if !ok {
-		return cty.DynamicVal, nil
+	end()
+	return func() (v cty.Value, ds diag.List) {
+		if !ok {
+			return cty.DynamicVal, mistakes
+		}
+		defer r.aside(&ds)()
+		v, hds := x.value(r.testContext(l))
+		r.failed(hds)
+		return v, nil
 	}
-	v, hds := x.value(r.testContext(l))
-	r.failed(hds)
-	return v, nil
 }
 
 // aside collects what is reported from here until the end of a call.
@@ -110,22 +118,25 @@ func (r *run) aside(into *diag.List) (end func()) {
 
 // inTest resolves the references of an expression of a test.
 func (r *run) inTest(e hcl.Expression, l Look) (*expr, bool) {
-	r.table["http"] = true
+	for name := range l.Functions {
+		r.table[name] = true
+	}
 	x, ok := r.root.prog.compile(e, within{what: "a test", iterators: slices.Sorted(maps.Keys(l.Values))})
 	if native, is := x.Expression.(hclsyntax.Expression); is {
 		x.Expression = asking(native, l.Facts)
 	}
-	return x, ok && r.root.refs(x)
+	if ok && !r.root.refs(x) {
+		r.errorf(x.at, "Block is left out", "This refers to a block that the test leaves out. Remove the reference.")
+		return x, false
+	}
+	return x, ok
 }
 
 func (r *run) testContext(l Look) *hcl.EvalContext {
 	ctx := r.root.ctx.NewChild()
 	ctx.Variables = l.Values
-	ctx.Functions = map[string]function.Function{"http": function.New(&function.Spec{
-		Params: []function.Parameter{{Name: "url", Type: cty.String}},
-		Type:   function.StaticReturnType(l.HTTPType),
-		Impl:   func(args []cty.Value, _ cty.Type) (cty.Value, error) { return l.HTTP(args[0].AsString()), nil },
-	})}
+	ctx.Functions = map[string]function.Function{}
+	maps.Copy(ctx.Functions, l.Functions)
 	for kind, typ := range l.Facts {
 		ctx.Functions[factOf+kind] = function.New(&function.Spec{
 			Params: []function.Parameter{{Name: "host", Type: cty.DynamicPseudoType}, {Name: kind, Type: cty.String}},
@@ -147,11 +158,11 @@ func (r *run) testContext(l Look) *hcl.EvalContext {
 	return ctx
 }
 
-// HostsIn are the names of the hosts in a value: a host, or any collection of them.
+// HostsIn are the names of the hosts in a value that have a machine: a host, or any collection of them.
 func (res *Result) HostsIn(v cty.Value) []string {
 	v = unmark(v)
 	if name := res.run.hostIn(v); name != "" {
-		return []string{name}
+		return slices.DeleteFunc([]string{name}, res.run.opts.Placement.lacks)
 	}
 	var names []string
 	if v.IsKnown() && !v.IsNull() && v.CanIterateElements() {
@@ -272,7 +283,7 @@ func (r *run) shown(e *expr, ctx *hcl.EvalContext) (out []Seen) {
 	if !ok {
 		return nil
 	}
-	w := &parts{}
+	w := &parts{asks: ctx.Functions}
 	_ = hclsyntax.Walk(native, w)
 	told := map[string]bool{}
 	for _, p := range w.found {
@@ -323,6 +334,7 @@ func neverEqual(e *expr, ctx *hcl.EvalContext) (hint string) {
 
 // parts finds the outermost parts of an expression that have a value of their own.
 type parts struct {
+	asks   map[string]function.Function // those that give answers
 	within int
 	found  []hclsyntax.Expression
 }
@@ -332,7 +344,8 @@ func (w *parts) part(n hclsyntax.Node) bool {
 	case *hclsyntax.ScopeTraversalExpr, *hclsyntax.RelativeTraversalExpr, *hclsyntax.IndexExpr, *hclsyntax.SplatExpr, *hclsyntax.ForExpr:
 		return true
 	case *hclsyntax.FunctionCallExpr:
-		return n.Name == "http" || strings.HasPrefix(n.Name, factOf)
+		_, asks := w.asks[n.Name]
+		return asks
 	}
 	return false
 }

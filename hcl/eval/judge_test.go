@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/clusterform/clusterform/hcl/config"
 )
@@ -55,14 +56,17 @@ func TestFactsAreAskedFor(t *testing.T) {
 			return v
 		}
 		l := Look{Values: map[string]cty.Value{"plan": cty.ObjectVal(map[string]cty.Value{"add": cty.NumberIntVal(3)})},
-			Facts: map[string]cty.Type{"file": file}, HTTPType: answer,
+			Facts: map[string]cty.Type{"file": file},
 			Ask: func(host, kind, key string) cty.Value {
 				text := host + " " + key
 				return ask(text, cty.ObjectVal(map[string]cty.Value{"content": cty.StringVal(text)}))
 			},
-			HTTP: func(url string) cty.Value {
-				return ask(url, cty.ObjectVal(map[string]cty.Value{"status": cty.NumberIntVal(200)}))
-			}}
+			Functions: map[string]function.Function{"http": function.New(&function.Spec{
+				Params: []function.Parameter{{Type: cty.String}}, Type: function.StaticReturnType(answer),
+				Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+					ok := cty.ObjectVal(map[string]cty.Value{"status": cty.NumberIntVal(200)})
+					return ask(args[0].AsString(), ok), nil
+				}})}}
 		rule := test.Runs[0].Asserts[0]
 		c, ds := res.Condition(rule, l)
 		if ds.HasErrors() {

@@ -120,6 +120,9 @@ func (r *run) gatherInputs(p *program) {
 			r.inputFile(p, vars, ds)
 			continue
 		}
+		if p.names["var."+o.Name] == nil && r.opts.SpareVars {
+			continue
+		}
 		if p.names["var."+o.Name] == nil {
 			r.report(diag.List{{Summary: "Undeclared variable", Detail: fmt.Sprintf("-var sets %q, but there is no variable of this name.%s", o.Name, p.near("var", o.Name))}})
 			continue
@@ -181,6 +184,9 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 	r.sources[vars.Name] = covered(p, vars)
 	for _, a := range vars.Attrs {
 		it := p.names["var."+a.Name]
+		if it == nil && r.opts.SpareVars {
+			continue
+		}
 		if it == nil {
 			r.errorf(a.NameRange, "Undeclared variable", "There is no variable named %q in this configuration.%s", a.Name, p.near("var", a.Name))
 			continue

@@ -27,8 +27,8 @@ func Provider(mover Mover, all ...Kind) providers.Provider {
 	apps, jobs := Kinds(all).Of(Apps), Kinds(all).Of(Jobs)
 	app := define(apps, Apps, "A program that keeps running on a platform", blocks.expandApp).
 		Exporting(map[string]string{
-			urls:   "URLs of its running tasks, on their first port; in outputs only",
-			routes: "its routes, for the module discovery",
+			URLsAttribute: "URLs of its running tasks, on their first port; in outputs only",
+			routes:        "its routes, for the module discovery",
 		})
 	job := define(jobs, Jobs, "A program that a platform runs to its end, now or by a schedule", blocks.expandJob)
 	return providers.Provider{
@@ -183,7 +183,8 @@ type Handle struct {
 	Platform string // address of its block
 }
 
-const urls = "urls"
+// URLsAttribute is the attribute of an app that has the first port of each task.
+const URLsAttribute = "urls"
 
 func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansion, diag.List) {
 	d, ds := ks.declare(in, s.Platform)
@@ -211,7 +212,7 @@ func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansi
 		Resources: list,
 		Handle:    &Handle{App: a, Platform: s.Platform.V.ID},
 		Exports:   map[string]cty.Value{routes: translated.routes(a.Name())},
-		Deferred: map[string]providers.Deferred{urls: {
+		Deferred: map[string]providers.Deferred{URLsAttribute: {
 			Type: cty.List(cty.String), Lanes: hosts,
 			Queries: func(string) []plan.Query { return QueriesOf(a.Endpoints) },
 			Value: func(_ string, f plan.Facts) (cty.Value, bool) {

@@ -181,12 +181,26 @@ type Routed struct {
 // Router is the spec of a resource that serves routes by following their tasks.
 type Router interface {
 	Serves(platform string, r *Route) bool
+	// Settings have the ports at which clients reach it.
+	Settings() table.Settings
 	// ReadLabels reads those of the port with this index as the router does.
 	ReadLabels(labels map[string]string, index int) table.Labels
 	// Excludes says why the labels of an app keep the port with this index from the router.
 	Excludes(labels map[string]string, index int) error
 	// Refusals returns the errors of each route if it had just these, and followed all platforms of their apps.
 	Refusals(all []Routed) []diag.List
+}
+
+// Spell returns one of table.Route.Addresses as the clients of a router know it. Effects name it so.
+func Spell(address string, router table.Settings) string {
+	if port, isPort := strings.CutPrefix(address, ":"); isPort {
+		return "port " + port
+	}
+	host, path, _ := strings.Cut(address, "/")
+	if router.Port != 80 {
+		host += ":" + strconv.Itoa(router.Port)
+	}
+	return "http://" + host + "/" + path
 }
 
 // Routes returns the routes of all apps among the resources.

@@ -119,7 +119,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Findings = append(r.Findings, strays(g.watch.engine, in.Facts)...)
 		return []plan.Report{r}
 	}
-	r.Serves = h.Leads() && h.HasRegistry()
+	r.Leads, r.Serves = h.Leads(), h.Leads() && h.HasRegistry()
 	if well && !r.Serves && g.watch.view.Leaderless(in.Lanes) {
 		why := "it runs, but no master leads"
 		if h.Leads() {

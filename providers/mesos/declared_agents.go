@@ -3,6 +3,8 @@ package mesos
 import (
 	"fmt"
 	"strings"
+
+	"github.com/clusterform/clusterform/providers/source"
 )
 
 // DeclaredAgents is what the masters don't know about agents: how many there should be, and which
@@ -12,6 +14,9 @@ type DeclaredAgents struct {
 	// Docker says that one has the Docker containerizer, Images that one has an image provider for
 	// the Mesos containerizer.
 	Docker, Images bool
+	// Hosts are theirs. Cgroup2 says that one is of ClusterD, which needs control groups of version 2.
+	Hosts   []string
+	Cgroup2 bool
 }
 
 // DeclaredAgents describes the agents of all groups.
@@ -20,6 +25,10 @@ func (h *Handle) DeclaredAgents() (out DeclaredAgents) {
 		out.Count += len(g.Nodes)
 		out.Docker = out.Docker || strings.Contains(g.Flags["containerizers"].Value, "docker")
 		out.Images = out.Images || g.Flags["image_providers"].Value != ""
+		out.Cgroup2 = out.Cgroup2 || g.From.Family() == source.ClusterD
+		for _, n := range g.Nodes {
+			out.Hosts = append(out.Hosts, n.Host.Name)
+		}
 	}
 	return out
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
@@ -129,17 +128,7 @@ func splitAddress(address string) (host, path string) {
 	return host, "/" + path
 }
 
-// spell returns an address as clients know it.
-func (s served) spell(address string) string {
-	if isPort(address) {
-		return "port " + address[1:]
-	}
-	host, path := splitAddress(address)
-	if s.settings.Port != 80 {
-		host += ":" + strconv.Itoa(s.settings.Port)
-	}
-	return "http://" + host + path
-}
+func (s served) spell(address string) string { return app.Spell(address, s.settings) }
 
 // access is what a client meets at an address. Route has the protections that apply there, apart from logins.
 type access struct {

@@ -21,6 +21,9 @@ func (p *proxy) Serves(platform string, r *app.Route) bool {
 	return slices.Contains(p.platforms, platform) && inGroup(p.settings, r)
 }
 
+// Settings implements app.Router.
+func (p *proxy) Settings() table.Settings { return p.settings }
+
 // servesAny reports whether it serves one of a route's back ends.
 func (p *proxy) servesAny(r app.Routed) bool {
 	return slices.ContainsFunc(r.Backends, func(b table.Backend) bool {

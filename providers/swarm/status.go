@@ -64,7 +64,7 @@ func (m member) Status(in plan.Input) []plan.Report {
 	}
 	r := plan.Report{Kind: "swarm node", Facts: []plan.ReportField{field("role", role), field("state", state),
 		field("availability", me.Spec.Availability), field("version", own.ServerVersion),
-		{Name: "ipvs", Value: !LacksIPVS(in.Facts)}}}
+		{Name: "ipvs", Value: !LacksIPVS(in.Facts)}}, Leads: me.leads()}
 	found := func(problem, remedy string) { r.Findings = []plan.Finding{{Problem: problem, Remedy: remedy}} }
 	const apply, doctor = "Run clusterform apply.", "Run clusterform doctor to test its connections to the managers."
 	switch {

@@ -60,6 +60,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		{Name: "version", Value: release(have.Answer), Text: release(have.Answer)},
 	}}
 	r.Service, r.Serves = g.ensemble.addr, mode != ""
+	r.Leads = mode == Leader || mode == Standalone
 	switch mode {
 	case "":
 		r.Facts[0].Text = "down"

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,7 +47,8 @@ func TestTestsOfExamples(t *testing.T) {
 					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
 			}
 			code := Main(t.Context(), w)
-			if want := name == "quickstart"; asked != want || (code != exitOK) != want {
+			onHosts := []string{"quickstart", "high-availability", "upgrade", "tls", "authentication"}
+			if want := slices.Contains(onHosts, name); asked != want || (code != exitOK) != want {
 				t.Errorf("exit code %d:\n%s%s", code, &out, &errs)
 			}
 		})

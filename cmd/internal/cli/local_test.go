@@ -80,7 +80,10 @@ func localMachines(_ context.Context, hosts []configtest.Machine) (*configtest.M
 		}
 		return os.WriteFile(log, append(text, "removed\n"...), 0o600)
 	}}
-	m.Address = func(host string) string { return host + ".test" }
+	m.Dir, m.Address = filepath.Dir(log), func(host string) string { return host + ".test" }
+	m.Plug = func(_ context.Context, host string, in bool) error {
+		return os.WriteFile(filepath.Join(m.Dir, "plugged-"+host), fmt.Appendln(nil, in), 0o600)
+	}
 	if err := os.MkdirAll(filepath.Dir(log), 0o700); err != nil {
 		return nil, err
 	}

@@ -2,19 +2,17 @@ package cli
 
 import (
 	"context"
-	"fmt"
-	"io"
-	"os"
-	"strings"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -22,9 +20,14 @@ type testFlags struct {
 	loadFlags
 	vm                  vmFlags
 	json, verbose, keep bool
+	again               bool
 	junit               string
 	filter              []string
+	rehearsal           configtest.Rehearsal
 }
+
+// rehearsalFlags need -from.
+var rehearsalFlags = []string{"allow", "reach", "omit", "max-agents"}
 
 func (a *app) testCommand() *cobra.Command {
 	var f testFlags
@@ -35,13 +38,20 @@ new lab hosts with the names of the configuration's hosts, which are removed in 
 end: this needs Linux and root, as lab up does. Files whose runs only plan need no
 hosts and run anywhere.
 
+With -from, it rehearses a change instead, on isolated hosts. It applies the other
+version, and then this one while a client asks every app. It checks that the plan
+announced each failed request, that a second plan is empty and that status is clean,
+and tries the rollback.
+
 The runs of a file build on each other: after one that fails, the rest is skipped.
 The exit code is 1 if a test fails.`,
-		Example: `  clusterform test
+		Example: `  clusterform test -from=main                  what happens if this is merged?
+  clusterform test
   clusterform test -filter=web                 web.cftest.hcl
   clusterform test -filter="after a reboot"    a run, and those before it in its file
   clusterform test -vm                         on virtual machines, not containers
   clusterform test -keep                       leave the hosts to look around
+  clusterform test -again                      check the last run's conditions there again
   clusterform test -junit-xml=report.xml       for build servers`}
 	f.register(c.Flags())
 	f.vm.register(c.Flags())
@@ -50,32 +60,64 @@ The exit code is 1 if a test fails.`,
 	c.Flags().BoolVar(&f.keep, "keep", false, "leave the hosts, and show how to log in and how to remove them")
 	c.Flags().StringVar(&f.junit, "junit-xml", "", "also write the results to `FILE` as JUnit XML")
 	c.Flags().StringArrayVar(&f.filter, "filter", nil, "only the test file with this `NAME`, or the run and those before it; can be repeated")
-	c.RunE = a.run(func(ctx context.Context, args []string) int { return a.test(ctx, f, dirOf(args)) })
+	c.Flags().BoolVar(&f.again, "again", false,
+		"on the hosts of -keep, check the conditions of the last run again, and continue")
+	f.registerRehearsal(c.Flags())
+	c.RunE = a.run(func(ctx context.Context, args []string) int {
+		rehearses := c.Flags().Changed("from")
+		switch at := slices.IndexFunc(rehearsalFlags, c.Flags().Changed); {
+		case rehearses && f.rehearsal.From == "":
+			return a.fail(problem("Invalid flag value", "-from is empty. Name a commit or a directory."))
+		case rehearses && f.filter != nil:
+			return a.fail(problem("Conflicting flags", "-from runs no test files. Remove -filter."))
+		case !rehearses && at >= 0:
+			return a.fail(problem("Flag without effect", "-%s is for a rehearsal, so it needs -from. "+
+				"A test file has its own arguments: see docs/reference/tests.md.", rehearsalFlags[at]))
+		}
+		return a.test(ctx, f, dirOf(args))
+	})
 	return c
+}
+
+func (f *testFlags) registerRehearsal(fl *pflag.FlagSet) {
+	r := &f.rehearsal
+	fl.StringVar(&r.From, "from", "", "rehearse the change from this `VERSION`: a commit, or a path such as ../old")
+	fl.StringArrayVar(&r.Allow, "allow", nil, "with -from: accept a `DANGER` of the change, as apply does")
+	fl.StringSliceVar(&r.Reach, "reach", nil,
+		"with -from: let the hosts connect to `ADDRESS`: HOST, HOST:PORT or a network; can be repeated")
+	fl.StringSliceVar(&r.Omit, "omit", nil,
+		"with -from: leave out the `BLOCK`, and those that depend on it; can be repeated")
+	fl.IntVar(&r.MaxAgents, "max-agents", 3, "with -from: shrink a larger group of agents to `N` hosts; 0 keeps all")
+}
+
+// files returns the test files of a directory, or that of the rehearsal.
+func (f *testFlags) files(ctx context.Context, t *configtest.Tests) ([]*config.Test, diag.List) {
+	if f.rehearsal.From != "" {
+		file, ds := t.Rehearse(ctx, f.rehearsal)
+		return []*config.Test{file}, ds
+	}
+	files, ds := configtest.Files(t.Options.Dir, f.filter)
+	if len(files) == 0 && !ds.HasErrors() {
+		ds = problem("No tests", "There are no *.cftest.hcl files in %s, so there is nothing to run. To write one, see "+
+			"docs/operate/testing.md. To rehearse a change without one, run: clusterform test -from=main", t.Options.Dir)
+	}
+	return files, ds
 }
 
 // slowdown is about how much longer programs take on virtual machines without KVM.
 const slowdown = 10
 
 func (a *app) test(ctx context.Context, f testFlags, dir string) int {
-	files, ds := configtest.Files(dir, f.filter)
-	if len(files) == 0 && !ds.HasErrors() {
-		ds = problem("No tests", "There are no *.cftest.hcl files in %s. To write one, see docs/operate/testing.md, or start from an example: clusterform init -from=development DIR", dir)
-	}
-	if ds.HasErrors() {
-		a.err.PrintDiagnostics(ds, configtest.Sources(files))
-		return exitCode(ds)
-	}
 	hosts := lab.Spec{InstallTools: true}
 	if ds := f.vm.of(&hosts); ds.HasErrors() {
 		return a.fail(ds)
 	}
-	if hosts.VM && !lab.HasKVM() {
-		for _, file := range files {
-			for _, r := range file.Runs {
-				r.Timeout *= slowdown
-			}
-		}
+	t := &configtest.Tests{Keep: f.keep,
+		Options: run.Options{Options: a.evaluation(ctx, f.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int}}
+	files, ds := f.files(ctx, t)
+	if ds.HasErrors() {
+		a.err.PrintDiagnostics(ds, configtest.Sources(files))
+		return exitCode(ds)
 	}
 	human := view.NewTestsHuman(a.out)
 	human.Verbose = f.verbose
@@ -84,14 +126,19 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 		v = view.NewTestsJSON(a.out, version)
 	}
 	report := &view.TestsJUnit{Tests: v, Redact: func(text string) string { return a.secrets.Redact(text) }}
-	t := configtest.Tests{View: report, Keep: f.keep, Make: a.makeHosts(v, hosts),
-		Options: run.Options{Options: a.evaluation(ctx, f.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int}}
+	t.View, t.Make = report, a.makeHosts(v, hosts)
+	if f.again {
+		t.Again = a.keptHosts
+	}
+	if hosts.VM && !lab.HasKVM() {
+		t.Slowdown = slowdown
+	}
 	t.Options.View = func(res *eval.Result) view.Run {
 		a.hide(res)
 		if f.verbose && !f.json {
 			return a.human(a.out, sourcesOf(res))
 		}
-		return view.NewHuman(view.NewStream(io.Discard), view.NewStream(io.Discard), sourcesOf(res))
+		return view.Silent(sourcesOf(res))
 	}
 	good := t.Run(ctx, files)
 	if f.junit != "" {
@@ -116,54 +163,4 @@ func (a *app) checkTests(ctx context.Context, l loadFlags, dir string) (diag.Lis
 	}
 	t := configtest.Tests{Options: run.Options{Options: a.evaluation(ctx, l, dir)}}
 	return t.Check(ctx, files)
-}
-
-// makeHosts makes lab hosts for a test, in a lab like spec.
-func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
-	if a.Machines != nil {
-		return a.Machines
-	}
-	made := 0
-	return func(ctx context.Context, hosts []configtest.Machine) (*configtest.Machines, error) {
-		made++
-		// The process id keeps the labs of parallel runs apart.
-		spec := spec
-		spec.Name = fmt.Sprintf("test-%d-%d", os.Getpid(), made)
-		for _, h := range hosts {
-			spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h.Name, Containers: h.Engine, Kubelet: h.Kubelet})
-		}
-		s, err := lab.Up(ctx, spec, func(e lab.Event) {
-			v.Running("hosts", strings.TrimSpace(e.Host+" "+e.Detail))
-		})
-		if s == nil { // nothing was made, perhaps because this machine can't run labs
-			if ds := lab.Preflight(spec); ds.HasErrors() {
-				for i, d := range ds {
-					ds[i].Detail = strings.TrimSuffix(d.Detail, lab.Instead) + "Test files whose runs all have command = plan need no hosts and run anywhere."
-				}
-				return nil, ds
-			}
-		}
-		m := &configtest.Machines{Remove: func(ctx context.Context) error {
-			return lab.Down(ctx, spec.Name, lab.DownOptions{}, nil)
-		}}
-		if s != nil {
-			m.Address = func(host string) string {
-				h, _ := s.Host(host)
-				return h.Address.String()
-			}
-			m.SSH = labLogin(s)
-			m.Kept = "\nThe hosts were kept." + strings.TrimRight(view.LabReady(labState(s, nil)), "\n")
-		}
-		return m, err
-	}
-}
-
-// labLogin is the way to the hosts of a lab.
-func labLogin(s *lab.State) (c providers.SSH) {
-	c.User.V, c.User.Set = lab.UserOps, true
-	c.Sudo.V, c.Sudo.Set = true, true
-	c.Identity.V, c.Identity.Set = providers.StringList{s.IdentityFile}, true
-	c.KnownHosts.V, c.KnownHosts.Set = providers.StringList{s.KnownHosts}, true
-	c.ConfigFile.V, c.ConfigFile.Set = "none", true
-	return c
 }

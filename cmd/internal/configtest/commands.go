@@ -16,23 +16,20 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// session is the configuration of one run block, with its hosts.
-type session struct {
-	*run.Session
-	imagined bool // the file only plans, so there are no hosts
-}
-
-// do carries out the command of a run block.
-func (s *session) do(ctx context.Context, r *config.TestRun) diag.List {
+// do carries out the command of the run block.
+func (s *session) do(ctx context.Context) diag.List {
+	r := s.block
 	switch r.Command {
 	case "plan":
-		p, ds := s.Plan(ctx, plan.Options{}, view.PlanOptions{})
+		p, ds := s.Plan(ctx, s.options(), view.PlanOptions{})
 		p.Release()
 		return ds
-	case "apply", "destroy":
-		return s.Apply(ctx, plan.Options{Destroy: r.Command == "destroy"}, run.How{Approved: true, Through: true, LockTimeout: time.Minute})
+	case "apply", "rollback", "destroy":
+		return s.Apply(ctx, s.options(), run.How{Approved: true, Through: true, LockTimeout: time.Minute})
+	case "reconnect":
+		return s.plug(ctx, s.file.site.hostNames(), true)
 	}
-	on, ds := s.Config().Argument(r.On, look(nil, nil))
+	on, ds := s.argument(ctx, r.On)
 	if ds.HasErrors() {
 		return ds
 	}
@@ -43,23 +40,61 @@ func (s *session) do(ctx context.Context, r *config.TestRun) diag.List {
 	script := ""
 	switch r.Command {
 	case "exec":
-		if script, ds = s.word(r.Script); ds.HasErrors() {
+		if script, ds = s.word(ctx, r.Script); ds.HasErrors() {
 			return ds
 		}
 	case "kill":
-		service, ds := s.word(r.Service)
+		service, ds := s.word(ctx, r.Service)
 		if ds.HasErrors() {
 			return ds
 		}
 		script = fmt.Sprintf(killed, steps.Quote(service))
 	case "reboot":
 		return failures(r, s.reboot(ctx, hosts))
+	case "disconnect":
+		return s.plug(ctx, hosts, false)
 	}
 	ops := map[string]plan.Operation{}
 	for _, host := range hosts {
 		ops[host] = steps.Command{Label: "script of a test", Script: script}
 	}
 	return failures(r, s.Perform(ctx, ops))
+}
+
+func (s *session) options() plan.Options {
+	r := s.block
+	return plan.Options{Destroy: r.Command == "destroy", Rollback: r.Command == "rollback", Allow: r.Allow}
+}
+
+// impossible says why a rollback with if_possible is skipped, "" if it isn't.
+func (s *session) impossible(ctx context.Context) string {
+	if past := s.file.progress; !s.block.IfPossible || past.Run == s.block.Name && past.Outcome != nil {
+		return ""
+	}
+	p, ds := s.Plan(ctx, s.options(), view.PlanOptions{})
+	p.Release()
+	s.said.plans, s.said.ds = nil, nil // the command makes its own plan
+	// Ledgers have whole seconds.
+	if applied := s.file.progress.Applied.Truncate(time.Second); p.Last != nil && p.Last.Begun.Before(applied) {
+		return "The last apply left nothing to undo."
+	}
+	for _, d := range ds {
+		if d.Severity == diag.Error && d.Kind == diag.Refused {
+			return "clusterform refuses it: " + d.Detail
+		}
+	}
+	return ""
+}
+
+// plug connects hosts to the network, or cuts them off.
+func (s *session) plug(ctx context.Context, hosts []string, in bool) diag.List {
+	errs := map[string]error{}
+	for _, host := range hosts {
+		if err := s.file.machines.Plug(ctx, host, in); err != nil {
+			errs[host] = err
+		}
+	}
+	return failures(s.block, errs)
 }
 
 // killed ends the main process of a service without a warning, and returns when it is gone.
@@ -69,8 +104,8 @@ kill -KILL "$pid"
 while kill -0 "$pid" 2>/dev/null; do sleep 0.1; done`
 
 // word evaluates an argument that is a text.
-func (s *session) word(a *config.Attr) (string, diag.List) {
-	v, ds := s.Config().Argument(a, look(nil, nil))
+func (s *session) word(ctx context.Context, a *config.Attr) (string, diag.List) {
+	v, ds := s.argument(ctx, a)
 	if ds.HasErrors() {
 		return "", ds
 	}

@@ -7,52 +7,21 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
-	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
 const pollEvery = 300 * time.Millisecond
-
-// answers holds what conditions have asked for, and the answers.
-type answers struct {
-	known map[factKey]cty.Value
-	open  map[factKey]bool
-}
-
-// factKey names a fact of a host, or without a host for a URL.
-type factKey struct{ host, kind, key string }
-
-func (a *answers) ask(q factKey, t cty.Type) cty.Value {
-	if v, ok := a.known[q]; ok {
-		return v
-	}
-	a.open[q] = true
-	return cty.UnknownVal(t)
-}
-
-// look is what expressions of tests can refer to: these values, and answers, which can be nil.
-func look(values map[string]cty.Value, a *answers) eval.Look {
-	types := factTypes()
-	if a == nil {
-		a = &answers{open: map[factKey]bool{}}
-	}
-	return eval.Look{Values: values, Facts: types, HTTPType: answerType,
-		Ask:  func(host, kind, key string) cty.Value { return a.ask(factKey{host, kind, key}, types[kind]) },
-		HTTP: func(url string) cty.Value { return a.ask(factKey{key: url}, answerType) }}
-}
 
 // checkConditions finds mistakes in the expressions of a run before anything is known.
 func checkConditions(res *eval.Result, r *config.TestRun) (ds diag.List) {
@@ -60,17 +29,19 @@ func checkConditions(res *eval.Result, r *config.TestRun) (ds diag.List) {
 	for _, o := range res.Outputs {
 		outputs[o.Name] = cty.DynamicVal
 	}
-	l := look(map[string]cty.Value{"plan": unknownPlan(), "output": cty.ObjectVal(outputs)}, nil)
+	values := map[string]cty.Value{"plan": unknown(planValue(nil)), "status": unknown(statusValue(nil)),
+		"client": unknown(clientValue(nil)), "output": cty.ObjectVal(outputs)}
 	for _, a := range r.Asserts {
-		c, cds := res.Condition(a, l)
+		c, cds := res.Condition(a, newAnswers().look(values))
 		if c != nil {
-			_, cds = c.Judge(false)
+			_, more := c.Judge(false)
+			cds = append(cds, more...)
 		}
 		ds = append(ds, cds...)
 	}
 	for _, a := range []*config.Attr{r.On, r.Script, r.Service} {
 		if a != nil {
-			_, ads := res.Argument(a, look(nil, nil))
+			_, ads := res.Argument(a, newAnswers().look(nil))()
 			ds = append(ds, ads...)
 		}
 	}
@@ -87,80 +58,43 @@ func within(r *config.TestRun, ds diag.List) diag.List {
 	return ds
 }
 
-// planValue is what conditions find under the name plan. An apply in several passes has
-// several plans.
-func planValue(plans []*planfile.Outline) cty.Value {
-	// Tuples, which can be compared with lists that are written out.
-	var changes, rollout []cty.Value
-	fields := map[string][]cty.Value{} // what each becomes, over all changes
-	var sum planfile.Summary
-	for _, p := range plans {
-		s := p.Summary()
-		sum.Add, sum.Change, sum.Remove = sum.Add+s.Add, sum.Change+s.Change, sum.Remove+s.Remove
-		if s.Risk.Level >= sum.Risk.Level {
-			sum.Risk = s.Risk
+// argument evaluates an argument of the run block, after it has read the answers that this needs.
+func (s *session) argument(ctx context.Context, a *config.Attr) (cty.Value, diag.List) {
+	known := newAnswers()
+	value := s.Config().Argument(a, known.look(nil))
+	for deadline := time.Now().Add(s.block.Timeout); ; {
+		v, ds := value()
+		if len(known.open) == 0 || ds.HasErrors() {
+			return v, within(s.block, ds)
 		}
-		for _, it := range p.Items {
-			if it.Action.IsChange() {
-				after := map[string]cty.Value{}
-				for _, d := range it.Deltas {
-					if d = d.Redacted(); !d.Secret {
-						after[d.Field] = cty.StringVal(d.After)
-						fields[d.Field] = append(fields[d.Field], after[d.Field])
-					}
-				}
-				changes = append(changes, cty.ObjectVal(map[string]cty.Value{"after": cty.ObjectVal(after), "address": cty.StringVal(string(it.Addr)), "host": cty.StringVal(it.Lane),
-					"action": cty.StringVal(string(it.Action)), "risk": cty.StringVal(it.Risk.String())}))
-			}
-		}
-		for _, t := range p.Timeline {
-			rollout = append(rollout, tuple(t.Lanes))
+		if ds = s.read(ctx, known); ds.HasErrors() && (time.Now().After(deadline) || ctx.Err() != nil) {
+			return v, ds
+		} else if ds.HasErrors() {
+			pause(ctx, pollEvery) // an election may be under way
 		}
 	}
-	after := map[string]cty.Value{}
-	for name, values := range fields {
-		after[name] = cty.TupleVal(values)
-	}
-	number := func(n int) cty.Value { return cty.NumberIntVal(int64(n)) }
-	return cty.ObjectVal(map[string]cty.Value{"add": number(sum.Add), "change": number(sum.Change), "destroy": number(sum.Remove),
-		"risk": cty.StringVal(sum.Risk.String()), "changes": cty.TupleVal(changes), "after": cty.ObjectVal(after), "rollout": cty.TupleVal(rollout)})
-}
-
-// unknownPlan has the attributes of a plan that isn't made yet.
-func unknownPlan() cty.Value {
-	attrs := map[string]cty.Value{}
-	for name, v := range planValue(nil).AsValueMap() {
-		attrs[name] = cty.UnknownVal(v.Type())
-		if !v.Type().IsPrimitiveType() {
-			attrs[name] = cty.DynamicVal
-		}
-	}
-	return cty.ObjectVal(attrs)
 }
 
 // examination are the conditions of a run that are looked at until they hold.
 type examination struct {
 	*session
-	r          *config.TestRun
-	plans      *recorder
 	values     map[string]cty.Value
-	answers    answers
+	answers    *answers
 	conditions []*eval.Condition
-	outputs    bool // a condition refers to one
+	// outputs and status say that a condition refers to them.
+	outputs, status bool
+	reports         []plan.Report
 }
 
 // examine evaluates the conditions of a run until they hold or the time is up: hosts and servers
 // may take a while to get there. asked are the hosts that the conditions are about.
-func (s *session) examine(ctx context.Context, r *config.TestRun, rec *recorder) (ds diag.List, asked []string) {
-	x := &examination{session: s, r: r, plans: rec, values: map[string]cty.Value{"plan": planValue(rec.plans), "output": cty.EmptyObjectVal}}
+func (s *session) examine(ctx context.Context) (ds diag.List, asked []string) {
+	r := s.block
+	x := &examination{session: s, answers: newAnswers(), outputs: r.Uses("output"), status: r.Uses("status")}
+	x.values = map[string]cty.Value{"plan": s.outcome.Plan.Value, "output": cty.EmptyObjectVal,
+		"status": statusValue(nil), "client": clientValue(nil)}
 	for _, a := range r.Asserts {
-		for _, t := range slices.Concat(a.Condition.Expr.Variables(), a.Message.Expr.Variables()) {
-			x.outputs = x.outputs || t.RootName() == "output"
-		}
-	}
-	l := look(x.values, &x.answers)
-	for _, a := range r.Asserts {
-		c, cds := s.Config().Condition(a, l)
+		c, cds := s.Config().Condition(a, x.answers.look(x.values))
 		if c == nil {
 			return within(r, cds), nil
 		}
@@ -169,22 +103,19 @@ func (s *session) examine(ctx context.Context, r *config.TestRun, rec *recorder)
 	deadline := time.Now().Add(r.Timeout)
 	for {
 		ds = x.once(ctx)
-		changing := len(x.answers.known) > 0 || x.outputs
-		if s.imagined || !changing || !ds.HasErrors() || time.Now().After(deadline) || ctx.Err() != nil {
-			for q := range x.answers.known {
+		changing := len(x.answers.asked) > 0 || x.outputs || x.status
+		if s.imagined() || !changing || !ds.HasErrors() || time.Now().After(deadline) || ctx.Err() != nil {
+			for q := range x.answers.asked {
 				asked = append(asked, s.hostAsked(q))
 			}
 			return within(r, ds), asked
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollEvery):
-		}
+		pause(ctx, pollEvery)
 	}
 }
 
 // hostAsked is the host that a question is about, "" if it isn't declared.
-func (s *session) hostAsked(q factKey) string {
+func (s *session) hostAsked(q question) string {
 	if u, err := url.Parse(q.key); q.host == "" && err == nil {
 		for name, h := range s.Config().Hosts {
 			if h.Address == u.Hostname() {
@@ -197,10 +128,17 @@ func (s *session) hostAsked(q factKey) string {
 
 // once evaluates all conditions with what is true now.
 func (x *examination) once(ctx context.Context) (ds diag.List) {
-	x.answers = answers{known: map[factKey]cty.Value{}, open: map[factKey]bool{}}
+	*x.answers = *newAnswers()
 	if x.outputs {
 		x.values["output"] = x.outputValues(ctx)
 	}
+	if x.status {
+		if x.reports, ds = x.Status(ctx); ds.HasErrors() {
+			return ds
+		}
+		x.values["status"] = statusValue(x.reports)
+	}
+	x.values["client"] = clientValue(x.traffic())
 	for {
 		for _, c := range x.conditions {
 			c.Judge(false)
@@ -208,7 +146,7 @@ func (x *examination) once(ctx context.Context) (ds diag.List) {
 		if len(x.answers.open) == 0 {
 			break
 		}
-		if ds := x.read(ctx); ds.HasErrors() {
+		if ds := x.read(ctx, x.answers); ds.HasErrors() {
 			return ds
 		}
 	}
@@ -216,7 +154,8 @@ func (x *examination) once(ctx context.Context) (ds diag.List) {
 		v, cds := c.Judge(true)
 		ds = append(ds, cds...)
 		if !cds.HasErrors() && !v.Holds {
-			ds = append(ds, diag.Diagnostic{Summary: "Assertion failed", Detail: x.explain(v), Subject: x.r.Asserts[i].Condition.ExprRange.Ptr()})
+			at := x.block.Asserts[i].Condition.ExprRange
+			ds = append(ds, diag.Diagnostic{Summary: "Assertion failed", Detail: x.explain(v), Subject: at.Ptr()})
 		}
 	}
 	return ds
@@ -234,55 +173,23 @@ func (x *examination) outputValues(ctx context.Context) cty.Value {
 	return cty.ObjectVal(values)
 }
 
-// read gets the answers to all open questions: one reading for each host.
-func (x *examination) read(ctx context.Context) diag.List {
-	open := x.answers.open
-	x.answers.open = map[factKey]bool{}
-	asked := map[string][]plan.Query{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for q := range open {
-		if q.host != "" {
-			asked[q.host] = append(asked[q.host], testFacts[q.kind].query(q.key))
-			continue
-		}
-		wg.Go(func() {
-			v := answered(0, nil, run.ErrNoHost)
-			if !x.imagined {
-				v = get(ctx, q.key)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			x.answers.known[q] = v
-		})
-	}
-	facts, errs := x.Read(ctx, asked)
-	wg.Wait()
-	for q := range open {
-		if q.host != "" && errs[q.host] == nil {
-			f := testFacts[q.kind]
-			x.answers.known[q] = cty.ObjectVal(f.tell(facts[q.host], f.query(q.key)))
-		}
-	}
-	return run.HostProblems(errs)
-}
-
-// explain says why a condition doesn't hold: its message, the values in it, and the plan
-// where it is about that.
+// explain says why a condition doesn't hold: its message, the values in it, and the plan or the problems
+// where it is about these.
 func (x *examination) explain(v eval.Verdict) string {
 	out := []string{v.Message}
 	if v.Hint != "" {
 		out = append(out, v.Hint)
 	}
 	var values []string
-	planned := false
+	planned, diagnosed := false, false
 	for _, s := range v.Seen {
-		planned = planned || strings.HasPrefix(s.Text, "plan.")
+		planned = planned || strings.Contains(s.Text, "plan.")
+		diagnosed = diagnosed || x.status && strings.Contains(s.Text, "status.problems")
 		values = append(values, "    "+s.Text+" is "+short(s.Value))
 	}
 	var failed []string
 	for q, a := range x.answers.known {
-		if a.Type().HasAttribute("error") && a.GetAttr("error").AsString() != "" {
+		if q.kind == httpKind && a.GetAttr("error").AsString() != "" {
 			failed = append(failed, "    "+q.key+": "+a.GetAttr("error").AsString())
 		}
 	}
@@ -292,7 +199,10 @@ func (x *examination) explain(v eval.Verdict) string {
 		out = append(out, strings.Join(values, "\n"))
 	}
 	if planned {
-		out = append(out, x.plans.planned())
+		out = append(out, x.outcome.Planned)
+	}
+	if diagnosed {
+		out = append(out, problemsText(x.reports))
 	}
 	return strings.Join(out, "\n\n")
 }
@@ -334,7 +244,7 @@ func (s *session) journals(ctx context.Context, hosts []string, since time.Time)
 	const most = 3 // hosts
 	slices.Sort(hosts)
 	hosts = slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return s.Config().Hosts[h] == nil })
-	if s.imagined || ctx.Err() != nil {
+	if s.imagined() || ctx.Err() != nil {
 		return nil
 	}
 	asked, q := map[string][]plan.Query{}, journal(since)

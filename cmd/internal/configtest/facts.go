@@ -1,15 +1,8 @@
 package configtest
 
 import (
-	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"strings"
-	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -88,38 +81,4 @@ func factTypes() map[string]cty.Type {
 		out[kind] = cty.ObjectVal(f.tell(nil, f.query(""))).Type()
 	}
 	return out
-}
-
-// answerType is the type of an HTTP answer.
-var answerType = answered(0, nil, nil).Type()
-
-func answered(status int, body []byte, err error) cty.Value {
-	why := ""
-	if err != nil {
-		why = err.Error()
-	}
-	return cty.ObjectVal(map[string]cty.Value{"status": cty.NumberIntVal(int64(status)), "body": cty.StringVal(strings.ToValidUTF8(string(body), "\uFFFD")), "error": cty.StringVal(why)})
-}
-
-// get requests a document from this machine. It doesn't check certificates, because this machine
-// can't know the authority of hosts that were made for a test.
-func get(ctx context.Context, address string) cty.Value {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
-	if err != nil {
-		return answered(0, nil, err)
-	}
-	t := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-	defer t.CloseIdleConnections()
-	resp, err := (&http.Client{Transport: t}).Do(req)
-	if err != nil {
-		if ue, ok := errors.AsType[*url.Error](err); ok {
-			err = ue.Err
-		}
-		return answered(0, nil, err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, testContent))
-	return answered(resp.StatusCode, body, err)
 }

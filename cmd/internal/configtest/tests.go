@@ -1,27 +1,21 @@
-// Package configtest runs the test files of a configuration (*.cftest.hcl) on throw-away hosts.
+// Package configtest runs the test files of a configuration (*.cftest.hcl) on throw-away hosts. A rehearsal is such a
+// file too.
 //
-// It knows neither flags nor the lab: the caller makes the hosts. Start reading at Tests.Run;
-// commands.go has what a run block does, conditions.go what it asserts.
+// It knows neither flags nor how hosts are made: the caller does that. Start reading at Tests.Run. runs.go has a run
+// block, commands.go what it does, conditions.go what it asserts, and site.go how a configuration is adapted.
 package configtest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/planfile"
-	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm"
 )
 
 // Tests runs test files: each on hosts of its own, which have the names of the
@@ -33,43 +27,12 @@ type Tests struct {
 	Make func(ctx context.Context, hosts []Machine) (*Machines, error)
 	View view.Tests
 	Keep bool // leaves the hosts
+	// Again lists the hosts that earlier tests left. If it is set, each file continues on its own ones.
+	Again func() ([]*Machines, error)
+	// Slowdown is about how many times longer than usual programs take on the hosts; 0 means 1.
+	Slowdown time.Duration
 	// Interrupted says after a run that the user stopped it.
 	Interrupted bool
-}
-
-// Machine is a host to be made.
-type Machine struct {
-	Name    string
-	Engine  bool // a container engine runs on it
-	Kubelet bool // it is a node of Kubernetes
-}
-
-// Machines are hosts that were made.
-type Machines struct {
-	eval.Placement
-	Remove func(context.Context) error
-	Kept   string // says how to look at the hosts and how to remove them
-}
-
-// engines are packages of container engines, which need hosts of their own kind.
-var engines = []string{"docker.io", "docker-ce", "moby-engine", "containerd", "containerd.io", "podman"}
-
-// AddMachines adds the hosts of a configuration to machines, with what it needs of them.
-func AddMachines(machines map[string]Machine, res *eval.Result) {
-	for name := range res.Hosts {
-		machines[name] = cmp.Or(machines[name], Machine{Name: name})
-	}
-	if res.Desired == nil {
-		return
-	}
-	for _, r := range res.Desired.Resources {
-		if m, isHost := machines[r.Lane]; isHost {
-			c := r.Spec.Claim()
-			m.Engine = m.Engine || c.Kind == "package" && slices.Contains(engines, c.ID)
-			m.Kubelet = m.Kubelet || c.Kind == kubeadm.NodeClaim
-			machines[r.Lane] = m
-		}
-	}
 }
 
 // Run runs files one after the other, and reports whether all tests passed.
@@ -80,119 +43,103 @@ func (t *Tests) Run(ctx context.Context, files []*config.Test) bool {
 			break
 		}
 		t.View.File(f.File)
-		good = t.file(ctx, f) && good
+		good = t.open(f).run(ctx) && good
 	}
 	t.Interrupted = t.Interrupted || ctx.Err() != nil
 	t.View.Done()
 	return good && !t.Interrupted
 }
 
-// Check finds the mistakes in files that can be found without hosts.
+// Check finds the mistakes in files that can be found without hosts, and without other versions of the configuration.
 func (t *Tests) Check(ctx context.Context, files []*config.Test) (ds diag.List, src view.Sources) {
 	src = func(string) []byte { return nil }
 	for _, f := range files {
-		if _, failed := t.check(ctx, f); failed != nil {
+		if failed := t.open(f).check(ctx); failed != nil {
 			ds, src = append(ds, failed.Diagnostics...), failed.Sources.Or(src)
 		}
 	}
 	return ds, src
 }
 
-func (t *Tests) file(ctx context.Context, f *config.Test) bool {
-	machines, failed := t.check(ctx, f)
-	if failed != nil {
-		t.View.Result(*failed)
-		t.skip(f, 0, "the file has errors")
+// file is a test file while it runs.
+type file struct {
+	*Tests
+	*config.Test
+	site     *site
+	versions versions
+	// machines is nil if its runs only plan.
+	machines *Machines
+	progress progress
+}
+
+func (t *Tests) open(f *config.Test) *file { return &file{Tests: t, Test: f, site: newSite(f.Lab)} }
+
+func (f *file) run(ctx context.Context) bool {
+	defer f.versions.remove()
+	if failed := f.prepare(ctx); failed != nil {
+		f.View.Result(*failed)
+		f.skip(0, "the file has errors")
 		return false
 	}
-	o := t.Options
-	o.Placement, o.Hosts = nowhere(), run.NewHosts
-	if needsHosts(f) {
+	first := 0
+	if slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" }) {
 		began := time.Now()
-		m, err := t.Make(ctx, machines)
-		if m != nil {
-			defer t.remove(ctx, f, m)
-		}
-		if err != nil {
-			t.View.Result(view.TestResult{File: f.File, Status: view.TestError, Elapsed: time.Since(began), Diagnostics: run.Ended(ctx, run.Problems(err, "Hosts can't be created"))})
-			t.skip(f, 0, "there are no hosts")
+		defer f.release(ctx)
+		var err error
+		if first, err = f.provide(ctx); err != nil {
+			ds := run.Ended(ctx, run.Problems(err, "Hosts can't be created"))
+			f.View.Result(view.TestResult{File: f.File, Status: view.TestError, Elapsed: time.Since(began),
+				Diagnostics: ds, Sources: Sources([]*config.Test{f.Test})})
+			f.skip(0, "there are no hosts")
 			return false
 		}
-		t.View.Hosts(names(machines), time.Since(began))
-		o.Placement, o.Hosts = &m.Placement, t.Options.Hosts
+		f.View.Hosts(f.site.hostNames(), time.Since(began))
+	}
+	for _, note := range f.site.notes() {
+		f.View.Note(note)
 	}
 	since := time.Now()
-	for i := range f.Runs {
-		r := t.runBlock(ctx, f, i, o, since)
-		t.View.Result(r)
-		if r.Status != view.TestPass {
-			t.skip(f, i+1, fmt.Sprintf("%q failed", r.Name))
+	for i := first; i < len(f.Runs); i++ {
+		r := f.runBlock(ctx, i, since)
+		f.View.Result(f.versions.named(r))
+		if r.Status == view.TestFail || r.Status == view.TestError {
+			f.skip(i+1, fmt.Sprintf("%q failed", r.Name))
 			return false
 		}
 	}
 	return true
 }
 
-func needsHosts(f *config.Test) bool {
-	return slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
-}
-
-func names(machines []Machine) (out []string) {
-	for _, m := range machines {
-		out = append(out, m.Name)
+// prepare does everything that needs no hosts, so that mistakes are told before minutes are spent on these.
+func (f *file) prepare(ctx context.Context) *view.TestResult {
+	ds := f.versions.find(ctx, f.Options.Dir, f.Runs)
+	if ds == nil {
+		failed := f.check(ctx)
+		if failed == nil && f.site.shrink() {
+			failed = f.check(ctx)
+		}
+		if failed != nil {
+			return failed
+		}
+		ds = f.site.unknownOmissions()
 	}
-	return out
-}
-
-// skip reports the runs that are not started: a run builds on those before it.
-func (t *Tests) skip(f *config.Test, from int, why string) {
-	for _, r := range f.Runs[from:] {
-		t.View.Result(view.TestResult{File: f.File, Name: r.Name, Status: view.TestSkip, Why: why})
+	if ds == nil {
+		return nil
 	}
+	return &view.TestResult{File: f.File, Status: view.TestError, Diagnostics: run.Ended(ctx, ds),
+		Sources: Sources([]*config.Test{f.Test})}
 }
 
-// remove removes hosts, also after an interruption.
-func (t *Tests) remove(ctx context.Context, f *config.Test, m *Machines) {
-	if t.Keep && m.Kept != "" {
-		t.View.Say(m.Kept)
-		return
-	}
-	if err := m.Remove(context.WithoutCancel(ctx)); err != nil {
-		t.View.Result(view.TestResult{File: f.File, Status: view.TestError, Diagnostics: run.Problems(err, "Hosts can't be removed")})
-	}
-}
-
-// nowhere gives each host an address that no machine has.
-func nowhere() *eval.Placement {
-	at := run.StandIns{}
-	return &eval.Placement{Address: func(host string) string {
-		a, _ := at.Lookup(host)
-		return a.String()
-	}}
-}
-
-// forRun are the options for one run of a file. The file is parsed again for each evaluation,
-// because evaluating changes its expressions.
-func forRun(o run.Options, f *config.Test, i int) (run.Options, *config.TestRun) {
-	again, _ := config.ParseTest(f.Source, f.File)
-	r := again.Runs[i]
-	vars := &config.Vars{Name: f.File, Source: f.Source, Attrs: slices.Concat(again.Vars, r.Vars)}
-	o.Vars = append(slices.Clone(o.Vars), eval.Var{Parsed: vars})
-	o.Values, o.Testing = true, true
-	o.Prompt, o.Lookup = nil, nil
-	return o, r
-}
-
-// check evaluates all runs of a file without any host: mistakes are told before minutes are
-// spent on hosts. It lists the hosts that are needed.
-func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.TestResult) {
-	hosts := map[string]Machine{}
-	failed := view.TestResult{File: f.File, Status: view.TestError, Sources: view.Sources(func(string) []byte { return nil })}
-	o := t.Options
-	o.Placement = nowhere()
+// check evaluates the runs without any host, which also tells the site what they need.
+func (f *file) check(ctx context.Context) *view.TestResult {
+	failed := view.TestResult{File: f.File, Status: view.TestError, Sources: Sources([]*config.Test{f.Test})}
 	told := map[string]bool{}
-	for i := range f.Runs {
-		o, r := forRun(o, f, i)
+	for i, r := range f.Runs {
+		if _, found := f.versions.dirs[r.From.Text]; r.From.Text != "" && !found {
+			continue
+		}
+		o, r := f.forRun(i)
+		o.Expanded = f.site.expanded
 		res, ds := run.Load(ctx, o.Options)
 		if len(r.Expected) > 0 {
 			_, ds = res.Blocks(r.Expected)
@@ -203,144 +150,47 @@ func (t *Tests) check(ctx context.Context, f *config.Test) ([]Machine, *view.Tes
 			if d.Severity == diag.Error && !told[d.Error()] {
 				told[d.Error()] = true
 				failed.Diagnostics = append(failed.Diagnostics, d)
-				failed.Sources = run.SourcesOf(res)
+				failed.Sources = run.SourcesOf(res).Or(failed.Sources)
 			}
 		}
-		AddMachines(hosts, res)
+		f.site.evaluated(res)
 	}
-	if failed.Diagnostics != nil {
-		return nil, &failed
+	if failed.Diagnostics == nil {
+		return nil
 	}
-	return slices.SortedFunc(maps.Values(hosts), func(a, b Machine) int { return cmp.Compare(a.Name, b.Name) }), nil
+	return new(f.versions.named(failed))
 }
 
-// runBlock runs one run block. If it fails, the result has what its hosts logged since the given time.
-func (t *Tests) runBlock(ctx context.Context, f *config.Test, i int, o run.Options, since time.Time) view.TestResult {
-	began := time.Now()
-	o, r := forRun(o, f, i)
-	out := view.TestResult{File: f.File, Name: r.Name, Status: view.TestPass}
-	t.View.Running(r.Name, "")
-	rec := &recorder{}
-	inner := o.View
-	o.View = func(res *eval.Result) view.Run {
-		rec.config, rec.Run = res, inner(res)
-		rec.progress = func(e plan.Event) { t.View.Running(r.Name, string(e.Addr)) }
-		return rec
-	}
-	var s *session
-	opened, ds := run.Open(ctx, o)
-	if opened != nil {
-		s = &session{Session: opened, imagined: !needsHosts(f)}
-		defer s.Close()
-		ds = s.do(ctx, r)
-	}
-	if len(r.Expected) > 0 {
-		ds = expected(rec, r)
-	}
-	out.Sources = run.SourcesOf(rec.config)
-	var hosts []string // whose journals may tell more
-	if ds.HasErrors() {
-		out.Status = view.TestError
-		for _, d := range ds {
-			if r.On != nil && d.Kind != diag.Unreachable { // errors of plans already include the logs
-				hosts = append(hosts, d.Host)
-			}
-		}
-	} else if s != nil {
-		if ds, hosts = s.examine(ctx, r, rec); ds.HasErrors() {
-			out.Status = view.TestFail
+// forRun are the options for one run. The file is parsed again for each evaluation, because evaluating changes its
+// expressions.
+func (f *file) forRun(i int) (run.Options, *config.TestRun) {
+	again, _ := config.ParseTest(f.Source, f.File)
+	r, o := again.Runs[i], f.Options
+	r.Timeout = f.slower(r.Timeout)
+	vars := &config.Vars{Name: f.File, Source: f.Source, Attrs: slices.Concat(again.Vars, r.Vars)}
+	o.Vars = append(slices.Clone(o.Vars), eval.Var{Parsed: vars})
+	o.Values, o.Testing = true, true
+	o.Prompt, o.Lookup = nil, nil
+	if r.From.Text != "" {
+		o.Dir, o.SpareVars = f.versions.dirs[r.From.Text], true
+		if !f.site.refersTo(o.Dir) {
+			o.Home = f.Options.Dir
 		}
 	}
-	if ds = run.Ended(ctx, ds); ds.HasErrors() && out.Status == view.TestPass {
-		out.Status = view.TestError
+	o.Placement = f.site.placement(i, f.machines)
+	if f.machines == nil {
+		o.Hosts = run.NewHosts
+	} else if f.machines.mirror != nil {
+		o.Registries = f.machines.mirror.Transport()
 	}
-	for _, d := range ds {
-		if d.Severity == diag.Error {
-			out.Diagnostics = append(out.Diagnostics, d)
-		}
-	}
-	t.Interrupted = t.Interrupted || rec.stopped.Load()
-	if s != nil && out.Status != view.TestPass {
-		out.Journals = s.journals(ctx, hosts, since)
-	}
-	out.Elapsed = time.Since(began)
-	return out
+	return o, r
 }
 
-// expected compares the errors of a run with those that it expects.
-func expected(rec *recorder, r *config.TestRun) (ds diag.List) {
-	blocks, ds := rec.config.Blocks(r.Expected)
-	met := make([]bool, len(blocks))
-	for _, d := range rec.ds {
-		if d.Severity != diag.Error {
-			continue
-		}
-		i := slices.IndexFunc(blocks, func(b eval.Span) bool { return d.Subject != nil && b.Has(*d.Subject) })
-		if i < 0 {
-			ds = append(ds, d)
-			continue
-		}
-		met[i] = true
-	}
-	for i, b := range blocks {
-		if !met[i] {
-			ds = append(ds, diag.Errorf(r.Expected[i].Range, "Expected failure is missing", "%s has no error, but this run expects one.", b.Name)...)
-		}
-	}
-	return ds
-}
+func (t *Tests) slower(d time.Duration) time.Duration { return d * max(t.Slowdown, 1) }
 
-// recorder keeps what a session says.
-type recorder struct {
-	view.Run
-	config   *eval.Result
-	ds       diag.List
-	plans    []*planfile.Outline
-	progress func(plan.Event)
-	stopped  atomic.Bool // a first ^C only stops an apply
-}
-
-func (r *recorder) Diagnostics(ds diag.List) { r.ds = append(r.ds, ds...) }
-
-func (r *recorder) Event(e plan.Event) {
-	if e.Type == plan.ApplyStart {
-		r.progress(e)
+// skip reports the runs that are not started: a run builds on those before it.
+func (f *file) skip(from int, why string) {
+	for _, r := range f.Runs[from:] {
+		f.View.Result(view.TestResult{File: f.File, Name: r.Name, Status: view.TestSkip, Why: why, Rest: true})
 	}
-	if e.Type == plan.Stopping {
-		r.stopped.Store(true)
-	}
-	r.Run.Event(e)
-}
-
-func (r *recorder) Plan(p *planfile.Outline, o view.PlanOptions) {
-	r.plans = append(r.plans, p)
-	r.Run.Plan(p, o)
-}
-
-// planned lists what the plans of a run change, for people.
-func (r *recorder) planned() string {
-	const most = 12
-	var lines []string
-	for _, p := range r.plans {
-		for _, it := range p.Items {
-			if it.Action.IsChange() {
-				var fields []string
-				for _, d := range it.Deltas {
-					fields = append(fields, d.Field)
-				}
-				line := fmt.Sprintf("    %-3s %s on %s", it.Action.Symbol(), it.Addr, it.Lane)
-				if it.Action == plan.Update && len(fields) > 0 {
-					line += ": " + strings.Join(fields, ", ")
-				}
-				lines = append(lines, line)
-			}
-		}
-	}
-	if len(lines) == 0 {
-		return "The plan changes nothing."
-	}
-	if n := len(lines) - most; n > 1 {
-		lines = append(lines[:most], fmt.Sprintf("    and %d more", n))
-	}
-	return "The plan:\n" + strings.Join(lines, "\n")
 }

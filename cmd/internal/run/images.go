@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -55,7 +56,8 @@ func Load(ctx context.Context, o eval.Options) (*eval.Result, diag.List) {
 // pinned images.
 func (v *imageValues) load() (*eval.Result, diag.List) {
 	o := v.o.Options
-	o.Origin = sync.OnceValue(func() plan.Origin { return originOf(context.WithoutCancel(v.ctx), o.Dir) })
+	home := cmp.Or(o.Home, o.Dir)
+	o.Origin = sync.OnceValue(func() plan.Origin { return originOf(context.WithoutCancel(v.ctx), home) })
 	if v.ask {
 		first := v.o.images(v.ctx, false)
 		pins, registries := false, []images.Registry(nil)
@@ -85,6 +87,7 @@ func (v *imageValues) load() (*eval.Result, diag.List) {
 // for them. A tag keeps its digest until the end of the run, so that apply does what it has shown.
 func (v *imageValues) digests(declared []images.Registry) func(string) (string, error) {
 	client, failed := registry.New(declared, v.o.Version), map[string]error{}
+	client.Detour = v.o.Registries
 	if v.o.pinned == nil {
 		v.o.pinned = map[string]string{}
 	}
@@ -132,7 +135,8 @@ func (v *imageValues) known(addr plan.Addr, x providers.Expansion) map[string]ct
 
 // read returns the state of an image. It ignores errors: the plan reads again, and reports them.
 func (v *imageValues) read(h *image.Handle) images.StatusFact {
-	b := buildkit.New([]images.Builder{h.Builder}, buildkit.Options{Env: v.o.Env, Version: v.o.Version, Known: v.o.bases})
+	b := buildkit.New([]images.Builder{h.Builder},
+		buildkit.Options{Env: v.o.Env, Version: v.o.Version, Known: v.o.bases, Detour: v.o.Registries})
 	defer b.Close()
 	facts, err := b.Status(v.ctx, h.Builder.Name, h.Product)
 	if err != nil {

@@ -44,6 +44,15 @@ func (o *opened) outputs(ctx context.Context, names []string) ([]eval.Output, di
 	return o.withoutStandins(outs), append(ds, rds...)
 }
 
+// Attribute reads one attribute that only hosts know. known is false if none of them tells.
+func (s *Session) Attribute(ctx context.Context, d eval.Deferred) (v cty.Value, known bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	values, _ := s.deferred(ctx, []eval.Deferred{d})
+	v, known = values[string(d.Addr)+"."+d.Attr]
+	return v, known
+}
+
 // deferred reads attributes that only hosts know. Each attribute lists the hosts that may know it.
 // The first of them is asked first, in one reading per host for all attributes, and the next one
 // only for attributes that are still unknown. If some stay unknown, the warnings name the hosts

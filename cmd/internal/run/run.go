@@ -9,6 +9,7 @@ package run
 
 import (
 	"context"
+	"net/http"
 	"sync"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
@@ -16,6 +17,8 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
 
@@ -40,8 +43,11 @@ type Options struct {
 	Bundle *bundle.File
 	// Testing says that the hosts are throw-away ones, so nothing real may change.
 	Testing bool
-	bases   map[string]string // digests of base images that the images of Bundle were made from
-	pinned  map[string]string // digests of the images that blocks pin
+	// Registries gets the requests for all registries; nil lets these answer.
+	Registries http.RoundTripper
+
+	bases  map[string]string // digests of base images that the images of Bundle were made from
+	pinned map[string]string // digests of the images that blocks pin
 }
 
 // Session is a configuration with the way to its hosts and builders. Its methods may be
@@ -83,6 +89,18 @@ func Open(ctx context.Context, o Options) (*Session, diag.List) {
 		return nil, ds
 	}
 	return s, ds
+}
+
+// OnHosts opens a silent session on hosts that belong to no configuration, for Read and Perform.
+func OnHosts(o Options, declared map[string]*providers.Host) (*Session, diag.List) {
+	const name = "clusterform"
+	res := &eval.Result{Name: name, Hosts: declared, Secrets: &secret.Set{}, Desired: &plan.Desired{Name: name}}
+	hosts, ds := o.Hosts(res, o.HostOptions)
+	if ds.HasErrors() {
+		return nil, ds
+	}
+	v := view.Silent(SourcesOf(res))
+	return &Session{o: o, opened: &opened{config: res, lanes: o.withBuilders(res, hosts, v.Event), view: v}}, nil
 }
 
 func (s *Session) open(ctx context.Context) diag.List {

@@ -209,6 +209,7 @@ func merge(list []plan.Report) []plan.Report {
 		out[i].Findings = union(out[i].Findings, r.Findings)
 		out[i].Notes = union(out[i].Notes, r.Notes)
 		out[i].Unknown = out[i].Unknown || r.Unknown
+		out[i].Leads = out[i].Leads || r.Leads
 	}
 	return out
 }

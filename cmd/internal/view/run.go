@@ -2,6 +2,8 @@ package view
 
 import (
 	"cmp"
+	"io"
+
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -26,6 +28,9 @@ type Run interface {
 	// Close ends the view; nothing is shown after it.
 	Close()
 }
+
+// Silent is a view that shows nothing.
+func Silent(src Sources) Run { return NewHuman(NewStream(io.Discard), NewStream(io.Discard), src) }
 
 // Applied is the result of a walk. Its changes are counted from the events.
 type Applied struct {

@@ -5,9 +5,11 @@ import (
 	"encoding/xml"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // Tests is what the tests of a configuration say to their reader: TestsHuman, or TestsJSON.
@@ -15,8 +17,10 @@ type Tests interface {
 	File(name string)
 	// Hosts says that the hosts of a file are up.
 	Hosts(names []string, took time.Duration)
-	// Running shows on a terminal what goes on.
-	Running(name, what string)
+	// Running shows what goes on. With slow, that takes long enough to be worth a line in a log.
+	Running(name, what string, slow bool)
+	// Note says how the hosts of a file differ from the declared ones.
+	Note(text string)
 	Result(TestResult)
 	Say(text string)
 	Done()
@@ -38,9 +42,13 @@ type TestResult struct {
 	Status      TestState
 	Elapsed     time.Duration
 	Why         string // of a run that was skipped
+	Rest        bool   // it was skipped like all later ones
 	Diagnostics diag.List
 	Sources     Sources
 	Journals    []Journal
+	// Traffic is nil unless a client ran. Plan is then the sum of the run's plans, if it has any.
+	Traffic []Traffic
+	Plan    *planfile.Summary
 }
 
 // Journal are the last lines of the log of a host.
@@ -91,11 +99,17 @@ type TestsHuman struct {
 	counts  testCounts
 	gap     bool // an empty line comes before the next text
 	rest    bool // said that the rest of the file is skipped
+
+	mu    sync.Mutex
+	shown time.Time // when the last result or progress was printed
 }
+
+// quietLimit is how long a log may stay without a sign of progress.
+const quietLimit = 30 * time.Second
 
 // NewTestsHuman starts the clock.
 func NewTestsHuman(out *Stream) *TestsHuman {
-	return &TestsHuman{Out: out, counts: testCounts{began: time.Now()}}
+	return &TestsHuman{Out: out, counts: testCounts{began: time.Now()}, shown: time.Now()}
 }
 
 func (h *TestsHuman) File(name string) {
@@ -110,7 +124,14 @@ func (h *TestsHuman) Hosts(names []string, took time.Duration) {
 	h.Out.Println(fmt.Sprintf("  hosts  %s  (%s)", someOf(names, listedHosts), seconds(took)))
 }
 
-func (h *TestsHuman) Running(name, what string) {
+func (h *TestsHuman) Note(text string) {
+	h.Out.Println("  note   " + strings.TrimSpace(wrap(h.Out.Secrets.Redact(text), h.Out.width(), testIndent)))
+}
+
+// testIndent begins the lines below that of a result.
+const testIndent = "         "
+
+func (h *TestsHuman) Running(name, what string, slow bool) {
 	if what != "" {
 		what = ": " + what
 	}
@@ -118,19 +139,31 @@ func (h *TestsHuman) Running(name, what string) {
 		h.Out.Println("  run    " + name)
 		return
 	}
-	h.Out.Live([]string{"  ...    " + name + what})
+	line := "  ...    " + name + what
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.Out.TTY {
+		h.Out.Live([]string{line})
+	} else if slow || !h.Verbose && time.Since(h.shown) > quietLimit {
+		h.shown = time.Now()
+		h.Out.Println(line)
+	}
 }
 
 func (h *TestsHuman) Result(r TestResult) {
 	h.counts.add(r)
+	h.shown = time.Now()
 	st := map[TestState]style{TestPass: green, TestFail: bold + red, TestError: bold + red, TestSkip: yellow}[r.Status]
 	line := "  " + h.Out.paint(st, fmt.Sprintf("%-5s", r.Status))
 	switch {
-	case r.Status == TestSkip && h.rest:
+	case r.Rest && h.rest:
 		return
-	case r.Status == TestSkip:
+	case r.Rest:
 		h.rest = true
 		line += "  the rest of the file, because " + r.Why
+	case r.Status == TestSkip:
+		line += "  " + r.Name + "\n" + wrap(h.Out.Secrets.Redact(r.Why), h.Out.width(), testIndent)
+		line = strings.TrimRight(line, "\n")
 	case r.Name != "":
 		line += "  " + r.Name + "  (" + seconds(r.Elapsed) + ")"
 	}
@@ -139,6 +172,9 @@ func (h *TestsHuman) Result(r TestResult) {
 		line = "\n" + line
 	}
 	h.gap = text != ""
+	if traffic := r.traffic(h.Out); traffic != "" {
+		text = wrap(traffic, 0, testIndent) + text
+	}
 	h.Out.PrintLive(line+"\n"+text, nil)
 }
 
@@ -147,7 +183,7 @@ func (h *TestsHuman) Say(text string) { h.Out.Println(text) }
 func (h *TestsHuman) Done() {
 	h.Out.Live(nil)
 	head := h.Out.paint(bold+green, "Success: ")
-	if h.counts.failed()+h.counts.by[TestSkip] > 0 {
+	if h.counts.failed() > 0 {
 		head = h.Out.paint(bold+red, "Failure: ")
 	}
 	h.Out.Println("\n" + head + h.counts.String() + " in " + seconds(time.Since(h.counts.began)) + ".")
@@ -169,7 +205,8 @@ func (j *TestsJSON) File(name string) {
 }
 
 func (j *TestsJSON) Hosts([]string, time.Duration) {}
-func (j *TestsJSON) Running(string, string)        {}
+func (j *TestsJSON) Running(string, string, bool)  {}
+func (j *TestsJSON) Note(text string)              { j.json.Say(text) }
 
 func (j *TestsJSON) Result(r TestResult) {
 	j.counts.add(r)
@@ -187,6 +224,9 @@ func (j *TestsJSON) Result(r TestResult) {
 	}
 	if r.Journals != nil {
 		fields["journals"] = r.Journals
+	}
+	if r.Traffic != nil {
+		fields["client"] = r.Traffic
 	}
 	j.json.line("test_run", level, fmt.Sprintf("%s: %s", what, r.Status), map[string]any{"test_run": fields})
 	j.json.Sources = r.Sources
@@ -210,6 +250,7 @@ type TestsJUnit struct {
 	// Redact takes secrets out of a text.
 	Redact func(string) string
 	suites []*junitSuite
+	notes  string // of the next result
 }
 
 type junitSuite struct {
@@ -230,11 +271,17 @@ type junitCase struct {
 	Failure *junitMessage `xml:"failure"`
 	Error   *junitMessage `xml:"error"`
 	Skipped *junitMessage `xml:"skipped"`
+	Output  string        `xml:"system-out,omitempty"`
 }
 
 type junitMessage struct {
 	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
+}
+
+func (j *TestsJUnit) Note(text string) {
+	j.Tests.Note(text)
+	j.notes += text + "\n"
 }
 
 func (j *TestsJUnit) Result(r TestResult) {
@@ -245,7 +292,8 @@ func (j *TestsJUnit) Result(r TestResult) {
 	s := j.suites[len(j.suites)-1]
 	c := junitCase{Name: r.Name, Class: strings.TrimSuffix(r.File, ".cftest.hcl"), Time: fmt.Sprintf("%.3f", r.Elapsed.Seconds())}
 	c.Name = cmp.Or(c.Name, r.File)
-	m := &junitMessage{Message: r.Why, Text: j.Redact(strings.TrimSpace(r.details(NewStream(nil))))}
+	c.Output, j.notes = j.Redact(j.notes+r.traffic(NewStream(nil))), ""
+	m := &junitMessage{Message: j.Redact(r.Why), Text: j.Redact(strings.TrimSpace(r.details(NewStream(nil))))}
 	if len(r.Diagnostics) > 0 {
 		m.Message, _, _ = strings.Cut(j.Redact(r.Diagnostics[0].Summary+": "+r.Diagnostics[0].Detail), "\n")
 	}

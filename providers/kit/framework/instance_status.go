@@ -55,7 +55,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		role = "down"
 		g.f.daemon().Diagnose(&r, in.Facts, why)
 	case g.f.leads(g.i.Host.Name, in.Facts):
-		role = "leads"
+		role, r.Leads = "leads", true
 		if r.Serves, why = g.f.works(g.i, in.Facts); !r.Serves {
 			g.f.daemon().Diagnose(&r, in.Facts, why)
 		}

@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/clusterform/clusterform/cmd/internal/configtest"
+	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps/lab"
+)
+
+// memberMemory is that of a virtual machine with daemons, several of which may run on Java. It only takes what it uses.
+const memberMemory = 3 << 30
+
+// makeHosts makes lab hosts for a test, in a lab like spec.
+func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
+	if a.Machines != nil {
+		return a.Machines
+	}
+	made := 0
+	return func(ctx context.Context, hosts []configtest.Machine) (*configtest.Machines, error) {
+		made++
+		// The process id keeps the labs of parallel runs apart.
+		spec := spec
+		spec.Name = fmt.Sprintf("test-%d-%d", os.Getpid(), made)
+		for _, h := range hosts {
+			// Like a kubelet, an agent makes control groups of its own.
+			host := lab.HostSpec{Name: h.Name, Containers: h.Engine, Kubelet: h.Kubelet || h.Agent}
+			if spec.VM && h.Member {
+				host.Memory = memberMemory
+			}
+			if h.Agent && spec.Image == "" {
+				// Servers have curl, which runs the HTTP checks of tasks. Java would take each host a minute.
+				spec.Base = lab.JavaBase("curl")
+			}
+			spec.Hosts, spec.Cgroup1 = append(spec.Hosts, host), spec.Cgroup1 || spec.VM && h.Cgroup1
+		}
+		s, err := lab.Up(ctx, spec, func(e lab.Event) {
+			firstStart := strings.HasPrefix(e.Detail, "installing ") || strings.HasPrefix(e.Detail, "building ")
+			v.Running("hosts", strings.TrimSpace(e.Host+" "+e.Detail), firstStart)
+		})
+		if s != nil {
+			return machinesOf(s), err
+		}
+		if ds := lab.Preflight(spec); ds.HasErrors() { // nothing was made, because this machine can't run labs
+			for i, d := range ds {
+				ds[i].Detail = strings.TrimSuffix(d.Detail, lab.Instead) +
+					"Test files whose runs all have command = plan need no hosts and run anywhere."
+			}
+			return nil, ds
+		}
+		m := machinesOf(&lab.State{Name: spec.Name})
+		m.Kept = ""
+		return m, err
+	}
+}
+
+// keptHosts lists the labs of this machine.
+func (a *app) keptHosts() (all []*configtest.Machines, err error) {
+	if a.Machines != nil {
+		m, err := a.Machines(context.Background(), nil)
+		return []*configtest.Machines{m}, err
+	}
+	names, err := lab.List()
+	for _, name := range names {
+		if s, err := lab.Find(name); err == nil { // another run may be removing it
+			all = append(all, machinesOf(s))
+		}
+	}
+	return all, err
+}
+
+func machinesOf(s *lab.State) *configtest.Machines {
+	return &configtest.Machines{SSH: labLogin(s), Dir: s.Dir, Gateway: s.Gateway, Network: s.Network,
+		Address: func(host string) string {
+			if h, exists := s.Host(host); exists {
+				return h.Address.String()
+			}
+			return ""
+		},
+		Plug:    func(ctx context.Context, host string, in bool) error { return lab.Plug(ctx, s, host, in) },
+		Isolate: func(ctx context.Context, to lab.Isolation) error { return lab.Isolate(ctx, s, to) },
+		Remove:  func(ctx context.Context) error { return lab.Down(ctx, s.Name, lab.DownOptions{}, nil) },
+		Kept: "\nThe hosts were kept, and -again continues on them." +
+			strings.TrimRight(view.LabReady(labState(s, nil)), "\n"),
+	}
+}
+
+// labLogin is the way to the hosts of a lab.
+func labLogin(s *lab.State) (c providers.SSH) {
+	c.User.V, c.User.Set = lab.UserOps, true
+	c.Sudo.V, c.Sudo.Set = true, true
+	c.Identity.V, c.Identity.Set = providers.StringList{s.IdentityFile}, true
+	c.KnownHosts.V, c.KnownHosts.Set = providers.StringList{s.KnownHosts}, true
+	c.ConfigFile.V, c.ConfigFile.Set = "none", true
+	return c
+}

@@ -1,0 +1,282 @@
+package configtest
+
+import (
+	"crypto/x509"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/clusterform/clusterform/cmd/internal/mirror"
+	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/linux"
+)
+
+const cluster = `
+variable "agents" { default = 20 }
+host "m1" { address = "10.0.0.11" }
+host "a" {
+  count   = var.agents
+  address = cidrhost("10.0.1.0/24", 10 + count.index)
+}
+zookeeper "main" { hosts = host.m1 }
+mesos "prod" {
+  version   = "1.11.0"
+  zookeeper = zookeeper.main
+  hostnames = { m1 = "m1.example.com", a7 = "a7.example.com" }
+  masters { hosts = host.m1 }
+  agents "default" {
+    hosts          = host.a
+    containerizers = ["docker", "mesos"]
+    resources      = { cpus = 8, ports = "31000-32000" }
+  }
+  # more
+}
+marathon "main" {
+  hosts   = host.m1
+  version = "1.10.26"
+  mesos   = mesos.prod
+}
+`
+
+// adapted prepares a test file, and evaluates its last run on machines in 10.77.0.0/16.
+func adapted(t *testing.T, configuration, test string) (*file, *eval.Result) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(configuration), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	parsed, ds := config.ParseTest([]byte(test), "main.cftest.hcl")
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	tests := &Tests{Options: run.Options{Options: eval.Options{Dir: dir, Providers: all.Providers()}}}
+	f := tests.open(parsed)
+	if failed := f.prepare(t.Context()); failed != nil {
+		t.Fatal(failed.Diagnostics)
+	}
+	f.machines = &Machines{Network: netip.MustParsePrefix("10.77.0.0/16"), Address: func(host string) string {
+		if i := slices.Index(f.site.hostNames(), host); i >= 0 {
+			return fmt.Sprint("10.77.0.", 11+i)
+		}
+		return ""
+	}}
+	o, _ := f.forRun(len(parsed.Runs) - 1)
+	res, ds := run.Load(t.Context(), o.Options)
+	if ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	return f, res
+}
+
+// declared returns all that a block asks for, as text.
+func declared(res *eval.Result, block string) (text string) {
+	for _, r := range res.Desired.Resources {
+		if file, is := r.Spec.(linux.File); is && r.Addr.Block() == block {
+			text += string(file.Content) + file.Secret.Reveal()
+		} else if d, is := r.Spec.(plan.Digester); is && r.Addr.Block() == block {
+			text += d.Digest()
+		}
+	}
+	return text
+}
+
+func want(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if lacks, negated := strings.CutPrefix(part, "!"); strings.Contains(text, lacks) == negated {
+			t.Errorf("want %q in:\n%s", part, text)
+		}
+	}
+}
+
+func TestAgentsShrink(t *testing.T) {
+	f, res := adapted(t, cluster+`
+file "everywhere" {
+  for_each = { for h in host.a : h.name => h }
+  on       = each.value
+  path     = "/etc/motd"
+  content  = each.key
+}
+file "special" {
+  on      = host.a[17]
+  path    = "/etc/special"
+  content = "x"
+}
+app "web" {
+  platform  = marathon.main
+  command   = "serve"
+  instances = 40
+  cpus      = 2
+}
+app "db" {
+  platform = marathon.main
+  command  = "store"
+  marathon { constraints = [["hostname", "IS", "10.0.1.15"]] }
+}`, `
+lab {
+  isolated   = true
+  max_agents = 3
+}
+run "before" {}
+run "more agents" {
+  variables { agents = 30 }
+}`)
+	hosts := []string{"a0", "a1", "a10", "a17", "a20", "a21", "a22", "a5", "m1"}
+	if !slices.Equal(f.site.hostNames(), hosts) || !slices.Equal(res.Members(), hosts) {
+		t.Errorf("machines %v, members %v", f.site.hostNames(), res.Members())
+	}
+	for _, r := range res.Desired.Resources {
+		if !slices.Contains(hosts, r.Lane) {
+			t.Errorf("%s is on %s", r.Addr, r.Lane)
+		}
+	}
+	for _, m := range f.site.wanted() {
+		if isAgent := m.Name != "m1"; m.Agent != isAgent || m.Cgroup1 != isAgent {
+			t.Errorf("%+v", m)
+		}
+	}
+	want(t, declared(res, "app.web"), `"instances":2`)
+	want(t, declared(res, "app.db"), f.machines.Address("a5"))
+	want(t, strings.Join(f.site.notes(), "\n"), "from 30 hosts to 8", "at most 2 tasks", "capacity isn't tested")
+}
+
+func TestSmallClusterStaysAsItIs(t *testing.T) {
+	f, res := adapted(t, cluster+`
+app "web" {
+  platform  = marathon.main
+  command   = "serve"
+  instances = 5
+  memory    = "16MB"
+}`, "lab { max_agents = 20 }\nrun \"all\" {}")
+	if notes := f.site.notes(); len(res.Members()) != 21 || len(notes) > 0 {
+		t.Errorf("%v, %v", res.Members(), notes)
+	}
+	want(t, declared(res, "app.web"), `"instances":5`)
+}
+
+const isolated = "lab { isolated = true }\nvariables { agents = 8 }\nrun \"applies\" {}"
+
+func TestAddressesMove(t *testing.T) {
+	f, res := adapted(t, cluster+`
+file "addresses" {
+  on      = host.m1
+  path    = "/etc/addresses"
+  content = "10.0.0.11:2181 10.0.0.111 1.10.0.0.11 10.0.1.0/24 10.0.0.11/32 0.0.0.0/0 10.9.0.0/16 ${host.m1.address}"
+}
+file "secret" {
+  on      = host.m1
+  path    = "/etc/secret"
+  content = sensitive("postgres://shop:sesame@10.0.0.11/shop")
+}`, isolated)
+	m1 := f.machines.Address("m1")
+	want(t, declared(res, "file.addresses"),
+		fmt.Sprintf("%s:2181 10.0.0.111 1.10.0.0.11 10.77.0.0/16 %[1]s/32 0.0.0.0/0 10.9.0.0/16 %[1]s", m1))
+	want(t, declared(res, "file.secret"), "sesame@"+m1)
+	want(t, res.Secrets.Redact(declared(res, "file.secret")), "!sesame")
+	want(t, f.site.hostsFile(f.machines, nil), m1+" m1.example.com\n")
+}
+
+func TestOnlyDownloadsLeave(t *testing.T) {
+	f, res := adapted(t, cluster+`
+repository "own" {
+  on = host.m1
+  apt {
+    urls    = ["https://packages.example.com/debian"]
+    suites  = ["bookworm"]
+    trusted = true
+  }
+}
+builder "far" { address = "tcp://builder.example.com:1234" }
+image "web" {
+  builder = builder.far
+  from    = "debian:12"
+  tags    = ["registry.example.com:5000/web:1"]
+  cache "registry" { ref = "registry.example.com:5000/web:cache" }
+  output "oci" { path = "out" }
+}
+app "web" {
+  platform = marathon.main
+  image    = image.web
+  env      = { uri = "https://api.example.com/", image = "evil.example.com/x" }
+  marathon { fetch = [{ uri = "http://files.example.com/web.tgz" }, { uri = "http://10.0.0.11:8000/own.tgz" }] }
+}
+app "cache" {
+  platform = marathon.main
+  image    = "redis:7"
+}
+probe "outside" {
+  on  = host.m1
+  url = "https://www.example.com/"
+}
+probe "inside" {
+  on  = host.m1
+  url = "http://m1.example.com:5050/health"
+  wait_on = [mesos.prod]
+}`, isolated)
+	names, ports := f.site.served(netip.MustParseAddr("10.77.0.1"))
+	if got := fmt.Sprint(names, ports); got != "[files.example.com packages.example.com registry-1.docker.io "+
+		"registry.example.com] [10.77.0.1:443 10.77.0.1:80 10.77.0.1:5000]" {
+		t.Error(got)
+	}
+	sources := providers.Map(f.site.sources, func(s mirror.Source) string { return fmt.Sprint(s.URL, " ", s.Tree) })
+	want(t, strings.Join(sources, "\n"), "/debian true", "/web.tgz false")
+	built := run.Images(res)[0]
+	if len(built.Product.Caches) > 0 || len(built.Product.Outputs) != 1 || built.Builder.Address != "" {
+		t.Errorf("%+v on %+v", built.Product, built.Builder)
+	}
+	want(t, strings.Join(f.site.notes(), "\n"), "without these blocks: cache, output", "builder.far is replaced",
+		"instead of registry.example.com:5000", "probe.outside is left out", "!probe.inside")
+}
+
+// The example's certificate names 10.0.0.11 and *.example.com, but no address of these agents.
+func TestCertificateIsIssuedAgain(t *testing.T) {
+	text, err := os.ReadFile("../../../examples/tls/tls/cert.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, res := adapted(t, cluster, isolated)
+	a := &adapter{site: f.site, moved: map[string]string{"10.0.0.11": res.Hosts["m1"].Address}}
+	issue := func() (leaf *x509.Certificate, roots *x509.CertPool) {
+		original := providers.Value{Value: cty.StringVal(string(text))}
+		tls := providers.Body{Attrs: map[string]providers.Value{"certificate": original, "ca": original}}
+		if roots = x509.NewCertPool(); !a.reissue(tls, &providers.World{Hosts: res.Hosts}) {
+			t.Fatal("it wasn't issued")
+		}
+		roots.AppendCertsFromPEM([]byte(tls.Attrs["ca"].Value.AsString()))
+		return certificatesIn(tls.Attrs["certificate"].Value)[0], roots
+	}
+	leaf, roots := issue()
+	for host, named := range map[string]bool{"m1": true, "a7": true, "a6": false} {
+		_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: res.Hosts[host].Address, CurrentTime: leaf.NotBefore})
+		if (err == nil) != named {
+			t.Errorf("%s: %v", host, err)
+		}
+	}
+	if again, _ := issue(); !again.Equal(leaf) {
+		t.Error("each evaluation has another certificate, so no plan would be empty")
+	}
+}
+
+func TestReferenceShowsTheRehearsal(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/reference/tests.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests := &Tests{Options: run.Options{Options: eval.Options{Dir: t.TempDir()}}}
+	file, ds := tests.Rehearse(t.Context(), Rehearsal{From: "main", MaxAgents: 3})
+	if ds != nil {
+		t.Fatal(ds)
+	}
+	want(t, string(page), "```hcl\n"+string(file.Source)+"```")
+}

@@ -1,0 +1,55 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Traffic is what the client of a test saw on one way to an app.
+type Traffic struct {
+	App string `json:"app"`
+	Via string `json:"via"`
+	// Unannounced counts those of the Failed requests that the plan doesn't explain.
+	Requests    int `json:"requests"`
+	Failed      int `json:"failed"`
+	Unannounced int `json:"unannounced"`
+	// Gap is the longest time between two good answers with failures between them.
+	Gap    float64 `json:"longest_gap_seconds"`
+	Reason string  `json:"last_failure,omitempty"`
+	// Announced are the kinds of the plan's effects on it.
+	Announced []string `json:"announced,omitempty"`
+	// Silent says that it didn't answer before the run either.
+	Silent bool `json:"silent_before,omitempty"`
+}
+
+// traffic shows the requests of a run beside what its plan announced; "" without a client.
+func (r TestResult) traffic(s *Stream) (text string) {
+	if p := r.Plan; p != nil && p.Changes() {
+		text = fmt.Sprintf("Plan: %d to add, %d to change, %d to destroy.\n", p.Add, p.Change, p.Remove)
+	} else if p != nil {
+		text = "The plan changes nothing on these hosts.\n"
+	}
+	if r.Traffic != nil && len(r.Traffic) == 0 {
+		return text + "No app has a route or a task with a port, so the client asked nothing.\n"
+	}
+	var rows []gridRow
+	var remarks string
+	for _, t := range r.Traffic {
+		gap, st := "-", style("")
+		if t.Failed > 0 {
+			gap = seconds(time.Duration(t.Gap * float64(time.Second)))
+		}
+		switch {
+		case t.Silent:
+			remarks += fmt.Sprintf("%s didn't answer at %s before this run, so it isn't judged there.\n", t.App, t.Via)
+		case t.Unannounced > 0:
+			st = red
+			remarks += fmt.Sprintf("%s failed at %s without notice: %s.\n", t.App, t.Via, oneLine(t.Reason))
+		}
+		rows = append(rows, gridRow{[]string{t.App, t.Via, fmt.Sprint(t.Requests), fmt.Sprint(t.Failed), gap,
+			cmp.Or(strings.Join(t.Announced, ", "), "nothing")}, st})
+	}
+	return text + s.grid([]string{"APP", "ASKED AT", "REQUESTS", "FAILED", "LONGEST GAP", "PLAN ANNOUNCED"}, rows) + remarks
+}
