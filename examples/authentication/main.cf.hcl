@@ -3,8 +3,7 @@
 # Edit the addresses and the zones, and add a credential block for each of your
 # frameworks. clusterform itself logs in as the operator. Agents accept only that
 # principal over HTTP; list others, such as your monitoring, in http_credentials.
-# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
-# the example packages-ubuntu.
+# The hosts' repositories must offer Mesos; otherwise set mesos_deb.
 #
 # On a running cluster, the first apply only distributes the credentials. Give your other
 # frameworks theirs, and apply again.
@@ -15,6 +14,17 @@ variable "secrets" {
   description = "Secret by principal."
   type        = object({ agent = string, marathon = string, ops = string })
   sensitive   = true
+}
+
+variable "mesos_deb" {
+  description = "File with a Debian package of Mesos, unless the hosts' repositories offer it."
+  type        = string
+  default     = null
+}
+
+package_source "mesos" {
+  count = var.mesos_deb == null ? 0 : 1
+  deb { file = var.mesos_deb }
 }
 
 host "m" {
@@ -34,6 +44,7 @@ zookeeper "main" {
 
 mesos "prod" {
   version   = "1.11.0"
+  source    = one(package_source.mesos)
   zookeeper = zookeeper.main
 
   masters {

@@ -1,14 +1,33 @@
-# clusterform test: needs no hosts, since it only plans.
+# This test makes throw-away hosts. Run it as root, on Debian or Ubuntu:
+#
+#   clusterform test -var mesos_deb=mesos.deb
+
+lab { max_agents = 1 }
 
 variables {
   secrets = { agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }
 }
 
-run "asks everybody for a credential" {
-  command = plan
+run "asks HTTP clients for a login" {
+  assert {
+    condition     = http("http://${leader(mesos.prod).address}:5050/state").status == 401 && http("http://${host.a["a1"].address}:5051/state").status == 401
+    error_message = "Masters and agents must refuse a request without a login."
+  }
 
   assert {
-    condition     = plan.after.authenticate_agents == ["true", "true", "true"]
-    error_message = "Masters must not accept agents without a credential."
+    condition     = http("http://${leader(mesos.prod).address}:5050/state", { Authorization = "Basic ${base64encode("ops:sesame-three")}" }).status == 200
+    error_message = "The masters must accept the operator."
+  }
+}
+
+run "refuses an agent with a wrong secret" {
+  command = exec
+  on      = host.a["a1"]
+  script  = "sed -i s/sesame-one/wrong/ /etc/mesos/credential.json && systemctl restart mesos-slave"
+  timeout = "2m"
+
+  assert {
+    condition     = contains(status.problems[*].host, "a1") && host.a["a1"].command["journalctl -n 200 | grep -i 'refused authentication'"].status == 0
+    error_message = "The masters must refuse the agent."
   }
 }

@@ -2,11 +2,21 @@
 # keeps working if one master's host fails.
 #
 # Edit the addresses, the hostnames, the number of agents and their resources.
-# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
-# the example packages-ubuntu.
+# The hosts' repositories must offer Mesos; otherwise set mesos_deb.
 #
 # The quorum follows from the number of masters, so for five, only add two hosts, with
 # their ids and hostnames. Never change the id of a running ZooKeeper server.
+
+variable "mesos_deb" {
+  description = "File with a Debian package of Mesos, unless the hosts' repositories offer it."
+  type        = string
+  default     = null
+}
+
+package_source "mesos" {
+  count = var.mesos_deb == null ? 0 : 1
+  deb { file = var.mesos_deb }
+}
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }
@@ -25,6 +35,7 @@ zookeeper "main" {
 
 mesos "prod" {
   version   = "1.11.0"
+  source    = one(package_source.mesos)
   zookeeper = zookeeper.main
   zk_path   = "/mesos"
   cluster   = "production"

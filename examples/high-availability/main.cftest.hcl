@@ -1,10 +1,33 @@
-# clusterform test: needs no hosts, since it only plans.
+# This test makes throw-away hosts. Run it as root, on Debian or Ubuntu:
+#
+#   clusterform test -var mesos_deb=mesos.deb
 
-run "plans a quorum of two masters" {
-  command = plan
+lab { max_agents = 1 }
+
+run "elects a leader" {
+  assert {
+    condition     = plan.after.quorum == ["2", "2", "2"] && length(status.problems) == 0
+    error_message = "Three masters must form a quorum of 2."
+  }
+}
+
+run "bears the loss of the leader's host" {
+  command = disconnect
+  on      = leader(mesos.prod)
+  timeout = "3m"
 
   assert {
-    condition     = plan.after.quorum == ["2", "2", "2"]
-    error_message = "Three masters need a quorum of 2."
+    condition     = try(jsondecode(http("http://${leader(mesos.prod).address}:5050/state").body).activated_slaves, 0) == 1
+    error_message = "Another master must lead, and the agent must register with it."
+  }
+}
+
+run "takes the host back" {
+  command = reconnect
+  timeout = "3m"
+
+  assert {
+    condition     = length(status.problems) == 0
+    error_message = "Its master and its ZooKeeper server must join their peers again."
   }
 }

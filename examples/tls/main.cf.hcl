@@ -3,13 +3,23 @@
 # Edit the addresses, and put a certificate that names all of them into tls/.
 # clusterform init writes a new key there; the one in the repository is public.
 # Mesos before 1.4 needs an RSA key.
-# The hosts' repositories must offer Mesos; otherwise add a package_source, as in
-# the example packages-ubuntu.
+# The hosts' repositories must offer Mesos; otherwise set mesos_deb.
 #
 # Executors read the key as the user of their task. If tasks don't run as root,
 # set key_group to a group of their users.
 #
 # On a running cluster, apply switches TLS on in two passes.
+
+variable "mesos_deb" {
+  description = "File with a Debian package of Mesos, unless the hosts' repositories offer it."
+  type        = string
+  default     = null
+}
+
+package_source "mesos" {
+  count = var.mesos_deb == null ? 0 : 1
+  deb { file = var.mesos_deb }
+}
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
@@ -18,6 +28,7 @@ zookeeper "main" { hosts = host.m1 }
 
 mesos "dev" {
   version   = "1.11.0"
+  source    = one(package_source.mesos)
   zookeeper = zookeeper.main
 
   masters { hosts = host.m1 }

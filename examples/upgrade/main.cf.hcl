@@ -1,16 +1,32 @@
 # A Mesos cluster to upgrade from 0.27 to 1.11.
 #
-# Edit the addresses, and set version to the one that runs now. The hosts' repositories must
-# offer each version on the way; otherwise add a package_source, as in the example
-# packages-ubuntu.
+# Edit the addresses, and set mesos_version to the one that runs now. The hosts' repositories
+# must offer each version on the way; otherwise set mesos_debs.
 #
 # Up to 1.0, you must install every minor version, including 1.0 itself. This command lists
 # these versions, and the flags to change at each:
 #
 #   clusterform mesos upgrade-path 0.27.3 1.11.0
 #
-# Set version to each of them in turn, and apply. The masters change first, the leader last;
-# then the agents, a few at a time. Don't delete the agents' meta directory: that ends their tasks.
+# Set mesos_version to each of them in turn, and apply. The masters change first, the leader
+# last; then the agents, a few at a time. Don't delete the agents' meta directory: that ends
+# their tasks.
+
+variable "mesos_version" {
+  type    = string
+  default = "0.27.3"
+}
+
+variable "mesos_debs" {
+  description = "Files with Debian packages of Mesos, by version."
+  type        = map(string)
+  default     = {}
+}
+
+package_source "mesos" {
+  count = contains(keys(var.mesos_debs), var.mesos_version) ? 1 : 0
+  deb { file = var.mesos_debs[var.mesos_version] }
+}
 
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }
@@ -25,7 +41,8 @@ host "a" {
 zookeeper "main" { hosts = host.m }
 
 mesos "prod" {
-  version   = "0.27.3"
+  version   = var.mesos_version
+  source    = one(package_source.mesos)
   zookeeper = zookeeper.main
 
   masters { hosts = host.m }
