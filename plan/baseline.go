@@ -36,6 +36,7 @@ func (r *Resource) DifferenceOf(c Change) (Difference, bool) {
 	said := []string{string(c.Action)}
 	for _, x := range c.Deltas {
 		switch {
+		case x.Uncounted:
 		case x.Secret:
 			d.Fields, said, d.Secret = append(d.Fields, x.Field), append(said, x.Field), true
 		case !x.Effect:

@@ -101,6 +101,9 @@ type Delta struct {
 	Effect bool `json:"-"`
 	// Inherited: After isn't in the resource's own declaration but follows another block, so the difference is no drift.
 	Inherited bool `json:"-"`
+	// Uncounted: it follows from the rest of its change, and releases didn't show it. The digests of saved plans and
+	// baselines leave it out, so that those of the releases stay valid.
+	Uncounted bool `json:"-"`
 	// Masked has the texts of a secret delta without their secrets, if these can be told from the rest. No digest
 	// covers them, and they are never stored.
 	Masked struct{ Before, After string } `json:"-"`
@@ -168,10 +171,6 @@ type Change struct {
 	NeedsPeers bool
 	// Drifted: the object was changed since the last apply, whether or not its declaration was too.
 	Drifted bool
-	// Content tells of drift in a secret, whose digest no claim may have. The ledger stores After under its own key,
-	// and the planner compares Before with that. Before is the digest of a content that the change overwrites, and
-	// After that of a secret content as the change leaves it.
-	Content struct{ Before, After string }
 	// Left: the resource differs from its declaration, and its Baseline covers the difference.
 	Left bool
 	// Blind: the resource's API doesn't answer, so the operations compare it when it does. Before they begin, a
@@ -179,6 +178,10 @@ type Change struct {
 	Blind bool
 	// KeepsProcess: the change of a service doesn't make its process read any settings.
 	KeepsProcess bool
+	// Content tells of drift in a secret, whose digest no claim may have. The ledger stores After under its own key,
+	// and the planner compares Before with that. Before is the digest of a content that the change overwrites, and
+	// After that of a secret content as the change leaves it.
+	Content struct{ Before, After string }
 	// Notes are things worth knowing that are not part of the change: an
 	// unknown entry in an exclusive directory, an unhealthy service.
 	Notes []string

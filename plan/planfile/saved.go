@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
@@ -233,6 +234,9 @@ func Digest(key string, c plan.Change) string {
 		Risk   plan.Risk
 	}
 	s := shown{Key: key, Action: c.Action, Deltas: c.Deltas, Risk: c.Risk}
+	if uncounted := func(d plan.Delta) bool { return d.Uncounted }; slices.ContainsFunc(c.Deltas, uncounted) {
+		s.Deltas = slices.DeleteFunc(slices.Clone(c.Deltas), uncounted)
+	}
 	if s.Risk.Level == plan.Drains || s.Risk.Level == plan.Kills {
 		s.Risk = plan.Risk{Level: plan.Restart}
 	}
