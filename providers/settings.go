@@ -96,6 +96,20 @@ func Assignments(block any) (out []Assignment) {
 	return out
 }
 
+// WithUsual returns a copy of a block in which the attributes that aren't written have their usual values.
+func WithUsual[B any](block B) B {
+	for _, s := range SchemaOf(&block).settings {
+		attr := reflect.ValueOf(&block).Elem().FieldByIndex(s.field)
+		if s.Usual == "" || attr.Field(attrSet).Bool() {
+			continue
+		}
+		if v, readable := s.value(s.Usual); !readable || setAttr(attr.Field(attrV), v) != nil {
+			panic(fmt.Sprintf("%s can't have its usual value %q", s.Attribute, s.Usual))
+		}
+	}
+	return block
+}
+
 // Adopt is the inverse of Assignments. It moves the plain settings from found to a body, except for values that
 // their attributes can't hold. at tells where a setting was found.
 func (s *Schema) Adopt(b *Body, found map[string]string, at func(name string) string) {

@@ -198,6 +198,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	}
 	ids, ids_ := assignIDs(hosts, ips, b.IDs, b.Hosts.At)
 	ds = append(ds, ids_...)
+	set := providers.WithUsual(*b)
 	e := &ensemble{
 		clients: &rolling.Clients{Group: string(in.Addr)},
 		addr:    string(in.Addr),
@@ -205,9 +206,9 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 		start: b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
 		settings: settings{
 			plain:   providers.Assignments(b),
-			dataDir: b.DataDir.Or(defaultDataDir), dataLogDir: b.DataLogDir.V,
-			clientPort: b.ClientPort.Or(2181), peerPort: b.PeerPort.Or(2888), electionPort: b.ElectionPort.Or(3888),
-			purgeRetain: b.PurgeRetain.Or(3), purgeInterval: b.PurgeInterval.Or(1),
+			dataDir: set.DataDir.V, dataLogDir: b.DataLogDir.V,
+			clientPort: set.ClientPort.V, peerPort: b.PeerPort.Or(2888), electionPort: b.ElectionPort.Or(3888),
+			purgeRetain: set.PurgeRetain.V, purgeInterval: set.PurgeInterval.V,
 			words: b.Words.Or(usualWords),
 			extra: b.Config.V.Values, secret: b.Config.V.Sensitive || keys().hides(b.Config.V.Values),
 		},

@@ -48,7 +48,7 @@ func checkExtra(config providers.Attr[providers.StringMap]) diag.List {
 	var ds diag.List
 	table := keys()
 	for _, k := range slices.Sorted(maps.Keys(config.V.Values)) {
-		at, attr := config.Item(k), typed()[k]
+		at, attr := config.Item(k), typedAs(k)
 		why, ineffective := table.WithoutEffect[k]
 		switch {
 		case strings.HasPrefix(k, "server.") || strings.HasPrefix(k, "group.") || strings.HasPrefix(k, "weight.") || k == "dynamicConfigFile":
@@ -94,9 +94,11 @@ func (t keyTable) checkValue(at diag.Range, key string, config providers.StringM
 }
 
 func nearestKey(k string) string {
-	known := slices.Sorted(slices.Values(slices.Concat(keys().all(), slices.Collect(maps.Keys(typed())))))
+	isTyped := func(key string) bool { return typedAs(key) != "" }
+	typed := providers.Filter(slices.Collect(maps.Keys(ofAttributes())), isTyped)
+	known := slices.Sorted(slices.Values(slices.Concat(keys().all(), typed)))
 	s := diag.Suggest(k, known)
-	if a, ok := typed()[s]; ok {
+	if a := typedAs(s); a != "" {
 		return fmt.Sprintf(" Did you mean %s, which is the attribute %s?", s, a)
 	}
 	return diag.DidYouMean(k, known)

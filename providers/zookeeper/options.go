@@ -91,7 +91,7 @@ func checkConfigLines(lines providers.Attr[providers.TextList], config map[strin
 			"next line of zoo.cfg. Remove the backslash.")
 	}
 	for _, key := range slices.Sorted(maps.Keys(keysIn([]byte(text)))) {
-		attribute := typed()[key]
+		attribute := typedAs(key)
 		if _, set := config[key]; set {
 			attribute = "config"
 		} else if strings.HasPrefix(key, "server.") || key == dynamicFile {

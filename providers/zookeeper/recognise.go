@@ -305,7 +305,7 @@ func settingsOf(b *providers.Body, o server, at string) {
 				words = append(words, "srvr") // servers always allow it (FourLetterCommands.java)
 			}
 			if !slices.Equal(words, usualWords) {
-				b.SetList(typed()[k], words, at)
+				b.SetList(typedAs(k), words, at)
 			}
 		case k == "admin.enableServer" && v == "false":
 		case k == "peer_port", k == "election_port":

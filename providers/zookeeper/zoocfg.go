@@ -82,15 +82,12 @@ var ofAttributes = sync.OnceValue(func() map[string]providers.Setting {
 	return providers.SchemaOf(&Block{}).Settings()
 })
 
-// typed returns the attributes by the keys of zoo.cfg that they become.
-func typed() map[string]string {
-	attributes := map[string]string{}
-	for key, s := range ofAttributes() {
-		if s.Plain || key == wordsKey {
-			attributes[key] = s.Attribute
-		}
+// typedAs returns the attribute that becomes a key of zoo.cfg, "" for none.
+func typedAs(key string) string {
+	if s := ofAttributes()[key]; s.Plain || key == wordsKey {
+		return s.Attribute
 	}
-	return attributes
+	return ""
 }
 
 const (
