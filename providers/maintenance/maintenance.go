@@ -5,6 +5,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -214,20 +215,32 @@ func (h *host) resources() (list []*plan.Resource) {
 	return list
 }
 
-// verb returns what the order of a plan says of a step, "" for nothing.
+// verbs has what the order of a plan says of each step. The first row that fits counts; an empty column fits all.
+var verbs = []struct {
+	step, operation string
+	reboot          When
+	verb            string
+}{
+	{"drain", Drain, "", "take out of service"},
+	{"packages", "", "", "upgrade"},
+	{"command", "", "", "run the command"},
+	{"reboot", "", "", "reboot"},
+	{"restart", "", Always, "reboot"},
+	{"restart", "", Needed, "restart its services or reboot"},
+	{"restart", "", "", "restart its services"},
+	{"services", Undrain, "", "return to service"},
+	{"services", "", "", "check"},
+}
+
+// verb returns "" for a step that the order leaves out.
 func (h *host) verb(step string) string {
-	switch {
-	case step == "drain" && h.Operation == Drain:
-		return "take out of service"
-	case step == "services" && h.Operation == Undrain:
-		return "return to service"
-	case step == "reboot", step == "restart" && h.Reboot == Always:
-		return "reboot"
-	case step == "restart" && h.Reboot == Needed:
-		return "restart its services or reboot"
+	for _, row := range verbs {
+		if row.step == step && cmp.Or(row.operation, h.Operation) == h.Operation &&
+			cmp.Or(row.reboot, h.Reboot) == h.Reboot {
+			return row.verb
+		}
 	}
-	return map[string]string{"packages": "upgrade", "restart": "restart its services", "command": "run the command",
-		"services": "check"}[step]
+	return ""
 }
 
 // explain leaves out the deltas that only repeat the name of the command. Packages and command lines stay.
