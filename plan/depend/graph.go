@@ -21,7 +21,7 @@ type Graph struct {
 }
 
 func New(rs []*plan.Resource) *Graph {
-	ix := &Graph{Resources: rs, Node: make(map[string]int32, 2*len(rs)), Names: make([]string, len(rs)),
+	ix := &Graph{Resources: rs, Node: make(map[string]int32, len(rs)*3/2), Names: make([]string, len(rs)),
 		Edges: graph.New(len(rs))}
 	for i, r := range rs {
 		k := r.Key()

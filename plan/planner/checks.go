@@ -14,7 +14,7 @@ import (
 // Watched returns the hosts on which nothing may be worse after the run than before it.
 func (p *Plan) Watched() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.tenants)), func(lane string) bool {
-		return slices.ContainsFunc(p.On(lane), func(it *Item) bool { return it.ChangesHost() && p.harmAccepted(it) })
+		return slices.ContainsFunc(p.On(lane), func(it *Item) bool { return it.ChangesHost() && it.harmAccepted() })
 	})
 }
 
@@ -44,7 +44,7 @@ func (p *Plan) Examiner() plan.Examiner {
 	}
 	foreign := map[string][]plan.Claim{}
 	for lane := range p.tenants {
-		for _, part := range p.foreignParts[lane] {
+		for _, part := range p.others.parts[lane] {
 			foreign[lane] = append(foreign[lane], part.Claim)
 		}
 	}
@@ -91,7 +91,7 @@ func (p *Plan) Drift(s *Stage) plan.Examiner {
 		if r.Group == "" || s.nodes[r.Lane] == nil || p.Options.Rollback {
 			continue
 		}
-		consented := slices.ContainsFunc(s.nodes[r.Lane], func(n int) bool { return p.disturbs(p.item[n]) })
+		consented := slices.ContainsFunc(s.nodes[r.Lane], func(n int) bool { return p.item[n].reachesMember })
 		if c := r.Spec.Claim(); !consented && (c.Kind == "package" || strings.HasPrefix(c.ID, "/")) {
 			parts[r.Lane] = append(parts[r.Lane], r)
 		}

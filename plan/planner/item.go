@@ -10,23 +10,13 @@ import (
 	"github.com/clusterform/clusterform/plan/rollout"
 )
 
-// Item is one resource with what shall happen to it.
+// Item is one resource with what shall happen to it. A plan has one for each resource, so its flags stand together.
 type Item struct {
 	*plan.Resource
 	// Inherited is the entry that the object of a new resource has under another claim, nil for none.
 	Inherited *plan.Entry
 	Change    plan.Change
-	// Removal: it is no longer declared (or everything is to be destroyed).
-	Removal bool
-	// Drift: its declaration hasn't changed since it was applied, but the lane differs from it.
-	Drift bool
-	// New: the ledger has no entry for it yet. With the action None it is adopted.
-	New   bool
-	Entry plan.Entry // of the ledger, when not New
-	// Served: the member of its group that it belongs to was serving.
-	Served bool
-	// Gated: it changes in a Stage.
-	Gated bool
+	Entry     plan.Entry // of the ledger, when not New
 	// Predecessors are the objects that it replaces; see Input.
 	Predecessors []plan.Orphan
 	// Replacement is the shared object that replaces a removed one; see Input.Successor.
@@ -36,25 +26,33 @@ type Item struct {
 	// Covered is the next value of that field of Entry.
 	Covered map[string]bool
 
-	// input is that of its diff, if it changes. renews says that the diff is repeated when its step begins.
-	input  *plan.Input
-	renews bool
+	// Removal: it is no longer declared (or everything is to be destroyed).
+	Removal bool
+	// Drift: its declaration hasn't changed since it was applied, but the lane differs from it.
+	Drift bool
+	// New: the ledger has no entry for it yet. With the action None it is adopted.
+	New bool
+	// Served: the member of its group that it belongs to was serving.
+	Served bool
+	// Gated: it changes in a Stage.
+	Gated bool
+
+	renews        bool // its diff is repeated when its step begins
+	reacts        bool // to changes of its triggers
+	gone          bool // the object of a removal doesn't exist any more
+	departs       bool // with this removal, its lane leaves a group
+	reachesMember bool // it is known to disturb the member of another block
+	usersUnread   bool // some of its users are unknown, because a lane is silent
+
+	input  *plan.Input // of its diff, if it changes
 	digest string
-	reacts bool // to changes of its triggers
-	gone   bool // the object of a removal doesn't exist any more
 	// successor is the key of the resource that replaces a removed object: the block still
 	// exists, but declares something else now.
 	successor string
-	// awaits are the keys of everything else that must succeed before this removal, because the
-	// object is in use until then.
-	awaits []string
-	// departs: with this removal, its lane leaves a group.
-	departs bool
 	// taken are the operations that it took over from the removal of its predecessor.
 	taken []plan.Operation
-	// silent says by lane why its finders got no answer. usersUnread: some of its users are unknown for that reason.
-	silent      map[string]string
-	usersUnread bool
+	// silent says by lane why its finders got no answer.
+	silent map[string]string
 }
 
 // Path is that of the file or directory an item is about, "" for anything else.
@@ -86,7 +84,7 @@ func (it *Item) Successor() string { return it.successor }
 // LeavesObject reports whether an object remains when its claim is forgotten.
 func (it *Item) LeavesObject() bool {
 	f, _ := it.Spec.(forget)
-	return !it.gone && f.why != blockRemoved
+	return !it.gone && f.why != blockRemoved && f.why != blockChanged
 }
 
 // forgetGone also drops something from the ledger when it is to be removed but is already gone.

@@ -30,7 +30,7 @@ func (p *draft) guardMaintenance() {
 	}
 	named := map[string]bool{}
 	for _, it := range p.Items {
-		for _, part := range p.foreignParts[it.Lane] {
+		for _, part := range p.others.parts[it.Lane] {
 			member := plan.MemberKey(part.groupName(), it.Lane)
 			if !it.Change.IsChange() || named[member] || p.hasMember(it, part) {
 				continue
@@ -51,7 +51,7 @@ func (p *draft) guardMaintenance() {
 // hasMember reports whether this configuration rolls the same member, as it does after it got a new name.
 func (p *draft) hasMember(step *Item, part memberPart) bool {
 	return slices.Contains(step.Groups(), part.group) &&
-		slices.ContainsFunc(p.foreignParts[step.Lane], func(other memberPart) bool {
+		slices.ContainsFunc(p.others.parts[step.Lane], func(other memberPart) bool {
 			own, listed := p.Read.Ledgers[step.Lane].EntryOf(step.Resource, other.Claim)
 			return other.groupName() == part.groupName() && listed && own.Group == part.group
 		})

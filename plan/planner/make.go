@@ -57,18 +57,8 @@ type Plan struct {
 	item     []*Item         // by node of ix
 	waits    map[string]bool // lanes with removals that wait for a later plan
 
-	// neighbours has, for objects on hosts, another configuration that declares them.
-	neighbours map[claimKey]string
-	// foreignParts has what their ledgers list as parts of members, by host.
-	foreignParts map[string][]memberPart
-	// foreignSecrets has the fields that their ledgers list as sensitive; see secretKey.
-	foreignSecrets map[claimKey]ledger.Fields
-	// disturbances are the changes of members that their own groups don't order.
-	disturbances []disturbance
-	// tenants are the serving members on the hosts that the plan changes.
-	tenants map[string][]tenant
-	// damaged has the hosts on which the ledger of another configuration can't be read.
-	damaged map[string]bool
+	others  others
+	tenants tenants
 
 	rows    []rollout.Item    // of item, for schedules
 	groups  []*rollout.Group  // of now, in order
@@ -78,7 +68,6 @@ type Plan struct {
 	pending map[string][]string // who has to react to earlier runs, see pendingTriggers
 	differs plan.Baseline       // see Plan.Baseline
 	spread  map[plan.Addr]bool  // see narrowest
-
 }
 
 // draft is a plan while it is made. It has the methods that decide and prove, and the state that only they need.
@@ -89,14 +78,16 @@ type draft struct {
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
-	former        []*formerEntry // see inherited
+	// awaits has the keys of everything else that must succeed before a removal, because its object is in use.
+	awaits map[*Item][]string
+	former []*formerEntry // see inherited
 }
 
 // Make reads every lane, compares, orders and proves. The plan is returned even
 // when there are errors, as far as it got, so that it can be shown; it may be
 // walked only when there are none.
 func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options) (*Plan, diag.List) {
-	p := &draft{stay: map[string]bool{}}
+	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}}
 	p.Plan = &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
 		waits: map[string]bool{}}
@@ -109,8 +100,8 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	} else {
 		ds = append(ds, p.decide(ctx, kept)...)
 	}
-	ds = append(ds, p.guard(ctx)...)
-	return p.Plan, p.prove(ds)
+	disturbed, gds := p.guard(ctx)
+	return p.Plan, p.prove(disturbed, append(ds, gds...))
 }
 
 // read selects the resources of the plan, and reads their lanes. Without ok, nothing can be decided.
@@ -135,6 +126,8 @@ func (p *draft) read(ctx context.Context, lanes plan.Lanes) (kept []*plan.Resour
 	kept, rds = p.reach(ctx, kept)
 	ds = append(ds, rds...)
 
+	p.others, rds = readOthers(p.Name, p.Read.Others)
+	ds = append(ds, rds...)
 	ds = append(ds, p.claimed(kept)...)
 	ds = append(ds, p.namesakes()...)
 	return kept, ds, true
@@ -178,23 +171,24 @@ func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List
 }
 
 // guard adds what the decided changes do to members, to their users, and to the work of others.
-func (p *draft) guard(ctx context.Context) diag.List {
-	ds := p.findTenants(ctx)
-	ds = append(ds, p.guardMembers(ctx)...)
+func (p *draft) guard(ctx context.Context) (_ disturbances, ds diag.List) {
+	p.tenants, ds = p.findTenants(ctx)
+	disturbed, mds := p.guardMembers(ctx)
+	ds = append(ds, mds...)
 	ds = append(ds, p.inquire(ctx)...)
 	ds = append(ds, p.guardNewerRuns(ctx)...)
 	p.guardMaintenance()
-	return ds
+	return disturbed, ds
 }
 
 // prove checks the whole plan once its items are decided: it refuses what must not happen, and
 // simulates the rollouts step by step. It adds to the diagnostics so far.
-func (p *draft) prove(ds diag.List) diag.List {
+func (p *draft) prove(disturbed disturbances, ds diag.List) diag.List {
 	for lane, err := range p.Read.Errs {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
 	p.markGated()
-	p.refuseUnordered()
+	disturbed.refuseAtOnce(p.unordered)
 	for _, it := range p.Items {
 		if it.Refuse != nil && it.Change.IsChange() && it.Change.Refusal == nil {
 			it.Change.Refusal = it.Refuse(p.Read.Facts)
@@ -317,7 +311,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	}
 	it.Change = it.Compare(in)
 	it.forgetOtherCluster()
-	p.spareNeighbour(it)
+	p.others.spare(it, p.Options.Rollback)
 	p.postpone(it)
 	p.audit(it, in)
 	if it.Change.IsChange() {

@@ -170,11 +170,17 @@ func (p *Plan) removal(c plan.Orphan) plan.Spec {
 			return s
 		}
 	}
+	if c.Leaving.Moved {
+		return forget{c.Claim, blockChanged}
+	}
 	return forget{c.Claim, blockRemoved}
 }
 
-// blockRemoved is why a claim is forgotten that has no object of its own.
-const blockRemoved = "its block was removed"
+// These say why a claim is forgotten that has no object of its own.
+const (
+	blockRemoved = "its block was removed"
+	blockChanged = "its block no longer needs this record"
+)
 
 var dataForgotten = plan.Rule{Kind: plan.LeavesBehind,
 	When: "A daemon's data leaves the ledger and stays on the host, for example when the daemon gets another directory."}
@@ -202,7 +208,7 @@ func (p *draft) removeDiff(it *Item) {
 	}
 	it.Change = it.Spec.Diff(plan.Input{Facts: p.Read.Facts[it.Lane], Owned: &it.Entry.Claim})
 	it.forgetOtherCluster()
-	p.spareNeighbour(it)
+	p.others.spare(it, p.Options.Rollback)
 	p.postpone(it)
 	if it.New && it.Change.Action == plan.Forget && len(it.Change.Ops) == 0 {
 		it.Change = plan.NoChange() // no ledger has it: there is nothing to forget

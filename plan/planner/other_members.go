@@ -3,13 +3,11 @@ package planner
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/ledger"
 )
 
 // Only the block that declares a group rolls it. Any other block, of this configuration or of another one, can
@@ -49,27 +47,29 @@ type disturbance struct {
 	down bool
 }
 
+type disturbances []disturbance
+
 // guardMembers asks for consent to each disturbance. Finding out what a name stands for may cost a round trip.
-func (p *draft) guardMembers(ctx context.Context) (ds diag.List) {
+func (p *draft) guardMembers(ctx context.Context) (found disturbances, ds diag.List) {
 	parts, tried := p.memberParts(), map[string]bool{}
 	for {
 		q := &plan.Inquiry{Name: p.Name, Known: p.Read.Facts, Missing: map[string][]plan.Query{}}
-		p.disturbances = p.findDisturbances(q, parts)
+		found = p.findDisturbances(q, parts)
 		more := untried(q, tried, p.Read.Answered)
 		if len(more) == 0 {
 			break
 		}
 		ds = append(ds, p.Read.ReadAlso(ctx, more)...)
 	}
-	for _, d := range p.disturbances {
+	for _, d := range found {
 		d.announce()
 	}
-	return ds
+	return found, ds
 }
 
-// refuseUnordered refuses disturbances that could take down several members of a group at once.
-func (p *draft) refuseUnordered() {
-	unordered := slices.DeleteFunc(slices.Clone(p.disturbances), func(d disturbance) bool { return !p.unordered(d) })
+// refuseAtOnce refuses those that could take down several members of a group at the same time.
+func (all disturbances) refuseAtOnce(isUnordered func(disturbance) bool) {
+	unordered := slices.DeleteFunc(slices.Clone(all), func(d disturbance) bool { return !isUnordered(d) })
 	atOnce := map[string][]string{} // hosts, by the name of the group
 	for _, d := range unordered {
 		if name := d.part.groupName(); !slices.Contains(atOnce[name], d.item.Lane) {
@@ -91,7 +91,7 @@ func (p *draft) memberParts() map[string][]memberPart {
 	parts := map[string][]memberPart{}
 	for _, it := range p.Items {
 		if it.Change.IsChange() {
-			parts[it.Lane] = slices.Clip(p.foreignParts[it.Lane])
+			parts[it.Lane] = slices.Clip(p.others.parts[it.Lane])
 		}
 	}
 	for _, r := range p.Desired.Resources {
@@ -106,17 +106,7 @@ func (p *draft) memberParts() map[string][]memberPart {
 	return parts
 }
 
-// noteMembers records the parts of members that another configuration's ledger lists.
-func (p *draft) noteMembers(lane string, l ledger.Ledger) {
-	for _, addr := range slices.Sorted(maps.Keys(l.Owned)) {
-		if e := l.Owned[addr]; e.Group != "" && !e.Shared {
-			part := memberPart{Claim: e.Claim, group: e.Group, owner: l.Name}
-			p.foreignParts[lane] = append(p.foreignParts[lane], part)
-		}
-	}
-}
-
-func (p *draft) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) (found []disturbance) {
+func (p *draft) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart) (found disturbances) {
 	for _, it := range p.Items {
 		if !it.Change.IsChange() || len(it.Change.Ops) == 0 || len(parts[it.Lane]) == 0 {
 			continue
@@ -182,8 +172,9 @@ func (p *draft) allServe(group string) bool {
 	return len(ms) == g.Size && !slices.ContainsFunc(ms, func(m plan.Member) bool { return !m.Serving })
 }
 
-// announce adds the effect to the change, unless that already takes the object over.
+// announce marks the item, and adds the effect to its change, unless that already takes the object over.
 func (d disturbance) announce() {
+	d.item.reachesMember = true
 	detail := "it belongs to a member of " + d.part.groupName() + ", whose rollout doesn't order this change"
 	if path := d.item.Path(); strings.HasPrefix(path, d.part.ID+"/") {
 		detail = path + " is in it, and " + detail

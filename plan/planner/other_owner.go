@@ -2,61 +2,25 @@ package planner
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/ledger"
 )
 
 // claimed reports declared objects that another configuration owns. Often that is the same
 // configuration under another name: a second checkout, named after its directory, has its own
-// ledgers and locks, and would make everything again. It also fills p.OtherOwners, p.neighbours,
-// p.foreignParts, p.foreignSecrets and p.damaged.
-func (p *draft) claimed(kept []*plan.Resource) diag.List {
-	if len(p.Read.Others) == 0 {
+// ledgers and locks, and would make everything again. It also sets p.OtherOwners.
+func (p *draft) claimed(kept []*plan.Resource) (ds diag.List) {
+	if len(p.others.owners) == 0 {
 		return nil
-	}
-	type owned struct {
-		plan.Entry
-		by string
-	}
-	owners := map[claimKey][]owned{}
-	p.neighbours = map[claimKey]string{}
-	p.foreignParts = map[string][]memberPart{}
-	p.foreignSecrets = map[claimKey]ledger.Fields{}
-	p.damaged = map[string]bool{}
-	var ds diag.List
-	for _, lane := range slices.Sorted(maps.Keys(p.Read.Others)) {
-		others, err := ledger.ParseAll(p.Read.Others[lane])
-		if err != nil {
-			p.damaged[lane] = true
-			ds = append(ds, diag.Warnf(diag.Range{}, "Ledger of another configuration is damaged",
-				"It is unknown whether another configuration owns resources on %s that this one declares: %v.",
-				lane, err)...)
-		}
-		for _, l := range others {
-			if l.Name == p.Name {
-				continue
-			}
-			p.noteMembers(lane, l)
-			p.noteSecrets(lane, l)
-			for _, e := range l.Owned {
-				key := claimKey{lane, e.Kind, e.ID}
-				if !e.Shared && e.Data["absent"] != "true" {
-					p.neighbours[key] = l.Name
-				}
-				owners[key] = append(owners[key], owned{e, l.Name})
-			}
-		}
 	}
 	things := map[string][]string{}
 	var names []string
 	arrives := map[string]bool{} // by owner: this configuration owns nothing yet on one of its hosts
 	for _, r := range kept {
 		c, name := r.Spec.Claim(), ""
-		for _, e := range owners[claimKey{r.Lane, c.Kind, c.ID}] {
+		for _, e := range p.others.owners[claimKey{r.Lane, c.Kind, c.ID}] {
 			// Both may have found a package or a file, but not a daemon, and not different contents.
 			if !e.Adopted || e.Group != "" || e.Data["sha256"] != c.Data["sha256"] {
 				name = e.by
@@ -103,22 +67,22 @@ var (
 		When: "A rollback changes something that another configuration also declares."}
 )
 
-// spareNeighbour keeps a removal from taking an object away from another configuration on its host.
+// spare keeps a removal from taking an object away from another configuration on its host.
 // A member of a group can't just stay, because the others no longer count it, so it needs consent.
 // So does every removal on a host where it is unknown what the others declare.
 // A rollback needs consent for each change of such an object.
-func (p *draft) spareNeighbour(it *Item) {
-	undoes := p.Options.Rollback && it.Change.IsChange()
+func (o others) spare(it *Item, rollback bool) {
+	undoes := rollback && it.Change.IsChange()
 	if !it.Removal && !undoes || len(it.Change.Ops) == 0 {
 		return
 	}
 	c, claim := &it.Change, it.Object()
 	object := fmt.Sprintf("the %s %s", claim.Kind, claim.ID)
-	name := p.neighbours[claimKey{it.Lane, claim.Kind, claim.ID}]
+	name := o.declarer(claimKey{it.Lane, claim.Kind, claim.ID})
 	why := fmt.Sprintf("the configuration %q also declares it", name)
 	switch {
 	case name == "":
-		if removes := it.Removal || c.Action == plan.Delete; removes && p.damaged[it.Lane] && !claim.Shared {
+		if removes := it.Removal || c.Action == plan.Delete; removes && o.damaged[it.Lane] && !claim.Shared {
 			c.Effects = append(c.Effects, removesBesideDamage.On(object,
 				"a configuration whose ledger is damaged may also declare it",
 				"Restore that ledger, or remove it if its configuration is gone."))

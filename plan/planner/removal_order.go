@@ -54,7 +54,7 @@ func (p *draft) orderRemovals(removals []*Item) {
 			p.findSuccessors(it, declared)
 			p.findRetainers(it, retainers)
 		}
-		if it.lingers() {
+		if p.lingers(it) {
 			replaced = append(replaced, it.Key())
 		}
 	}
@@ -67,17 +67,17 @@ func (p *draft) orderRemovals(removals []*Item) {
 		// An object that stays for now needs what was made before it, such as its package. A
 		// shared one also needs the platform that it runs on, which may span other lanes.
 		if !it.Entry.Shared && mayWait(it) {
-			if it.awaits = append(it.awaits, inUse...); it.Group != "" {
-				it.awaits = append(it.awaits, replaced...)
+			if p.awaits[it] = append(p.awaits[it], inUse...); it.Group != "" {
+				p.awaits[it] = append(p.awaits[it], replaced...)
 			}
 		}
-		if it.lingers() {
+		if p.lingers(it) {
 			inUse = append(inUse, it.Key())
-		} else if len(it.awaits) > 0 {
+		} else if len(p.awaits[it]) > 0 {
 			inUse = []string{it.Key()}
 		}
-		if it.Replacement == nil || len(it.awaits) > 0 { // otherwise its successor waits for it
-			order.add(it)
+		if it.Replacement == nil || len(p.awaits[it]) > 0 { // otherwise its successor waits for it
+			order.add(it, p.awaits[it])
 		}
 	}
 	if len(replaced) > 0 {
@@ -124,7 +124,9 @@ func groupsAfter(ix *depend.Graph, barrier string) map[string]bool {
 }
 
 // lingers reports whether a shared object stays until other changes are done.
-func (it *Item) lingers() bool { return it.Replacement != nil || it.Entry.Shared && len(it.awaits) > 0 }
+func (p *draft) lingers(it *Item) bool {
+	return it.Replacement != nil || it.Entry.Shared && len(p.awaits[it]) > 0
+}
 
 // findRetainers makes the removal of an object of an API wait for those that retain it. One that is
 // replaced has its own order.
@@ -134,7 +136,7 @@ func (p *draft) findRetainers(it *Item, retainers []*plan.Resource) {
 	}
 	for _, r := range retainers {
 		if r.Spec.(plan.Retainer).Retains(it.Entry.Claim, p.Read.Facts[r.Lane]) {
-			it.awaits = append(it.awaits, r.Key())
+			p.awaits[it] = append(p.awaits[it], r.Key())
 		}
 	}
 }
@@ -148,7 +150,7 @@ func (p *draft) afterDependents(removals []*Item) {
 			continue
 		}
 		var next []int32
-		for _, key := range it.awaits {
+		for _, key := range p.awaits[it] {
 			next = append(next, ix.Edges.Next(int(ix.Node[key]))...)
 		}
 		for seen := map[int32]bool{}; len(next) > 0; next = next[1:] {
@@ -182,7 +184,7 @@ func (p *draft) findSuccessors(it *Item, declared []*plan.Resource) {
 		case it.Entry.Shared, r.Lane == it.Lane, !p.arrives(r, c):
 			continue
 		}
-		it.awaits = append(it.awaits, r.Key())
+		p.awaits[it] = append(p.awaits[it], r.Key())
 	}
 }
 
@@ -207,7 +209,7 @@ func (p *draft) arrives(res *plan.Resource, c plan.Claim) bool {
 
 // await leaves a removal to a later plan if this one can't tell that its successor works.
 func (p *draft) await(it *Item) {
-	for _, key := range it.awaits {
+	for _, key := range p.awaits[it] {
 		if n, planned := p.ix.Node[key]; !planned || p.item[n].Change.Action == plan.Unknown {
 			at := strings.LastIndexByte(key, '@')
 			note := fmt.Sprintf("it stays until an apply includes %s on %s", key[:at], key[at+1:])
@@ -227,7 +229,7 @@ type removing struct {
 	within  map[string]*Item  // by directory: the last of those in it
 }
 
-func (r *removing) add(it *Item) {
+func (r *removing) add(it *Item, awaits []string) {
 	if r.last != "" {
 		it.Needs = []string{r.last}
 	}
@@ -235,7 +237,7 @@ func (r *removing) add(it *Item) {
 	if held != nil && it.Group != "" && it.Group != held.Group {
 		held = nil // this must not reverse the order of two groups
 	}
-	if it.successor == "" && held == nil && len(it.awaits) == 0 {
+	if it.successor == "" && held == nil && len(awaits) == 0 {
 		r.last = it.Key()
 		if it.Group != "" && !slices.Contains(r.groups, it.Group) {
 			r.groups = append(r.groups, it.Group)
@@ -254,7 +256,7 @@ func (r *removing) add(it *Item) {
 	if it.successor != "" {
 		it.Needs = append(it.Needs, it.successor)
 	}
-	if it.Needs = append(it.Needs, it.awaits...); it.Entry.Shared {
+	if it.Needs = append(it.Needs, awaits...); it.Entry.Shared {
 		return // it doesn't hold up other objects of an API
 	}
 	if held != nil {

@@ -78,7 +78,7 @@ func (p *Plan) RestoreQueries(way WayBack) []plan.Query {
 // Restore plans a way back, from the present facts and ledger of its lane.
 func (p *Plan) Restore(way WayBack, facts plan.Facts, l *ledger.Ledger) *Plan {
 	back := &Plan{Name: p.Name, Options: plan.Options{Rollback: true, Allow: p.Options.Allow}, declared: p.declared,
-		Desired: p.Desired, Read: p.Read.With(way.Lane, facts, l), neighbours: p.neighbours, damaged: p.damaged}
+		Desired: p.Desired, Read: p.Read.With(way.Lane, facts, l), others: p.others}
 	(&draft{Plan: back}).planApply(p.resourcesOf(way), nil)
 	return back
 }

@@ -17,8 +17,8 @@ import (
 // sensitiveFields returns the fields of an item in which its lane may have an earlier secret.
 func (p *Plan) sensitiveFields(it *Item) ledger.Fields {
 	fields := slices.Concat(ledger.Sensitive(&it.Entry), ledger.Sensitive(it.Inherited))
-	if len(p.foreignSecrets) > 0 {
-		fields = slices.Concat(fields, p.foreignSecrets[secretKey(it.Lane, it.Object())])
+	if len(p.others.secrets) > 0 {
+		fields = slices.Concat(fields, p.others.secrets[secretKey(it.Lane, it.Object())])
 	}
 	// After an unfinished run, the object may be in its state from before the last rollout.
 	if l := p.Read.Ledgers[it.Lane]; l != nil && (p.Options.Rollback || l.Unsettled) {
@@ -26,24 +26,6 @@ func (p *Plan) sensitiveFields(it *Item) ledger.Fields {
 		fields = slices.Concat(fields, ledger.Sensitive(&present), l.Last.SensitiveBefore(string(it.Addr)))
 	}
 	return fields
-}
-
-// noteSecrets records the sensitive fields of another configuration's objects.
-func (p *draft) noteSecrets(lane string, l ledger.Ledger) {
-	note := func(e *plan.Entry) {
-		if fields := ledger.Sensitive(e); len(fields) > 0 {
-			key := secretKey(lane, e.Claim)
-			p.foreignSecrets[key] = append(p.foreignSecrets[key], fields...)
-		}
-	}
-	for _, e := range l.Owned {
-		note(&e)
-	}
-	if l.Unsettled && l.Last != nil {
-		for _, past := range l.Last.Changed {
-			note(past.Entry)
-		}
-	}
 }
 
 // secretKey identifies the object that has a secret. A path is the same under all kinds of claims.

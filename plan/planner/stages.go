@@ -200,7 +200,7 @@ func (h stagedHost) joins(taken map[string]int) bool {
 	return true
 }
 
-func (p *draft) restarts(n int) bool { return p.rows[n].Disturbs || p.disturbs(p.item[n]) }
+func (p *draft) restarts(n int) bool { return p.rows[n].Disturbs || p.item[n].reachesMember }
 
 func (p *draft) stagedHost(lane string, nodes []int) stagedHost {
 	h := stagedHost{lane: lane, limits: map[string]int{}}

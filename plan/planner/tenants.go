@@ -23,14 +23,17 @@ type tenant struct {
 	quorum bool
 }
 
+// tenants has them by host. The walk checks them.
+type tenants map[string][]tenant
+
 // ChangesHost reports whether an item has operations that change its host, and not an API.
 func (it *Item) ChangesHost() bool {
 	return it.Change.IsChange() && len(it.Change.Ops) > 0 && !it.Gate && !it.NotAHost && len(it.Via) == 0 &&
 		!it.Object().Shared
 }
 
-// findTenants fills p.tenants. Only a plan with -target has to read them first.
-func (p *draft) findTenants(ctx context.Context) (ds diag.List) {
+// findTenants returns those of the plan. Only a plan with -target has to read them first.
+func (p *draft) findTenants(ctx context.Context) (found tenants, ds diag.List) {
 	changed := map[string]bool{}
 	for _, it := range p.Items {
 		if it.ChangesHost() && !p.Read.Drained[it.Lane] {
@@ -38,7 +41,7 @@ func (p *draft) findTenants(ctx context.Context) (ds diag.List) {
 		}
 	}
 	if len(changed) == 0 || p.Desired.Examiner == nil || p.Options.Destroy {
-		return nil
+		return nil, nil
 	}
 	parts := slices.DeleteFunc(slices.Clone(p.Desired.Resources), func(r *plan.Resource) bool {
 		return r.Group == "" || !changed[r.Lane]
@@ -46,7 +49,7 @@ func (p *draft) findTenants(ctx context.Context) (ds diag.List) {
 	if len(p.Options.Targets) > 0 {
 		ds = p.Read.ReadMore(ctx, parts)
 	}
-	p.tenants = map[string][]tenant{}
+	found = tenants{}
 	gates, seen := p.groupsWithGates(), map[string]bool{}
 	for _, r := range parts {
 		g, member := p.Rules(r.Group), plan.MemberKey(r.Group, r.Lane)
@@ -55,12 +58,12 @@ func (p *draft) findTenants(ctx context.Context) (ds diag.List) {
 		}
 		seen[member] = true
 		if serves, _ := g.Serves(r.Lane, p.Read.Facts); serves {
-			p.tenants[r.Lane] = append(p.tenants[r.Lane], tenant{group: g.Name, rules: g,
+			found[r.Lane] = append(found[r.Lane], tenant{group: g.Name, rules: g,
 				part: r.Words.Part, hasGates: gates[g.Name], quorum: g.Together})
 		}
 	}
-	p.addForeignTenants(changed)
-	return ds
+	found.addForeign(p.others, changed)
+	return found, ds
 }
 
 func (p *draft) groupsWithGates() map[string]bool {
@@ -73,12 +76,12 @@ func (p *draft) groupsWithGates() map[string]bool {
 	return gates
 }
 
-// addForeignTenants adds the members of other configurations. Ledgers don't say which groups are quorums, so all small
+// addForeign adds the members of other configurations. Ledgers don't say which groups are quorums, so all small
 // ones count as such.
-func (p *draft) addForeignTenants(changed map[string]bool) {
+func (all tenants) addForeign(o others, changed map[string]bool) {
 	hosts := map[string][]string{} // by group
-	for _, lane := range p.Read.Lanes {
-		for _, part := range p.foreignParts[lane] {
+	for _, lane := range slices.Sorted(maps.Keys(o.parts)) {
+		for _, part := range o.parts[lane] {
 			hosts[part.groupName()] = append(hosts[part.groupName()], lane)
 		}
 	}
@@ -87,7 +90,7 @@ func (p *draft) addForeignTenants(changed map[string]bool) {
 		t := tenant{group: group, hasGates: true, quorum: len(lanes) <= smallGroup}
 		for _, lane := range lanes {
 			if changed[lane] {
-				p.tenants[lane] = append(p.tenants[lane], t)
+				all[lane] = append(all[lane], t)
 			}
 		}
 	}
@@ -110,20 +113,20 @@ func (p *draft) markGated() {
 		}
 	}
 	for _, it := range p.Items {
-		tenants := p.tenants[it.Lane]
+		serving := p.tenants[it.Lane]
 		switch {
-		case len(tenants) == 0 || !it.ChangesHost():
+		case len(serving) == 0 || !it.ChangesHost():
 		case it.Ungated:
 			it.Change.Notes = append(slices.Clip(it.Change.Notes), ungatedNote(it))
-		case p.harmAccepted(it), it.departs:
+		case it.harmAccepted(), it.departs:
 		case slices.ContainsFunc(it.Groups(), func(group string) bool { return gates[group] }):
-		case p.disturbs(it):
+		case it.reachesMember:
 			it.Gated = true
 		case it.Change.NeedsPeers, needPeers[plan.MemberKey(it.Group, it.Lane)]:
 		case it.Group == "":
 			it.Gated = !hasMember[plan.MemberKey(it.Addr.Block(), it.Lane)]
 		default:
-			it.Gated = slices.ContainsFunc(tenants, func(t tenant) bool { return t.outranks(p.Rules(it.Group)) })
+			it.Gated = slices.ContainsFunc(serving, func(t tenant) bool { return t.outranks(p.Rules(it.Group)) })
 		}
 	}
 }
@@ -143,12 +146,7 @@ func ungatedNote(it *Item) string {
 }
 
 // harmAccepted reports whether the user has asked for a change although something works less well after it.
-func (p *Plan) harmAccepted(it *Item) bool {
-	stopsMember := len(it.Change.Ends) > 0 && p.disturbs(it)
+func (it *Item) harmAccepted() bool {
+	stopsMember := len(it.Change.Ends) > 0 && it.reachesMember
 	return it.Ungated || len(it.Change.UsedBy) > 0 || stopsMember
-}
-
-// disturbs reports whether an item is known to reach the member of another block.
-func (p *Plan) disturbs(it *Item) bool {
-	return slices.ContainsFunc(p.disturbances, func(d disturbance) bool { return d.item == it })
 }

@@ -29,14 +29,14 @@ type Item struct {
 	Removal      bool
 	// Heavy items take long: a batch ends after one, so that a run can be stopped there.
 	Heavy bool
-	// Joint: heavy items with the same value are done in one go; "" is done alone.
-	Joint string
 	// Leads: it is read again once the items that it needs are done, so these aren't in its batch.
 	Leads bool
 	// Disturbs: something on the member restarts, or worse. Tasks are moved to other
 	// members (Drains) or end (Kills).
 	Disturbs      bool
 	Drains, Kills int
+	// Joint: heavy items with the same value are done in one go; "" is done alone.
+	Joint string
 }
 
 // Member is a lane of a group.
