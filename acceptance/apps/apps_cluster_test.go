@@ -32,6 +32,7 @@ app "shop" {
 
 // TestAcceptanceApps takes an app through its life on a cluster that the same run made.
 func TestAcceptanceApps(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accapps", suite.JavaBase, "m1")
 	core, pkg := mesostest.StandIns(t)

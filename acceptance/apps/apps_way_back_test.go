@@ -116,6 +116,7 @@ func (s site) interrupt(version string, signal os.Signal) harness.Result {
 // TestAcceptanceAppsWayBack changes an app and a pod that are in service, in ways that fail or are
 // interrupted. The last healthy version serves after each of them.
 func TestAcceptanceAppsWayBack(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l := suite.NewLab(t, "accappsback", suite.JavaBase, "m1", "m2")
 	suite.On(t, l, "m1", serveFile)

@@ -133,6 +133,7 @@ package_source "marathon" {
 // TestAcceptanceMarathonSources installs Marathon from an archive with a plugin, upgrades it, and moves
 // it into containers. The task of its app outlives all of that.
 func TestAcceptanceMarathonSources(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLabFrom(t, suite.LabSpec(t, "accsources", suite.JavaBase, lab.HostSpec{Name: "m1", Containers: true}, lab.HostSpec{Name: "m2", Containers: true}))
 	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, "1.11.0")),
@@ -301,6 +302,7 @@ job "report" {
 // TestAcceptanceFrameworksTLS changes two Marathons and two Metronomes from HTTP to HTTPS alone, and
 // back. Meanwhile, the instances can't reach their leader.
 func TestAcceptanceFrameworksTLS(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accjobstls", suite.JavaBase, "m1", "m2")
 	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, "1.11.0")),

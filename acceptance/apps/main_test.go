@@ -8,4 +8,4 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
-func TestMain(m *testing.M) { suite.MainWithResources(m) }
+func TestMain(m *testing.M) { suite.Main(m) }

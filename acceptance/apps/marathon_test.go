@@ -101,6 +101,7 @@ func gap(addresses ...string) func() (time.Duration, int) {
 
 // TestAcceptanceMarathon takes two Marathons and two Metronomes through their life.
 func TestAcceptanceMarathon(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	hosts := []string{"m1", "m2", "m3"}
 	s := suite.NewLab(t, "accmarathon", suite.JavaBase, hosts...)

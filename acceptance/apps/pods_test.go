@@ -90,6 +90,7 @@ app "pinned" {
 
 // TestAcceptancePods takes an app with two containers through its life.
 func TestAcceptancePods(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accpods", suite.JavaBase, "m1")
 	suite.On(t, s, "m1", serveFile)

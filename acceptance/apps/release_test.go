@@ -104,6 +104,7 @@ func TestAcceptanceAfterEarlyRelease(t *testing.T) {
 // TestAcceptanceAfterRelease continues the platforms of the later releases, while clients use them. Each release must
 // be compiled, so the short form takes only the last one.
 func TestAcceptanceAfterRelease(t *testing.T) {
+	suite.AskForResources(t)
 	t.Parallel()
 	changes := map[string]string{"d9cf4485": `Nothing to do`}
 	if sample.Long() {

@@ -81,6 +81,7 @@ const labelledAnswers = "401/200 401/200 200/200 403/403 404/404 301/301 404/404
 
 // TestAcceptanceRouteAccess adopts apps behind marathon-lb, adds a proxy, and moves one of them to a swarm.
 func TestAcceptanceRouteAccess(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := labelledCluster(t)
 	d := suite.Adopt(t, s, "shop")

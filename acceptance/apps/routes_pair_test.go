@@ -35,6 +35,7 @@ module "floating" {
 
 // TestAcceptanceTwoProxies has two proxies with one address. It reboots both, and tries changes that must fail.
 func TestAcceptanceTwoProxies(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	base := suite.JavaBase
 	base.Offers = append([]string{"keepalived", "nftables", "logrotate"}, suite.Offers...)

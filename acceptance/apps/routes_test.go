@@ -75,6 +75,7 @@ func askRoute(t *testing.T, proxy, host string) *traffic.Client {
 
 // TestAcceptanceRoutes changes apps, agents and the proxy itself while a client sends requests.
 func TestAcceptanceRoutes(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accroutes", suite.JavaBase, "m1", "a1", "p")
 	core, pkg := mesostest.StandIns(t)

@@ -119,6 +119,7 @@ app "pod" {
 // TestAcceptanceAppsKeepServing changes agents and ZooKeeper under apps that start slowly, while a
 // client asks their tasks.
 func TestAcceptanceAppsKeepServing(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accserving", suite.JavaBase, "m1", "a1", "a2", "a3")
 	core, pkg := mesostest.StandIns(t)

@@ -188,6 +188,7 @@ type uselessAgent struct {
 // TestAcceptanceUselessMembers makes changes after which a daemon runs, but can't do its job. Each must stop at the
 // first member, name its cause, and cost no request.
 func TestAcceptanceUselessMembers(t *testing.T) {
+	suite.AskForResources(t)
 	g := newGated(t, "accuseless", servedApp("web", "var.instances", ""))
 	const harmless, needed, idle = `agent_flags={gc_delay="2days"}`, "drain=needed", "instances=0"
 	const noLauncher = `agent_flags={launcher_dir="/usr/lib/mesos"}`
@@ -293,6 +294,7 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 
 // TestAcceptanceMaintenanceWindows changes agents under a database and an app with one instance.
 func TestAcceptanceMaintenanceWindows(t *testing.T) {
+	suite.AskForResources(t)
 	g := newGated(t, "accwindows", servedApp("web", "var.instances", "")+servedApp("single", "1", ""))
 	suite.Write(t, g.d, "db.cf.hcl", servedApp("db", "1", `volume "data" { size = "20MB" }`))
 	suite.Must(t, g.d, 0, "apply", "-auto-approve")

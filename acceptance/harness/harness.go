@@ -17,6 +17,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/steps/lab"
@@ -57,8 +58,22 @@ func QuickstartWithoutDocker(examples, dir string) error {
 	return nil
 }
 
-// PlanForm is the variable that chooses what plans show.
-const PlanForm = "CLUSTERFORM_PLAN"
+// askers has the names of the tests that have called AskForResources.
+var askers sync.Map
+
+// Test is a testing.T.
+type Test interface{ Name() string }
+
+// AskForResources is for a test that reads the lines of single resources in plans. It holds for the directories that
+// the test and its subtests make from then on. All others see the overview, as users do.
+func AskForResources(t Test) { askers.Store(t.Name(), true) }
+
+// NewDir returns the Dir of a test.
+func NewDir(t Test, binary, path string) Dir {
+	name, _, _ := strings.Cut(t.Name(), "/")
+	_, asked := askers.Load(name)
+	return Dir{Binary: binary, Path: path, Resources: asked}
+}
 
 // KeepGoCaches lets runs with another HOME or XDG_CACHE_HOME use Go's present caches and settings. They then only
 // link clusterform's programs for hosts and images, instead of compiling them again.
@@ -99,6 +114,8 @@ type Dir struct {
 	Path   string
 	// Env is added to the environment of every run.
 	Env []string
+	// Resources makes plans list their resources instead of the overview.
+	Resources bool
 }
 
 // Write puts a file there; a parent directory is made as needed.
@@ -127,6 +144,9 @@ func (d Dir) Command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, d.Binary, args...)
 	cmd.Dir = d.Path
 	cmd.Env = append(append(os.Environ(), "NO_COLOR=1"), d.Env...)
+	if d.Resources {
+		cmd.Env = append(cmd.Env, "CLUSTERFORM_PLAN=resources")
+	}
 	return cmd
 }
 

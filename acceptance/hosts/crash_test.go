@@ -18,6 +18,7 @@ import (
 // TestAcceptanceCrash checks the state of a host after a run that ended too early, and what the
 // next run does there.
 func TestAcceptanceCrash(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "acccrash", suite.SmallBase, "h1", "h2")
 	for _, c := range []struct {

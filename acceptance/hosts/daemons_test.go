@@ -113,6 +113,7 @@ service "web" {
 // TestAcceptanceRolledService rolls, gates, restores and rolls back a service that is declared with
 // plain blocks.
 func TestAcceptanceRolledService(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	hosts := []string{"h1", "h2", "h3"}
 	s := suite.NewLab(t, "accrolled", suite.SmallBase, hosts...)
@@ -197,6 +198,7 @@ container "web" {
 
 // TestAcceptanceContainers runs Debian's Docker engine and a container on hosts without Mesos.
 func TestAcceptanceContainers(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	const secret = `sesame-"4711"-$x`
 	hosts := []string{"h1", "h2"}

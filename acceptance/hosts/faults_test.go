@@ -21,6 +21,7 @@ import (
 // TestAcceptanceFaults breaks one thing after the other, each on a configuration
 // of its own, on one pair of hosts.
 func TestAcceptanceFaults(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accfault", suite.SmallBase, "h1", "h2")
 	for _, f := range []struct {

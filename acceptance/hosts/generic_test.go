@@ -114,6 +114,7 @@ func generic(t *testing.T, s *lab.State) harness.Dir {
 }
 
 func TestAcceptanceGenericResources(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accgen", suite.SmallBase, "h1", "h2")
 	d := generic(t, s)

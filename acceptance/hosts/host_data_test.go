@@ -50,6 +50,7 @@ file "conf" {
 
 // A patch with dnf keeps declared files and versions, and names the packages that it replaces.
 func TestAcceptancePatchRPM(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "patchrpm", suite.JavaBase, "h1")
 	suite.On(t, s, "h1", strings.Replace(suite.HideApt, "mv /root/mesos.rpm /srv/repo/ &&", "", 1))
@@ -113,6 +114,7 @@ archive "shared" {
 
 // Packages and archives take nothing with them that the plan doesn't name.
 func TestAcceptanceHostData(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "hostdata", suite.JavaBase, "h1")
 	suite.On(t, s, "h1", publishStore)

@@ -58,6 +58,7 @@ service "syslog" {
 
 // TestAcceptanceServices looks at processes, and at what starts with the host.
 func TestAcceptanceServices(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accunits", suite.SmallBase, "h1")
 	h1 := func(script string) string { return strings.TrimSpace(suite.On(t, s, "h1", script)) }

@@ -12,12 +12,14 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
+	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/images/signature/sigstoretest"
 )
 
 // TestSignedKeyless signs an image as a CI job does. Without a token, nothing is built or
 // pushed; without a transparency log, the tag doesn't move.
 func TestSignedKeyless(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	s := sigstoretest.New(t)
 	tag := shared.Registry.Host + "/team/keyless:1"
@@ -64,6 +66,7 @@ image "a" {
 
 // TestBillAttached attaches a bill of materials to each platform of an image.
 func TestBillAttached(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	tag := shared.Registry.Host + "/team/bill:1"
 	text := `

@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 )
 
 // TestImageFromBundle delivers an image from a bundle, without a builder and without the registry
 // that has its base image.
 func TestImageFromBundle(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	outside, err := rig.StartRegistry(t.TempDir())
 	if err != nil {

@@ -65,6 +65,7 @@ image "small" {
 // TestDockerAsBuilder builds the projects of Docker's users with the Docker of this machine, which is
 // 20.10 on Debian 12, and with Docker 26.
 func TestDockerAsBuilder(t *testing.T) {
+	harness.AskForResources(t)
 	for name, start := range map[string]dockerStarter{"installed": shared.StartDocker, "26": shared.StartDocker26} {
 		t.Run(name, func(t *testing.T) {
 			daemon, docker := dockerdOf(t, start)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestMalformedDockerfile checks that the error names the line of the Dockerfile.
@@ -24,6 +26,7 @@ image "a" {
 
 // TestDockerfile builds one as it is, with a target and arguments.
 func TestDockerfile(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 image "a" {

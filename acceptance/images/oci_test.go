@@ -19,6 +19,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 	"github.com/opencontainers/image-spec/schema"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // valid checks an OCI layout three times over: against the schemas of the
@@ -114,6 +116,7 @@ func digestOf(t *testing.T, dir string) string {
 // TestSigned signs an image that was pushed without a signature before, and verifies the
 // signature with OpenSSL.
 func TestSigned(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	tag := shared.Registry.Host + "/team/signed:1"
 	text := "image \"a\" {\n  from = \"scratch\"\n  tags = [\"" + tag + "\"]\n  copy {\n    content = \"x\"\n    to = \"/x\"\n  }\n%s}\n"

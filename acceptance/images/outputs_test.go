@@ -137,6 +137,7 @@ func tagIn(t *testing.T, layout string) string {
 
 // TestPlanSaysWhy changes one thing after the other of what an image is made from.
 func TestPlanSaysWhy(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	d := at(t, smallImage(t))
 	must(t, d, 2, "plan", "-detailed-exitcode")

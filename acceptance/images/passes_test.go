@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestImagesFirst builds images whose digests others use in a pass of their own, with and
 // without a saved plan. What is left of the plan is then carried out as it was shown.
 func TestImagesFirst(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	files := map[string]string{"main.cf.hcl": `
 variable "text" { default = "first" }

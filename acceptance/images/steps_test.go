@@ -8,11 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
 // TestSecretVersion: changing a secret doesn't cause a build. Changing its version repeats the
 // steps that use it, and no others.
 func TestSecretVersion(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
@@ -138,6 +141,7 @@ open("/keys", "wb").write(answer)
 // TestDockerfileBase: the base image of a Dockerfile is pinned. The plan only changes when its
 // tag moves to another image.
 func TestDockerfileBase(t *testing.T) {
+	harness.AskForResources(t)
 	needBuildKit(t)
 	base := shared.Registry.Host + "/team/moving:1"
 	moving := at(t, map[string]string{"main.cf.hcl": `

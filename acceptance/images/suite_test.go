@@ -76,7 +76,8 @@ func needBuildKit(t *testing.T) {
 // suite's own, and so is the place where clusterform keeps what it built.
 func at(t *testing.T, files map[string]string) harness.Dir {
 	t.Helper()
-	d := harness.Dir{Binary: binary, Path: t.TempDir(), Env: environment(t)}
+	d := harness.NewDir(t, binary, t.TempDir())
+	d.Env = environment(t)
 	for name, text := range files {
 		if err := d.Write(name, text); err != nil {
 			t.Fatal(err)
@@ -92,7 +93,7 @@ func environment(t *testing.T) []string {
 		builder += shared.Daemon.Address
 	}
 	return []string{builder, "XDG_CACHE_HOME=" + t.TempDir(), "DOCKER_CONFIG=" + t.TempDir(), "SOURCE_DATE_EPOCH=1700000000",
-		"CLUSTERFORM_VAR_images=" + shared.Bases(), harness.PlanForm + "=resources"}
+		"CLUSTERFORM_VAR_images=" + shared.Bases()}
 }
 
 // example copies an example to a directory of its own.

@@ -36,6 +36,7 @@ mesos "prod" {
 // A cluster moves from Mesosphere's packages to ClusterD's, back, and on to a later release. Its agents
 // keep their ids and tasks, although their service and directories get other names.
 func TestAcceptanceClusterD(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	mesosphere, err := mesostest.CorePackage()
 	if err != nil {

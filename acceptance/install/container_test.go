@@ -55,6 +55,7 @@ mesos "dev" {
 // TestAcceptanceContainer runs the core in containers of Debian's Docker engine,
 // from the first apply over changes that replace a container to destroy.
 func TestAcceptanceContainer(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLabFrom(t, lab.Spec{Name: "acccontainer", InstallTools: true, Base: suite.SmallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})
 	registry := fixture.StartRegistry(t, s)

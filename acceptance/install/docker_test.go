@@ -95,6 +95,7 @@ mesos "dev" {
 // TestAcceptanceDocker applies an agent with a Docker engine and networks, and checks that the
 // engine, the registry's credentials and the CNI plugins work.
 func TestAcceptanceDocker(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	const secret = "sesame-0815-pull"
 	s := suite.NewLabFrom(t, lab.Spec{Name: "accdocker", InstallTools: true, Base: suite.SmallBase, Hosts: []lab.HostSpec{{Name: "h", Containers: true}}})

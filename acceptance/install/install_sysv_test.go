@@ -58,6 +58,7 @@ var sysvBase = func() lab.BaseSpec {
 // Hosts with scripts in /etc/init.d instead of units: the core comes from an
 // archive, ZooKeeper from the package that brings a script.
 func TestAcceptanceInstallSysV(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	tarball, err := coreArchive()
 	if err != nil {

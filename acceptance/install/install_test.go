@@ -106,6 +106,7 @@ mesos "inst" {
 `
 
 func TestAcceptanceInstallMethods(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	dir := t.TempDir()
 	deb, err := mesostest.CorePackage()

@@ -67,6 +67,7 @@ esac
 // Hosts with jobs in /etc/init, as Ubuntu 14.04 and CentOS 6 have them: the same
 // cluster as on hosts with scripts, on Debian hosts with a double of initctl.
 func TestAcceptanceInstallUpstart(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	tarball, err := coreArchive()
 	if err != nil {

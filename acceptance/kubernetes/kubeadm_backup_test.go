@@ -18,6 +18,7 @@ import (
 // TestAcceptanceKubernetesBackup loses the only control plane, and restores onto three new ones. The long form also
 // restores over the running cluster. The pods stay, and a client asks them all the time.
 func TestAcceptanceKubernetesBackup(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l := newNodeLab(t, "acckubebackup", []string{"k1", "n1", "n2", "n3", "w1"}, kubetest.Newer)
 	l.Dir.Env = []string{"CLUSTERFORM_BACKUP_PASSPHRASE=sesame"}

@@ -26,6 +26,7 @@ echo theirs >/etc/kubernetes/pki/login.crt`
 // TestAcceptanceForeignEtcd declares a control plane on a host where another program has its etcd. It needs no
 // images, because kubeadm never gets that far.
 func TestAcceptanceForeignEtcd(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLabFrom(t, lab.Spec{Name: "accetcd", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "k1", Kubelet: true}}})

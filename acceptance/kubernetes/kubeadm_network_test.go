@@ -64,6 +64,7 @@ systemctl restart haproxy`
 
 // TestAcceptanceOwnNetwork installs a cluster with the user's own load balancer and network.
 func TestAcceptanceOwnNetwork(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l := newNodeLab(t, "accownnet", []string{"k1", "w1", "lb"}, kubetest.Newer)
 	suite.On(t, l.S, "lb", fmt.Sprintf(balancerScript, suite.Address(t, l.S, "k1")))

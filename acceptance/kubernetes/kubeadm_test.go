@@ -105,6 +105,7 @@ func age(l *kubetest.Cluster, host string) {
 // TestAcceptanceKubeadm takes a cluster from files with one control plane through its life, while a client asks its
 // apps. One of them has a single pod.
 func TestAcceptanceKubeadm(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l := newNodeLab(t, "acckubeadm", []string{"k1", "w1", "w2"}, kubetest.Newer)
 	bin := kubetest.NodePrograms(t, kubetest.Newer)
@@ -238,6 +239,7 @@ func upgrade(l *kubetest.Cluster, planes int, nodes ...string) {
 
 // TestAcceptanceKubernetesUpgrade upgrades a cluster with one control plane, while a client asks its apps.
 func TestAcceptanceKubernetesUpgrade(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l := newOlderCluster(t, "acckubeupgrade", "host.w1, host.w2", "k1", "w1", "w2")
 	upgrade(l, 1, "k1", "w1", "w2")
@@ -247,6 +249,7 @@ func TestAcceptanceKubernetesUpgrade(t *testing.T) {
 // TestAcceptanceControlPlanes grows a cluster to three control planes, while a client asks its apps. The long form
 // also upgrades it, replaces a dead control plane, and shrinks the cluster.
 func TestAcceptanceControlPlanes(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l := newOlderCluster(t, "accplanes", "host.w1", "k1", "k2", "k3", "k4", "w1")
 	wantMembers := func(names ...string) {

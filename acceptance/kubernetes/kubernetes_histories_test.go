@@ -52,6 +52,7 @@ func generateKubernetesHistory(seed uint64) (steps []string) {
 // After each run, its plan must have named every difference that kubectl sees. The flags -kubernetes-seed and
 // -kubernetes-histories choose the histories.
 func TestAcceptanceKubernetesHistories(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	c := newControlPlane(t)
 	t.Run("identity", func(t *testing.T) { kubernetesIdentity(t, c) })

@@ -26,6 +26,7 @@ import (
 // With CLUSTERFORM_ACCEPTANCE_KUBERNETES="KUBECONFIG CONTEXT IMAGE", it runs all cases of apptest on that cluster
 // instead. The image needs sh.
 func TestAcceptanceKubernetes(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	if cluster := os.Getenv("CLUSTERFORM_ACCEPTANCE_KUBERNETES"); cluster != "" {
 		var kubeconfig, context, image string

@@ -122,6 +122,7 @@ func aclBlock(action string) *regexp.Regexp {
 
 // TestAcceptanceAccessRules runs a cluster with exactly the rules that validate prints.
 func TestAcceptanceAccessRules(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
 	s := suite.NewLab(t, "accrules", suite.JavaBase, "m1", "a1", "a2")

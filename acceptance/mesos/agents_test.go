@@ -103,6 +103,7 @@ module "metrics" {
 // TestAcceptanceAgents applies agentsHCL and checks the daemons directly: metrics need a
 // credential, and secrets are only where they belong.
 func TestAcceptanceAgents(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	const secret = "sesame-4711-open"
 	s := suite.NewLab(t, "agx", suite.JavaBase, "m", "a")

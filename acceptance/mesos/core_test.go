@@ -16,6 +16,7 @@ import (
 // TestAcceptanceCore takes three ZooKeeper servers with masters and three agents
 // through their life, on the configuration of the quickstart.
 func TestAcceptanceCore(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	masters := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3"}

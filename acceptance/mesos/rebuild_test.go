@@ -16,6 +16,7 @@ import (
 // TestAcceptanceOneMasterBecomesThree replaces the registry of a single master by a new one on
 // three masters, which needs the user's consent. Agents, weights and quotas must be the same.
 func TestAcceptanceOneMasterBecomesThree(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accrebuild", suite.JavaBase, "m1", "m2", "m3", "a1", "a2")
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}

@@ -34,6 +34,7 @@ func reserved(t *testing.T, s *lab.State) (id, full string) {
 // TestAcceptanceRuntime creates, changes and removes the state that masters keep: weight and
 // quota of a role, a reservation and a volume. The masters require credentials.
 func TestAcceptanceRuntime(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "rtcore", suite.JavaBase, "m1", "a1")
 	bare := map[string]string{"m1": suite.Snapshot(t, s, "m1", false), "a1": suite.Snapshot(t, s, "a1", false)}

@@ -23,6 +23,7 @@ import (
 // and gives an agent a new secret. Each change is one apply with as many passes as needed,
 // while an onlooker counts leaders and agents.
 func TestAcceptanceSwitches(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accswitch", suite.JavaBase, "m1", "a1", "a2")
 	d := quickstart(t, s, []string{"m1"}, []string{"a1", "a2"})

@@ -74,6 +74,7 @@ const exampleNetwork = "10.98."
 // addresses but for the first numbers, and a repository with the core's package,
 // as the examples expect of hosts.
 func TestAcceptanceExamples(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	for _, name := range examples.Names() {
 		text, err := fs.ReadFile(examples.FS, name+"/main.cf.hcl")

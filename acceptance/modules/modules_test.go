@@ -143,6 +143,7 @@ func pluginNeeding(t *testing.T, dependencies string) []byte {
 // CLUSTERFORM_ACCEPTANCE_JENKINS, it runs a real war on the host instead. That directory has jenkins.war and
 // plugins/*.hpi: configuration-as-code, mesos, and all that they depend on.
 func TestAcceptanceJenkins(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := dockerLab(t, "accjenkins", "ci")
 	suite.On(t, s, "ci", "DEBIAN_FRONTEND=noninteractive apt-get install -qy curl >/dev/null")
@@ -317,6 +318,7 @@ output "environment" { value = join(" ", [for name, value in module.swarm.enviro
 // TestAcceptanceClassicSwarm runs the module classic-swarm with real engines and clients, and a double
 // of the manager.
 func TestAcceptanceClassicSwarm(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := dockerLab(t, "accclassic", "m1", "a1")
 	suite.On(t, s, "m1", "mkdir /run/image && cd /run/image && busybox wget -qO swarm "+double(t, s, "classic-swarm")+

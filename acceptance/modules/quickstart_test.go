@@ -49,7 +49,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", wrapper+"env --chdir="+t.TempDir(),
 			"./acceptance/quickstart", "-name", name)
 		cmd.Dir = root
-		cmd.Env = append(os.Environ(), harness.PlanForm+"=", "XDG_CACHE_HOME="+cache)
+		cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+cache)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -73,7 +73,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		t.Errorf("the second run has something to do:\n%s", again)
 	}
 	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "apps"),
-		Env: []string{"XDG_CACHE_HOME=" + cache}}
+		Env: []string{"XDG_CACHE_HOME=" + cache}, Resources: true}
 	if err := os.CopyFS(d.Path, os.DirFS(found[1])); err != nil {
 		t.Fatal(err)
 	}

@@ -62,6 +62,7 @@ module "sysdig" {
 // TestAcceptanceSysdig captures the system calls of a task with Debian's Sysdig, on a virtual
 // machine that builds the driver. Without KVM, that build takes most of the time.
 func TestAcceptanceSysdig(t *testing.T) {
+	suite.AskForResources(t)
 	if !sample.Long() {
 		t.Skip("it can take half an hour without KVM, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
 	}

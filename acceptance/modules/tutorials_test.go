@@ -15,6 +15,7 @@ import (
 var draw = flag.Bool("picture", false, "write docs/plan.svg from the plan of the first tutorial")
 
 func TestAcceptanceTutorials(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	pages := []string{"first-cluster.md", "adopting.md"}
 	suite.FollowTutorials(t, "tutorial", pages, func(command string, shell suite.Shell) string {

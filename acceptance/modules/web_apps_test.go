@@ -55,6 +55,7 @@ type webApps struct {
 // TestAcceptanceWebApps takes the apps of the example web-apps through their life, while visitors
 // read each of them through the proxy.
 func TestAcceptanceWebApps(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	w := newWebApps(t)
 	apps := []string{"files", "python", "www", "catalog", "shop"}

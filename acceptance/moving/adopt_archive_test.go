@@ -60,6 +60,7 @@ cp zookeeper.jar zookeeper-jute.jar slf4j-api.jar metrics-core.jar snappy-java.j
 // CLUSTERFORM_ACCEPTANCE_ZOOKEEPER names a directory with jars to run instead of Debian's, such as ZooKeeper 3.4.14
 // with slf4j and log4j.
 func TestAcceptanceAdoptArchive(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	hosts := []string{"z1", "z2", "z3"}
 	s := suite.NewLab(t, "accarchive", suite.JavaBase, hosts...)

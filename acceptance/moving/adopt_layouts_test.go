@@ -74,6 +74,7 @@ run mesos-agent`,
 // Hosts that other tools set up are adopted with the values of their processes. Without the baseline,
 // clusterform's own layout takes over, and no agent loses a value, its id or a task.
 func TestAcceptanceAdoptLayouts(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	pkg, err := mesostest.CorePackage()
 	if err != nil {

@@ -52,6 +52,7 @@ func drops(t *testing.T, d harness.Dir) (names []string) {
 // A ZooKeeper that somebody tuned keeps its settings with the package's service and with clusterform's
 // unit. A configuration that lacks some of them is refused.
 func TestAcceptanceAdoptOptions(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accoptions", suite.JavaBase, "z1")
 	suite.On(t, s, "z1", fmt.Sprintf(tunedZooKeeper, suite.Address(t, s, "z1")))

@@ -15,6 +15,7 @@ import (
 
 // A host of the other family of packages: the repository is found by what dnf says.
 func TestAcceptanceAdoptRPM(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	rpm, err := mesostest.StandIn(standin.BuildRPM, standin.Options{Version: mesostest.Version})
 	if err != nil {
@@ -71,6 +72,7 @@ systemctl enable --now %[1]s`
 // A cluster that somebody built and installed by hand is taken over without a restart. Later changes
 // go through clusterform's own units, and so does another version that somebody installs.
 func TestAcceptanceAdoptByHand(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accbyhand", suite.SmallBase, "m1", "a1", "a2")
 	install := func(version string) {

@@ -59,6 +59,7 @@ docker exec mesos-twin sh -c 'echo 1 >/pgdata/more/table'`
 
 // TestAcceptanceDataToSwarm moves an adopted PostgreSQL while a client writes, and kills the run in each phase.
 func TestAcceptanceDataToSwarm(t *testing.T) {
+	suite.AskForResources(t)
 	l := postDatabase(t, newDataLab(t, "swarm"))
 
 	t.Log("the plan refuses what would lose data")
@@ -92,6 +93,7 @@ func TestAcceptanceDataToSwarm(t *testing.T) {
 }
 
 func TestAcceptanceDataToKubernetes(t *testing.T) {
+	suite.AskForResources(t)
 	l := postDatabase(t, newDataLab(t, "kubernetes"))
 	l.declare("marathon.main")
 	l.apply()
@@ -187,6 +189,7 @@ app "churn" {
 
 // TestAcceptanceDataGap measures the time between the end of the old task and the request for the new one.
 func TestAcceptanceDataGap(t *testing.T) {
+	suite.AskForResources(t)
 	l := newDataLab(t, "swarm")
 	l.on("a1", "mkdir /srv/churn && for f in 1 2; do head -c 1G /dev/urandom >/srv/churn/$f; done && sync /srv/churn/*")
 	suite.Write(t, l.Dir, "app.cf.hcl", churnHCL)

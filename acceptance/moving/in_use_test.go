@@ -32,6 +32,7 @@ systemctl enable --now mesos-%[3]s`
 // TestAcceptanceAdoptStandalone adopts a cluster with a ZooKeeper that has no list of servers, and
 // then drops the baseline.
 func TestAcceptanceAdoptStandalone(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	pkg, err := mesostest.CorePackage()
 	if err != nil {
@@ -109,6 +110,7 @@ service "shop" {
 
 // TestAcceptanceInUse removes a service and its data while others use them.
 func TestAcceptanceInUse(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accinuse", suite.SmallBase, "h1", "h2")
 	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": storeHCL})
@@ -180,6 +182,7 @@ external_proxy "edge" {
 // TestAcceptanceAppsInUse removes an app that others depend on, and a Marathon that has apps of
 // another configuration.
 func TestAcceptanceAppsInUse(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accappsinuse", suite.JavaBase, "m1")
 	core, pkg := mesostest.StandIns(t)

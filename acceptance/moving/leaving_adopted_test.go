@@ -43,6 +43,7 @@ marathon "main" {
 
 // An adopted cluster survives destroy with its settings. Its agents leave one by one, then the rest retires.
 func TestAcceptanceLeavingAdopted(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
 	s := suite.NewLab(t, "retire", suite.JavaBase, "m1", "a1", "a2")

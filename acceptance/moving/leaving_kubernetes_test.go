@@ -87,6 +87,7 @@ func (r *runs) awaitStart(t *testing.T) {
 // TestAcceptanceLeavingForKubernetes takes the example leaving-mesos to Kubernetes on the same hosts, while a client
 // keeps asking every route.
 func TestAcceptanceLeavingForKubernetes(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	spec := suite.LabSpec(t, "accleaving", suite.JavaBase)
 	spec.Network = netip.MustParsePrefix("10.74.0.0/24")

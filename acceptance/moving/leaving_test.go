@@ -21,6 +21,7 @@ const leavingGateway, leavingProxy = "10.75.0.1", "10.75.0.12"
 
 // TestAcceptanceLeavingMesos follows the tutorial while a client keeps asking every route.
 func TestAcceptanceLeavingMesos(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	mesos, marathon := mesostest.RealPackages(t)
 	if mesos.File != "" && !lab.HasCgroup1() {

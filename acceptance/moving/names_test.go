@@ -153,6 +153,7 @@ func (c *calls) await(t *testing.T, from string, callers ...string) {
 
 // TestAcceptanceNamesOnSwarm moves three apps while callers on both platforms use their addresses from Mesos.
 func TestAcceptanceNamesOnSwarm(t *testing.T) {
+	suite.AskForResources(t)
 	l := namesLab(t, "accnames", lab.HostSpec{Name: "w1", Containers: true})
 	suite.Write(t, l.Dir, "next.cf.hcl", fmt.Sprintf(`
 swarm "main" {
@@ -166,6 +167,7 @@ swarm "main" {
 
 // TestAcceptanceNamesOnKubernetes does the same with a cluster from kubeadm, whose pods ask CoreDNS.
 func TestAcceptanceNamesOnKubernetes(t *testing.T) {
+	suite.AskForResources(t)
 	l := namesLab(t, "acczones", lab.HostSpec{Name: "w1", Kubelet: true})
 	kubetest.PushImages(t, l.Registry, kubetest.Newer)
 	suite.Write(t, l.Dir, "next.cf.hcl", kubetest.NodeLocals(l.Registry)+fmt.Sprintf(`

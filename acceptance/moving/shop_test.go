@@ -22,6 +22,7 @@ import (
 // TestAcceptanceShopToSwarm follows the tutorial "Leaving Mesos" while a customer places orders. The commit chooses
 // the order of the moves, and the operation at which a run is killed.
 func TestAcceptanceShopToSwarm(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	newShop(t).leave()
 }
@@ -50,6 +51,7 @@ const (
 
 // TestAcceptanceShopToKubernetes follows the same tutorial with another platform, and with a job.
 func TestAcceptanceShopToKubernetes(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	if mesos, _ := mesostest.RealPackages(t); mesos.File != "" && mesostest.RealFrameworks == "" {
 		t.Skip("a real Mesos needs a real Metronome")

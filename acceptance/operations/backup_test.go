@@ -163,6 +163,7 @@ func (l *backupLab) backUp(args ...string) int {
 // TestAcceptanceBackup loses all three masters with their disks and restores onto new hosts. Then it
 // restores over the running cluster.
 func TestAcceptanceBackup(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
 	s := suite.NewLab(t, "accbackup", suite.JavaBase, "m1", "m2", "m3", "n1", "n2", "n3", "a1", "a2")

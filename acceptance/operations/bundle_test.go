@@ -74,6 +74,7 @@ archive "tool" {
 // TestAcceptanceBundle applies a configuration to a host that reaches no network but its own. What
 // it needs is on a server that only this machine reaches, on its loopback interface.
 func TestAcceptanceBundle(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	files := t.TempDir()
 	ofHost := fixture.AptRepository(t, filepath.Join(files, "distribution"),

@@ -65,6 +65,7 @@ createrepo_c -q /srv/repo`
 
 // TestAcceptancePatch patches a host with apt and one with dnf, and runs commands on them in turn.
 func TestAcceptancePatch(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accpatch", suite.JavaBase, "d", "r")
 	suite.On(t, s, "r", strings.Replace(suite.HideApt, "mv /root/mesos.rpm /srv/repo/ && ", "", 1))
@@ -131,6 +132,7 @@ func TestAcceptancePatch(t *testing.T) {
 
 // TestAcceptanceReboot reboots and drains three hosts that are ZooKeeper servers, masters and agents.
 func TestAcceptanceReboot(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accreboot", suite.JavaBase, "m1", "m2", "m3")
 	core, pkg := mesostest.StandIns(t)

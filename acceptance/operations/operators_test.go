@@ -15,6 +15,7 @@ import (
 
 // TestAcceptanceOperators runs history, ssh and exec, and takes hosts from an inventory.
 func TestAcceptanceOperators(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accops", suite.SmallBase, "h1", "h2", "h3")
 	for _, c := range []struct {

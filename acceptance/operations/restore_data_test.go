@@ -38,6 +38,7 @@ func (l *backupLab) run(code int, command []string, more ...string) string {
 // TestAcceptanceBackupAsData copies and restores an ensemble that differs from its declaration. Its leader has a
 // damaged log, and no server has a snapshot, as with ZooKeeper 3.4.
 func TestAcceptanceBackupAsData(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	l, backUp, restore := newBackupLab(t, "accdata", `clusterform { name = "quickstart" }
 zookeeper "main" {
@@ -114,6 +115,7 @@ app %q {
 
 // TestAcceptanceRestoreApps loses the master after one app was changed, one removed, and one added with a volume.
 func TestAcceptanceRestoreApps(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
 	config := strings.NewReplacer(", host.a2", "", "slice(local.masters, 0, 2)", "local.masters", "0.4", "0.1",

@@ -19,6 +19,7 @@ import (
 
 // TestAcceptanceSources reads variables with the real programs. It needs no hosts.
 func TestAcceptanceSources(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	t.Run("sops", sopsSource)
 	t.Run("vault", vaultSource)

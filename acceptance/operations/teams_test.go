@@ -15,6 +15,7 @@ import (
 
 // TestAcceptanceTeams deploys an app on the Marathon of another configuration.
 func TestAcceptanceTeams(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accteams", suite.JavaBase, "m1")
 	core, pkg := mesostest.StandIns(t)

@@ -17,6 +17,7 @@ import (
 // disconnected or quits, that runs with other resources than it registered with, and whose program
 // is broken.
 func TestAcceptanceAgentGates(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accgate", suite.JavaBase, "m1", "a1")
 	f := newFleet(t, s, mesostest.Version, []string{"m1"}, []string{"a1"})

@@ -13,6 +13,7 @@ import (
 // TestAcceptanceRollout upgrades a small cluster that runs tasks, and causes faults during further rollouts. No task
 // may be lost without need, and the next run must finish the rollout.
 func TestAcceptanceRollout(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	s := suite.NewLab(t, "accbrief", suite.JavaBase, append(masters, agents...)...)

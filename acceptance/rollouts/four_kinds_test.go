@@ -20,6 +20,7 @@ type kinds map[string]*workload.Workload
 // checkpoint or not, and are connected or not. It compares the history of every task with the
 // plan: tasks may only end if the plan announced it.
 func TestAcceptanceFourKinds(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2", "a3"}
 	s := suite.NewLab(t, "accfour", suite.JavaBase, slices.Concat(masters, agents)...)

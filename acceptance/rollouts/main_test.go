@@ -9,4 +9,4 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
-func TestMain(m *testing.M) { suite.MainWithResources(m) }
+func TestMain(m *testing.M) { suite.Main(m) }

@@ -14,6 +14,7 @@ import (
 // tasks to agents that change later, and must not lose any. A plan that was saved before the
 // tasks started is rejected.
 func TestAcceptanceMovingTasks(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	agents := []string{"a1", "a2", "a3"}
 	s := suite.NewLab(t, "accmove", suite.JavaBase, append([]string{"m1", "a4"}, agents...)...)

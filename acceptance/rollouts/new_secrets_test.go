@@ -16,6 +16,7 @@ import (
 // that require credentials from everybody. clusterform uses the secret that is currently valid,
 // and stops before the masters would reject the framework.
 func TestAcceptanceNewSecrets(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	s := suite.NewLab(t, "accsecret", suite.JavaBase, append(masters[:3:3], agents...)...)

@@ -15,6 +15,7 @@ import (
 // TestAcceptanceWayBack goes back on agents that have seen several rollouts: by a rollback, after a
 // failed gate, after an agent was stopped by hand, and after a killed run.
 func TestAcceptanceWayBack(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	agents := []string{"a1", "a2"}
 	s := suite.NewLab(t, "accway", suite.JavaBase, "m1", "a1", "a2")

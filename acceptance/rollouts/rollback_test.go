@@ -34,6 +34,7 @@ file "token" {
 // TestAcceptanceRollback takes the rollout of a new version, other flags and other
 // files back on a cluster that runs tasks.
 func TestAcceptanceRollback(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	masters, agents := []string{"m1", "m2", "m3"}, []string{"a1", "a2"}
 	all := append(slices.Clone(masters), agents...)

@@ -21,6 +21,7 @@ import (
 // every operation. The test runs as many series as it needs. Outside long, it kills at a sample
 // of the operations.
 func TestAcceptanceRolloutKilled(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accrollk", suite.JavaBase, "m1", "a1", "a2")
 	f := newFleet(t, s, "1.8.1", []string{"m1"}, []string{"a1", "a2"})

@@ -23,6 +23,7 @@ import (
 // a watcher looks at the cluster. Tasks only move if their executors can't talk to a TLS-only
 // agent.
 func TestAcceptanceRolloutSwitches(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	three := []string{"m1", "m2", "m3"}
 	agents := []string{"a1", "a2", "a3"}

@@ -16,6 +16,7 @@ import (
 
 // TestAcceptanceSwarmBackup loses all managers, and restores onto a new one. The worker keeps its task.
 func TestAcceptanceSwarmBackup(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	spec := lab.Spec{Name: "accswarmbackup", InstallTools: true,
 		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}

@@ -14,6 +14,7 @@ import (
 
 // TestAcceptanceSwarmReboot reboots the managers of a locked swarm, whose one task must move each time.
 func TestAcceptanceSwarmReboot(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	spec := lab.Spec{Name: "accswarmboot", InstallTools: true,
 		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}

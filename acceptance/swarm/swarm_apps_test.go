@@ -75,6 +75,7 @@ app "web" {
 
 // TestAcceptanceSwarmApps runs apps on Debian's Docker engines.
 func TestAcceptanceSwarmApps(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	swarmApps(t, suite.NewLabFrom(t, lab.Spec{Name: "accswarmapps", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "s1", Containers: true}, {Name: "s2", Containers: true}}}))

@@ -132,6 +132,7 @@ func (l *swarmLab) wantNoGap() {
 
 // TestAcceptanceSwarm takes a swarm of Debian's engines through its life.
 func TestAcceptanceSwarm(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	spec := lab.Spec{Name: "accswarm", InstallTools: true,
 		Base: lab.BaseSpec{Packages: []string{"docker.io", "busybox-static"}}}
@@ -244,6 +245,7 @@ swarm "new" {
 
 // TestAcceptanceAgentBecomesWorker moves a host with its engine from Mesos to a swarm in one plan.
 func TestAcceptanceAgentBecomesWorker(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLabFrom(t, lab.Spec{Name: "accworker", InstallTools: true, Base: suite.SmallBase,
 		Hosts: []lab.HostSpec{{Name: "m", Containers: true}, {Name: "a", Containers: true}}})

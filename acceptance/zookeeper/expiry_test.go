@@ -76,6 +76,7 @@ service "prometheus-node-exporter" {
 // TestAcceptanceExpiry rotates the authority of an ensemble that is in use, renews its certificates,
 // and has Prometheus' programs read what status warns of.
 func TestAcceptanceExpiry(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is not installed")

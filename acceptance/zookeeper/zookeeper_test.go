@@ -238,6 +238,7 @@ func killedWhen(t *testing.T, d harness.Dir, is func(suite.Event) bool, after ti
 // with a cluster that reads its addresses. On the way, one server is lost and replaced, and one
 // gets another address. The data and a client's session must survive.
 func TestAcceptanceZooKeeper(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "acczk", suite.JavaBase, "z1", "z2", "z3", "z4", "z5", "z6")
 	c := &zkCase{t: t, lab: s, dir: suite.NewDir(t, nil), servers: []string{"z1"}, heap: "64MB", start: "90s", moved: map[string]string{},

@@ -50,6 +50,7 @@ const quorumConfig = `  depends_on = [certificate.quorum]
 // TestAcceptanceQuorumTLS has the servers of an ensemble that is in use connect to each other
 // with TLS, and without it again.
 func TestAcceptanceQuorumTLS(t *testing.T) {
+	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "acczktls", suite.JavaBase, "z1", "z2", "z3")
 	c := &zkCase{t: t, lab: s, dir: suite.NewDir(t, nil), servers: []string{"z1", "z2", "z3"}, heap: "64MB", start: "90s", ids: map[string]int{"z1": 1, "z2": 2, "z3": 3}}

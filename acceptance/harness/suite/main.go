@@ -41,14 +41,6 @@ func Main(m *testing.M) {
 	os.Exit(code)
 }
 
-// MainWithResources is Main for a package whose suites read the lines of single resources in plans.
-func MainWithResources(m *testing.M) {
-	if err := os.Setenv(harness.PlanForm, "resources"); err != nil {
-		panic(err)
-	}
-	Main(m)
-}
-
 func run(m *testing.M) (code int, err error) {
 	if root, err = harness.Root(); err != nil {
 		return 0, err

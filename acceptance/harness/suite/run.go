@@ -19,10 +19,13 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
+// AskForResources is that of package harness.
+func AskForResources(t *testing.T) { harness.AskForResources(t) }
+
 // NewDir makes a directory with a configuration for clusterform to run in.
 func NewDir(t *testing.T, files map[string]string) harness.Dir {
 	t.Helper()
-	d := harness.Dir{Binary: Binary, Path: t.TempDir()}
+	d := harness.NewDir(t, Binary, t.TempDir())
 	for n, text := range files {
 		if err := d.Write(n, text); err != nil {
 			t.Fatal(err)
@@ -147,7 +150,7 @@ func Adopt(t *testing.T, s *lab.State, name string) harness.Dir {
 	for _, h := range s.Hosts {
 		On(t, s, h.Name, "rm -rf /var/lib/clusterform")
 	}
-	d := harness.Dir{Binary: Binary, Path: t.TempDir()}
+	d := harness.NewDir(t, Binary, t.TempDir())
 	r := Must(t, d, 0, "adopt", "-from="+s.SSHConfig, name)
 	Want(t, r.Stdout, "Nothing to do", "apply takes ownership of", "can only guess what is a password")
 	d.Path = filepath.Join(d.Path, name)

@@ -65,7 +65,7 @@ func FollowPages(t *testing.T, texts []string, run func(command string, shell Sh
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "bash", "-c", tutorialShell, "bash", command)
 		path := filepath.Dir(Binary) + ":" + os.Getenv("PATH")
-		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile, harness.PlanForm+"=")
+		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile)
 		cmd.WaitDelay = time.Minute
 		out, err := cmd.CombinedOutput()
 		if err != nil {

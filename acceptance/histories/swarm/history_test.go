@@ -141,7 +141,7 @@ func generate(seed uint64) (history []string) {
 	return history
 }
 
-func TestMain(m *testing.M) { suite.MainWithResources(m) }
+func TestMain(m *testing.M) { suite.Main(m) }
 
 func TestAcceptanceSwarmHistories(t *testing.T) {
 	suite.InTurn(t)

@@ -47,7 +47,7 @@ func newWorld(t *testing.T, binary string) *world {
 	t.Cleanup(down)
 	s, err := lab.Up(t.Context(), spec, func(lab.Event) {})
 	check(t, err)
-	w := &world{t: t, lab: s, dir: harness.Dir{Binary: binary, Path: t.TempDir()}}
+	w := &world{t: t, lab: s, dir: harness.Dir{Binary: binary, Path: t.TempDir(), Resources: true}}
 	w.dir.Env = []string{"CLUSTERFORM_BACKUP_PASSPHRASE=sesame-backup"}
 	for _, h := range s.Hosts {
 		w.on(h.Name, engineByHand)
