@@ -52,12 +52,18 @@ type Edit struct {
 	Public bool
 	// Removes is the path of a file whose removal belongs to this edit. Without a Field, the edit says only that.
 	Removes string
+	// Except is set by Rest.
+	Except []string
 }
 
 // Edited returns one edit.
 func Edited(attribute, before, after string) []Edit {
 	return []Edit{{Delta: Delta{Field: attribute, Before: before, After: after}}}
 }
+
+// Rest returns the edit of a change whose lane doesn't tell which attributes were edited. The overview shows all of
+// them as the block has them, except for those that other edits show.
+func Rest(shown string, more ...string) Edit { return Edit{Except: append(more, shown)} }
 
 // Renamed is a spec that can compare itself with the object that it replaces, which has another name or path. Of other
 // specs, the overview shows all values as new.

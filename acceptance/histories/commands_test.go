@@ -53,9 +53,9 @@ func TestPlansOfOtherCommands(t *testing.T) {
 			{"file.content", "file.mode", "proxy.timeout", "app.port.route.sticky"},
 			{"mesos.agents.disk.kind", "mesos.acl.users"},
 		} {
-			show("apply of "+names[0], a.set(w.start, names...), "apply", "-auto-approve", "-allow=kills")
+			show("apply of "+names[0], a.Set(w.start, names...), "apply", "-auto-approve", "-allow=kills")
 			show("back by an edit", w.start, "plan", "-allow=access")
-			show("back by a rollback", a.set(w.start, names...), "plan", "-rollback")
+			show("back by a rollback", a.Set(w.start, names...), "plan", "-rollback")
 			w.output(w.start, "apply", "-auto-approve", "-allow=kills,access")
 		}
 		w.Write("a2", map[string]string{"/etc/mesos-slave/attributes/rack": "r9", "/etc/index.html": "broken"})

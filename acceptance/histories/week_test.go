@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"math/big"
 	"os"
@@ -248,6 +249,7 @@ func TestUnusualPlans(t *testing.T) {
 		plan("a first acl", in(`mesos "prod"`, "\n",
 			"\n acl \"register_frameworks\" {\n principals = [\"spark\"]\n roles = [\"batch\"]\n}\n"))
 		plan("a route goes", in(`app "web"`, `route { host = "www.example.com" }`, ""))
+		plan("another first port", in(`app "web"`, `port "http" {`, "port \"metrics\" {}\n port \"http\" {"))
 		plan("remove Metronome", both(remove(`metronome "main"`), remove(`job "report"`)))
 		plan("destroy", same, "-destroy", "-allow=kills,in-use,data-loss,access")
 
@@ -295,6 +297,8 @@ func TestUnusualSettings(t *testing.T) {
 		plan("credentials", both(authentication, in("", "# no credential", `credential = "marathon"`)))
 		plan("settings of the proxy", in(`proxy "edge"`, "\n", "\n port = 8080\n timeout = \"2m\"\n"+
 			"trusted_balancers = [\"10.1.0.0/24\"]\n haproxy { global = \"maxconn 900\" }\n"), "-allow=access")
+		plan("TLS, which frameworks follow", both(add(keyPair), in(`mesos "prod"`, "\n",
+			"\n tls {\n certificate = local.certificate\n key = local.key\n}\n")))
 		plan("a name server", in(`proxy "edge"`, "\n", nameServer))
 		plan("a second Marathon", both(add(`host "m2" { address = "10.0.0.12" }`),
 			in(`marathon "main"`, "host.m", "[host.m, host.m2]")))
@@ -402,6 +406,28 @@ func TestFailedSavedPlanAdvisesANewOne(t *testing.T) {
 		code := w.Run(world.Command{Name: "test", HCL: edited, Args: []string{"apply", saved}}, nil, &out)
 		if code == 0 || !strings.Contains(out.String(), "To continue, make a new plan.") {
 			t.Errorf("exit code %d\n%s", code, &out)
+		}
+	})
+}
+
+// The platform has undone the failed version itself, so that is no change by somebody else.
+func TestRollbackAfterAFailedApp(t *testing.T) {
+	sample.Omit(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, hosts)
+		w.output(w.start, "apply", "-auto-approve")
+		broken := in(`app "web"`, "\n", "\n env = { VERSION = \""+world.Broken+"\" }\n timeout = \"1m\"\n")(w.start)
+		apply := world.Command{Name: "test", HCL: broken, Args: []string{"apply", "-auto-approve"}}
+		if code := w.Run(apply, nil, io.Discard); code != 1 {
+			t.Fatalf("the broken version exits with %d", code)
+		}
+		t.Log(w.output("", "plan", "-rollback"))
+		w.output(in(`app "web"`, "site:1.0", "site:2.0")(w.start), "apply", "-auto-approve")
+		out := w.output("", "plan", "-rollback")
+		t.Log(out)
+		if !strings.Contains(out, "serve site:2.0 -> serve site:1.0") || strings.Contains(out, "outside clusterform") {
+			t.Error(out)
 		}
 	})
 }

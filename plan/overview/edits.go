@@ -323,6 +323,8 @@ func (x *shownItem) whole() lineText {
 	switch {
 	case x.Removal && x.name() == "":
 		text.Field, text.After = "previous", x.Entry.ID
+	case x.Removal && text.After == "" && !x.Entry.Shared && !x.IsProcess():
+		text.After = x.Entry.ID
 	case text.After == "" && text.action == plan.Create:
 		text.After = facts(x.deltas)
 	case text.After == "" && (x.IsProcess() || x.Words.Verb != "") && text.action != plan.Delete:

@@ -68,6 +68,23 @@ func (e *editor) detailBlock(b *block, x *shownItem) {
 	}
 }
 
+// restate adds the facts of a running block, except for some, and reports whether there are any.
+func (e *editor) restate(b *block, x *shownItem, except []string) bool {
+	rest := slices.DeleteFunc(slices.Clone(e.written(x.share.instance)), func(d plan.Delta) bool {
+		return slices.Contains(except, d.Field)
+	})
+	ownLine := func(d plan.Delta) bool { return !isShort(d) || strings.HasPrefix(d.After, "{") }
+	if short := facts(slices.DeleteFunc(slices.Clone(rest), ownLine)); short != "" {
+		e.add(b, x, lineText{action: plan.Create, Delta: plan.Delta{Field: "with", After: short}})
+	}
+	for _, d := range rest {
+		if ownLine(d) {
+			e.add(b, x, lineText{action: plan.Create, Delta: withoutPEM(d)})
+		}
+	}
+	return len(rest) > 0
+}
+
 // detail adds the values of a new resource that its line lacks.
 func (e *editor) detail(b *block, x *shownItem, name string) {
 	for _, d := range x.deltas {

@@ -51,6 +51,10 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 		}
 		shown.Inherited = x.Change.Deltas[n].Inherited
 		for _, edit := range edits {
+			if edit.Except != nil {
+				placed = e.restate(b, x, edit.Except) || placed
+				continue
+			}
 			if edit.Removes != "" {
 				e.explainedRemovals[hostPath{x.Lane, edit.Removes}] = true
 			}

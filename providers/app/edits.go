@@ -21,6 +21,13 @@ type Term struct {
 	Switch string
 	// Shared says that the platform's own block can set the field too.
 	Shared bool
+	// Public says that its values have no secret, although its name suggests one.
+	Public bool
+	// Leader is a field that this one usually follows; "" for none. If both change alike, only that one is an edit. It
+	// may refer to the groups of Field.
+	Leader string
+	// Opaque says that a new value doesn't tell the attributes behind it.
+	Opaque bool
 }
 
 // Generated is the Attribute of a field that follows from others.
@@ -34,6 +41,25 @@ func Means(field, attribute string, unit func(string) string) Term {
 // With returns the term with a Switch.
 func (t Term) With(field string) Term {
 	t.Switch = field
+	return t
+}
+
+// Following returns the term with a Leader.
+func (t Term) Following(field string) Term {
+	t.Leader = field
+	return t
+}
+
+// NewObject returns the Opaque term of a field that stands for a whole object of the platform.
+func NewObject(field string) Term {
+	t := Means(field, "$0", nil)
+	t.Opaque = true
+	return t
+}
+
+// InClear returns the term as a Public one.
+func (t Term) InClear() Term {
+	t.Public = true
 	return t
 }
 
@@ -72,6 +98,9 @@ func address(rule string) string { return plainRule.ReplaceAllString(rule, "$1/$
 // own words, such as those in json, keep their names. undone are the deltas of a rollback, nil for other plans.
 func explain(r *plan.Resource, undone []plan.Delta) plan.Explainer {
 	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		if d == uncompared {
+			return []plan.Edit{allSettings}, true
+		}
 		block := WrittenOf(r)
 		if block == nil || block.hasLabel(d.Field) {
 			return nil, false
@@ -90,13 +119,37 @@ func explain(r *plan.Resource, undone []plan.Delta) plan.Explainer {
 		case attribute == Generated:
 			return nil, true
 		}
-		if term.Switch != "" && undone != nil {
-			d = term.switched(d, undone)
-		} else if term.Switch != "" {
-			d = term.switched(d, WorkloadOf(r).Compare(in).Deltas)
+		all := func() []plan.Delta {
+			if undone != nil {
+				return undone
+			}
+			return WorkloadOf(r).Compare(in).Deltas
 		}
-		return plan.Edited(attribute, term.written(d.Before), term.written(d.After)), true
+		if term.Leader != "" && term.follows(d, all()) {
+			return nil, true
+		}
+		if term.Switch != "" {
+			d = term.switched(d, all())
+		}
+		edit := plan.Delta{Field: attribute, Before: term.written(d.Before), After: term.written(d.After)}
+		if edit.Before == edit.After && d.Before != d.After { // only something differs that the unit leaves out
+			return nil, true
+		}
+		edits := []plan.Edit{{Delta: edit, Public: term.Public}}
+		if term.Opaque && d.Before == "" && undone == nil {
+			edits = append(edits, allSettings)
+		}
+		return edits, true
 	}
+}
+
+// allSettings shows a block whose edits the platform can't tell.
+var allSettings = plan.Rest("platform", "name")
+
+// follows reports whether a delta is the same as that of the term's Leader.
+func (t Term) follows(d plan.Delta, all []plan.Delta) bool {
+	d.Field = t.Field.ReplaceAllString(d.Field, t.Leader)
+	return slices.Contains(all, d)
 }
 
 // switched returns a delta without the value that the platform has chosen, or will choose.

@@ -31,6 +31,9 @@ func (r JobResource) Since(in plan.Input, old plan.Orphan) ([]plan.Delta, bool) 
 	return r.since(r.Job, in, old)
 }
 
+// uncompared stands for all settings of a workload that can't be compared with its predecessor.
+var uncompared = plan.Delta{Field: "settings", After: "as declared"}
+
 // since compares a workload with its predecessor on the same platform. If it can't, all settings count as new.
 // lostDrift names the differences from a predecessor on another platform.
 func (m managed) since(w Workload, in plan.Input, old plan.Orphan) (deltas []plan.Delta, complete bool) {
@@ -38,9 +41,11 @@ func (m managed) since(w Workload, in plan.Input, old plan.Orphan) (deltas []pla
 	if !samePlatform {
 		return nil, false
 	}
-	if renamer, is := w.(Renamer); is {
-		w, in.Owned = renamer.WithName(name), &old.Claim
+	renamer, compares := w.(Renamer)
+	if !compares {
+		return []plan.Delta{uncompared}, true
 	}
+	w, in.Owned = renamer.WithName(name), &old.Claim
 	isName := func(d plan.Delta) bool { return d.Field == "id" || strings.EqualFold(d.Field, "name") }
 	return slices.DeleteFunc(hideLogins(w.Compare(in).Deltas), isName), true
 }

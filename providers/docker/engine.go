@@ -99,7 +99,7 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 		r.Preinstall, d.Needs = true, append(d.Needs, r.Key())
 	}
 	pkg := d.Install(e.source, e.source.Package(e.pkg, e.version))
-	pkg.Words.Explain = plan.Attributes(map[string]string{"version": e.Within + "version"})
+	pkg.Words.Explain = daemon.ExplainPackage(e.Within, e.pkg)
 	if e.pkg == debianPackage {
 		pkg.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
 			return plan.Impossible(notDebian(facts[d.Host]))

@@ -79,7 +79,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 
 func (x *expander) expansion(builder images.Builder) providers.Expansion {
 	res := x.in.Resource("", builder.Name, Image{Product: x.p, Builder: builder})
-	res.NotAHost = true
+	res.NotAHost, res.Words.Explain = true, res.Spec.(Image).explain
 	q := images.Status{Product: x.p}
 	known := func(value func(images.StatusFact) string) providers.Deferred {
 		return providers.Deferred{Type: cty.String, Lanes: []string{builder.Name},

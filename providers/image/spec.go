@@ -130,6 +130,19 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+// explain says what has changed in the input, and which image an output loses. An image records only digests, so no
+// plan can name the attribute of a recipe that was edited.
+func (s Image) explain(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	isOutput := slices.ContainsFunc(s.Product.Outputs, func(o images.Output) bool { return string(o.Kind) == d.Field })
+	switch why := s.Diff(in).Why; {
+	case d.Field == "input" && why != nil:
+		d.After += " (" + strings.Join(why, "; ") + ")"
+	case isOutput && d.Before != "":
+		d.Before, d.After = "", d.After+" (replaces "+d.Before+")"
+	}
+	return []plan.Edit{{Delta: d}}, true
+}
+
 func shortInput(in images.Input) string {
 	if in.Recipe == "" {
 		return ""

@@ -87,8 +87,8 @@ func (m *maker) add(sub, lane string, spec plan.Spec) *plan.Resource {
 	// A command may look at other hosts, and what a service does may concern them.
 	r.WaitsOnOwnLane = m.in.Type != "command"
 	r.Private = r.WaitsOnOwnLane && m.in.Type != "service"
-	if command, isCommand := spec.(Command); isCommand {
-		r.Words = plan.Words{Verb: "run", Explain: command.explain}
+	if sub == "" {
+		r.Words = wordsOf(spec)
 	}
 	m.out.Resources = append(m.out.Resources, r)
 	t := m.h.Lanes[lane]

@@ -10,7 +10,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -212,29 +211,4 @@ func (s Command) effectMissing(f plan.Facts) (missing bool, why string, unknown 
 		}
 	}
 	return unknown == nil, strings.Join(reasons, ", and "), unknown
-}
-
-// explain shows what a command runs, and with what. The host has only a digest of its last run, so a plan can't tell
-// which of these were edited.
-func (s Command) explain(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
-	var with []plan.Delta
-	if s.Dir != "" {
-		with = append(with, plan.Delta{Field: "workdir", After: s.Dir})
-	}
-	add := func(attribute string, values map[string]string) {
-		for _, name := range slices.Sorted(maps.Keys(values)) {
-			value := values[name]
-			if providers.LikelySecret(name, value) {
-				value = secret.Redacted
-			}
-			with = append(with, plan.Delta{Field: attribute + "." + name, After: value})
-		}
-	}
-	add("env", s.Env)
-	add("triggers", s.Triggers)
-	edits := plan.Edited("runs", "", d.After)
-	if with != nil {
-		edits = append(edits, plan.Edit{Delta: plan.Delta{Field: "with", After: plan.Listed(with)}, Public: true})
-	}
-	return edits, d.Field == "command"
 }

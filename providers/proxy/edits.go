@@ -168,7 +168,7 @@ func (c routeChange) edits(named bool) (edits []plan.Edit) {
 		d := plan.Delta{Before: a.of(c.before), After: a.of(c.after), Secret: a.secret}
 		if d.Before != d.After && (!a.secret || d.Before != "" && d.After != "") {
 			d.Field = strings.TrimSuffix(block+"."+a.name, ".")
-			edits = append(edits, plan.Edit{Delta: d})
+			edits = append(edits, plan.Edit{Delta: d, Public: !a.secret})
 		}
 	}
 	return edits

@@ -130,6 +130,7 @@ func (b *certificateBlock) onHosts(in *providers.Instance, s Certificate) provid
 			}
 		}
 		r := in.Resource("", host.Name, s)
+		r.Words.Explain = s.explain
 		t := &linux.Traces{Keys: []string{r.Key()}, Paths: s.paths()}
 		h.Lanes[host.Name], h.certificates[host.Name] = t, s
 		out.Resources = append(out.Resources, r)

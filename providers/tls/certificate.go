@@ -233,11 +233,17 @@ func (s Certificate) broken(in plan.Input, have steps.FileFact) (deltas []plan.D
 		why = append(why, s.KeyPath+" doesn't contain the certificate's key, which only this host has: a new one is made")
 	}
 	if s.Keystore != nil && in.Owned != nil && s.Keystore.otherwise(in.Owned.Data) {
-		deltas = append(deltas, plan.Delta{Field: "keystore", Before: "another password, format or alias", After: s.Keystore.Path})
+		deltas = append(deltas, plan.Delta{Field: "keystore", Before: otherKeystore, After: s.Keystore.Path})
 		why = append(why, "the keystore has another password, format or alias, and only this host has the key: a new one is made")
 	}
 	return deltas, why
 }
+
+const otherKeystore = "another password, format or alias"
+
+// claimedFiles has the attributes of further files, by their keys in a claim.
+var claimedFiles = []struct{ data, field string }{
+	{"key", "key_path"}, {"chain", "chain_path"}, {"authorities", "ca_path"}, {"keystore", "keystore"}}
 
 // dropped adds the removal of files that are no longer declared: they may hold
 // the key.
@@ -246,7 +252,7 @@ func (s Certificate) dropped(owned *plan.Claim, c plan.Change) plan.Change {
 		return c
 	}
 	now := s.Claim().Data
-	for _, o := range []struct{ data, field string }{{"key", "key_path"}, {"chain", "chain_path"}, {"authorities", "ca_path"}, {"keystore", "keystore"}} {
+	for _, o := range claimedFiles {
 		p := owned.Data[o.data]
 		if p == "" || p == s.Path || slices.Contains(slices.Collect(maps.Values(now)), p) {
 			continue
@@ -283,8 +289,8 @@ func (s Certificate) keep(have steps.FileFact, outputs []output, above string, k
 		if o.fact.Mode != uint32(o.mode) || !o.fact.OwnedBy(owner) || !o.fact.OfGroup(group) {
 			c.Deltas = append(c.Deltas, plan.Delta{
 				Field:  o.field,
-				Before: fmt.Sprintf("%#o %s:%s", o.fact.Mode, o.fact.Owner, o.fact.Group),
-				After:  fmt.Sprintf("%#o %s:%s", uint32(o.mode), owner, group),
+				Before: modeAndOwner(o.fact.Mode, o.fact.Owner, o.fact.Group),
+				After:  modeAndOwner(uint32(o.mode), owner, group),
 			})
 			c.Why = append(c.Why, "mode or owner of "+o.path+" differ from the configuration")
 			c.Ops = append(c.Ops, steps.SetMeta{Path: o.path, Mode: o.mode, SetMode: true, Owner: owner, Group: group})
@@ -294,6 +300,10 @@ func (s Certificate) keep(have steps.FileFact, outputs []output, above string, k
 		c.Action = plan.Update
 	}
 	return c
+}
+
+func modeAndOwner(mode uint32, owner, group string) string {
+	return fmt.Sprintf("%#o %s:%s", mode, owner, group)
 }
 
 func (s Certificate) write(p, content string) steps.WriteFile {

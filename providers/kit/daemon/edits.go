@@ -202,6 +202,16 @@ func explainVersion(pkg linux.Package, declared string) plan.Explainer {
 	}
 }
 
+// ExplainPackage explains a package by the attributes package and version, after a prefix.
+func ExplainPackage(prefix, name string) plan.Explainer {
+	return func(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		if d.Before == "" { // it isn't installed
+			return plan.Edited(prefix+"package", "", name+" ("+d.After+")"), d.Field == "version"
+		}
+		return plan.Edited(prefix+"version", d.Before, d.After), d.Field == "version"
+	}
+}
+
 // undoVersion explains the return of a package by its version, unless only the revision differs.
 func undoVersion(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 	before, after := linux.UpstreamVersion(d.Before), linux.UpstreamVersion(d.After)

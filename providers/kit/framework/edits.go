@@ -14,12 +14,28 @@ func (s *Software) settings() map[string]providers.Setting {
 	return providers.SchemaOf(s.Block).Settings()
 }
 
-func (s *Software) attributeOf(x setting.Setting) (daemon.Attribute, bool) {
-	if declared, known := s.settings()[strings.TrimPrefix(x.Name, "--")]; known {
+func (f *Framework) attributeOf(x setting.Setting) (daemon.Attribute, bool) {
+	if f.followsMesos(x) {
+		return daemon.Attribute{Name: ofMesos(x.Name), Implied: true}, true
+	}
+	if declared, known := f.settings()[strings.TrimPrefix(x.Name, "--")]; known {
 		return daemon.AttributeOf(declared), true
 	}
 	return daemon.UsualAttribute(x)
 }
+
+// followsMesos reports whether a variable comes from the tls block of Mesos.
+func (f *Framework) followsMesos(x setting.Setting) bool {
+	if _, own := f.variables[x.Name]; own || f.Mesos == nil {
+		return false
+	}
+	variables, _ := f.Mesos.TLS(f.tlsDir(), f.user())
+	_, follows := variables[x.Name]
+	return follows
+}
+
+// ofMesos names a variable or a file that comes from there.
+func ofMesos(part string) string { return "tls of mesos: " + strings.TrimPrefix(part, "ssl_") }
 
 // assign sets the flags of the plain attributes of a block.
 func (f *Framework) assign(block any) {

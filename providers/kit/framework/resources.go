@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -68,6 +69,8 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		r := d.Settings(name, own[name], slices.Concat(makers[path.Dir(own[name].Path)], etc)...)
 		if name == secretPart {
 			r.Words.Explain = daemon.ExplainCredential("credential", f.principal)
+		} else if strings.HasPrefix(name, "ssl_") {
+			r.Words.Explain = daemon.ExplainFile(ofMesos(name))
 		}
 	}
 	if store := f.stores[host]; store != nil {

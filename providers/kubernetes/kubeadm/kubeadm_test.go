@@ -22,13 +22,18 @@ import (
 var addresses = map[string]string{"k1": "10.0.0.1", "k2": "10.0.0.2", "k3": "10.0.0.3", "k4": "10.0.0.4",
 	"w1": "10.0.0.11", "w2": "10.0.0.12", "far": "10.0.1.1"}
 
-// evaluate takes the lines of a block. Names of hosts need no prefix.
-func evaluate(t *testing.T, lines string) (c *Cluster, d *plan.Desired, ds diag.List) {
+// testProviders have Block under a name, and store its cluster.
+func testProviders(c **Cluster, name string) []providers.Provider {
 	expand := func(in *providers.Instance, b *Block) (x providers.Expansion, ds diag.List) {
-		c, x, ds = b.Expand(in)
+		*c, x, ds = b.Expand(in)
 		return x, ds
 	}
-	all := []providers.Provider{linux.Provider(), {Blocks: []providers.Block{providers.Define("k", "", false, expand)}}}
+	return []providers.Provider{linux.Provider(), {Blocks: []providers.Block{providers.Define(name, "", false, expand)}}}
+}
+
+// evaluate takes the lines of a block. Names of hosts need no prefix.
+func evaluate(t *testing.T, lines string) (c *Cluster, d *plan.Desired, ds diag.List) {
+	all := testProviders(&c, "k")
 	lines = strings.NewReplacer("[k", "[host.k", "[w", "[host.w", ", k", ", host.k", ", w", ", host.w",
 		", far", ", host.far", ";", "\n").Replace(lines)
 	res, ds := conformance.Evaluate(t, t.TempDir(), all, addresses, "k \"main\" {\n"+lines+"\n}\n")

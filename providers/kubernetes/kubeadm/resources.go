@@ -150,7 +150,7 @@ func (m member) program(d *daemon.Daemon, name string) (r *plan.Resource) {
 func (m member) describeRuntime(d *daemon.Daemon) *plan.Resource {
 	b := m.containerd
 	pkg := m.runtime.Package(b.Package.Or("containerd"), b.Version.Or(m.version.release().containerd))
-	d.Install(m.runtime, pkg).Words.Explain = plan.Attributes(map[string]string{"version": "containerd.version"})
+	d.Install(m.runtime, pkg).Words.Explain = daemon.ExplainPackage("containerd.", pkg.Name)
 	config := linux.File{Path: "/etc/containerd/config.toml", Content: m.containerdConfig(), Parents: true}
 	d.Settings("config", config).Words.Explain = daemon.ExplainContent(explainContainerd)
 	var hosts []string

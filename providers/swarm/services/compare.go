@@ -174,8 +174,21 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		}
 		d.Inherited = onlyRotated(have[path], want[path])
 		out = append(out, d)
+		if itemFields[path] != nil && have != nil {
+			out = append(out, detailsDelta(d, path, have[path], want[path])...)
+		}
 	}
 	return out
+}
+
+// detailsDelta completes the delta of a list with the details of the items that come or go.
+func detailsDelta(d plan.Delta, path string, have, want any) []plan.Delta {
+	d.Before, d.After, d.Uncounted = unusual(path, have, want), unusual(path, want, have), true
+	if d.Before == d.After {
+		return nil
+	}
+	d.Hidden = showsCredential(d, path, have) || showsCredential(d, path, want)
+	return []plan.Delta{d}
 }
 
 // valueOfFile matches what identifies the present value of a secret or a config in a reference to it.

@@ -328,6 +328,7 @@ func TestDeltasShowDetailsOfItems(t *testing.T) {
 			`api-1:api {"File":{"Mode":"0400"}}`, `api-2:api {"File":{"Mode":"0444"}}`},
 	} {
 		d := App{}.deltas(map[string]any{c.path: c.have}, map[string]any{c.path: c.want}, plan.Input{})
+		d = slices.DeleteFunc(d, func(d plan.Delta) bool { return d.Uncounted }) // the texts that releases have
 		if len(d) != 1 || d[0].Before != c.before || d[0].After != c.next {
 			t.Errorf("%s -> %s: %+v", c.before, c.next, d)
 		}

@@ -285,22 +285,48 @@ func listed(v any, fields []string) string {
 	}), ", ")
 }
 
-// detailed is listed, with the remaining fields of each item that differs in these from its place in another list.
-func detailed(list, other any, fields []string) string {
+// twin returns the item of a list that has the place of another one.
+func twin(item object, list any, fields []string) (object, bool) {
 	place := func(item object) string {
 		if slices.Equal(fields, itemFields[ports]) {
 			return listed([]object{item}, fields)
 		}
 		return text(item, fields[len(fields)-1])
 	}
+	return providers.First(as[[]object](list), func(x object) bool { return place(x) == place(item) })
+}
+
+// detailed is listed, with the remaining fields of each item that differs in these from its twin in another list.
+func detailed(list, other any, fields []string) string {
 	return strings.Join(providers.Map(as[[]object](list), func(item object) string {
 		summary := listed([]object{item}, fields)
-		twin, found := providers.First(as[[]object](other), func(x object) bool { return place(x) == place(item) })
-		if found && details(item, fields) != details(twin, fields) {
+		if x, found := twin(item, other, fields); found && details(item, fields) != details(x, fields) {
 			summary += " " + details(item, fields)
 		}
 		return summary
 	}), ", ")
+}
+
+// usualDetails are those of a port, a volume, or a file whose block has no further attributes.
+var usualDetails = map[string][]string{ports: {`{"PublishMode":"host"}`}, networks: {`{}`},
+	mounts: {`{}`, `{"Type":"volume"}`}, container + "Secrets": {usualFile}, container + "Configs": {usualFile}}
+
+const usualFile = `{"File":{"GID":"0","Mode":"0444","UID":"0"}}`
+
+// unusual is what detailed leaves out: the items without a twin, with their details, unless these are the usual ones.
+func unusual(path string, list, other any) string {
+	var out []string
+	for _, item := range as[[]object](list) {
+		fields := itemFields[path]
+		if _, found := twin(item, other, fields); found || slices.Contains(usualDetails[path], details(item, fields)) {
+			continue
+		}
+		if item = maps.Clone(item); path == ports && item["PublishMode"] == nil { // normal forms lack it
+			item["PublishMode"] = defaults[ports+"[]PublishMode"]
+		}
+		out = append(out, listed([]object{item}, fields)+" "+details(item, fields))
+	}
+	return strings.Join(out, ", ")
 }
 
 // details returns an item as JSON, without some fields.

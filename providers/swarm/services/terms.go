@@ -14,11 +14,13 @@ var terms = []app.Term{
 	app.Means(`ports`, "port", nil),
 	app.Means(`volumes`, "volume", declaredMounts),
 	app.Means(`health`, "health", healthCheck),
+	app.Means(`swarm\.secret`, "swarm.secret", nil).InClear(), // it has only names, paths and modes
 }
 
 // declaredMounts leaves out the mounts of the probe and of the sandbox.
 func declaredMounts(list string) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(list, ", "), func(mount string) bool {
+		mount, _, _ = strings.Cut(mount, " {") // its details
 		return mount == app.Sandbox || strings.HasSuffix(mount, ":"+probeInside)
 	}), ", ")
 }

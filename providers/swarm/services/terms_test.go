@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,6 +36,7 @@ func TestEditsInTheWordsOfTheBlock(t *testing.T) {
 		{"www", "shop", ""}, // the proxy tells of it
 		{"= 80", "= 80\nhost = 8080", "port: 80 -> 8080:80; swarm.update_order: start-first -> stop-first"},
 		{`"/"`, `"/ok"`, "health: port 80 / -> port 80 /ok"},
+		{`http = "/"`, `command = "check"`, "health: port 80 / -> check"}, // and the probe isn't mounted
 		{"5s", "10s", "health.interval: 5s -> 10s"},
 		{"log/web", "log/shop", "volume: /var/log/web:/logs -> /var/log/shop:/logs"},
 	} {
@@ -69,8 +71,20 @@ func TestNewValueOfASecretIsNoDrift(t *testing.T) {
 		inherited    bool
 	}{{"token-2", "token", true}, {"other-1", "token", false}, {"token-2", "key", false}} {
 		ds := a.deltas(with("a", "token-1", "token"), with("b", c.name, c.target), plan.Input{})
-		if len(ds) != 1 || ds[0].Inherited != c.inherited {
+		if slices.ContainsFunc(ds, func(d plan.Delta) bool { return d.Inherited != c.inherited }) || ds == nil {
 			t.Errorf("%+v: %+v", c, ds)
 		}
+	}
+}
+
+// Releases showed no details of a new item, and their baselines must still cover it.
+func TestDetailsOfANewItemChangeNoBaseline(t *testing.T) {
+	want := map[string]any{mounts: []object{{"Source": "/a", "Target": "/b", "ReadOnly": true}}}
+	deltas, r := App{}.deltas(map[string]any{}, want, plan.Input{}), &plan.Resource{}
+	now, _ := r.DifferenceOf(plan.Change{Action: plan.Update, Deltas: deltas})
+	summary := []plan.Delta{{Field: "volumes", After: "/a:/b"}}
+	released, _ := r.DifferenceOf(plan.Change{Action: plan.Update, Deltas: summary})
+	if len(deltas) != 2 || now.Digest != released.Digest {
+		t.Errorf("%+v", deltas)
 	}
 }
