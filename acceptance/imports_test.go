@@ -80,7 +80,8 @@ var only = []struct {
 	{module + "providers/kit/definition", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
 	{"text/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
 	{"html/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
-	{"github.com/hashicorp/hcl/v2", "hcl cmd/internal/cli", "providers and the plan see evaluated values, never syntax"},
+	{"github.com/hashicorp/hcl/v2", "hcl cmd/internal/cli providers/providertest/schemawalk", // it edits test files
+		"providers and the plan see evaluated values, never syntax"},
 }
 
 // barred lists imports that the layers would allow, but that are forbidden in a package and
