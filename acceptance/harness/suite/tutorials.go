@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -65,7 +64,7 @@ func FollowPages(t *testing.T, texts []string, run func(command string, shell Sh
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "bash", "-c", tutorialShell, "bash", command)
 		path := filepath.Dir(Binary) + ":" + os.Getenv("PATH")
-		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile, harness.PlanForm+"=")
+		cmd.Env = append(os.Environ(), "PATH="+path, "CHECKOUT="+root, "DIR_FILE="+dirFile)
 		cmd.WaitDelay = time.Minute
 		out, err := cmd.CombinedOutput()
 		if err != nil {
