@@ -112,7 +112,8 @@ func TestAcceptanceRehearsal(t *testing.T) {
 	suite.RunIfLong(t, "unannounced downtime", func(t *testing.T) {
 		suite.Write(t, d, "main.cf.hcl", strings.Replace(text, "echo first >index.html; touch", "touch", 1))
 		r := suite.Must(t, d, 1, "test", "-from=main", "-max-agents=2")
-		suite.Want(t, r.Stdout, "fail +the change", "app.web failed at http://web.example.com/ without notice: status 404")
+		suite.Want(t, r.Stdout, "fail +the change",
+			"app.web failed at http://web.example.com/ without notice: status 404")
 	})
 }
 
@@ -140,7 +141,9 @@ container "job" {
 }
 command "migrate" {
   on       = host.h
-  command  = "for to in %[2]s %[3]s; do bash -c \"</dev/tcp/$(echo $to | tr : /)\" && echo $to; done >/root/reached; true"
+  command  = <<-EOT
+    for to in %[2]s %[3]s; do bash -c "</dev/tcp/$(echo $to | tr : /)" && echo $to; done >/root/reached; true
+  EOT
   triggers = { release = "first" }
 }
 `

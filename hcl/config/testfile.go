@@ -97,7 +97,8 @@ const testTimeout = 30 * time.Second
 
 var (
 	testSchema = &hcl.BodySchema{
-		Blocks: []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "lab"}, {Type: "run", LabelNames: []string{"name"}}},
+		Blocks: []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "lab"},
+			{Type: "run", LabelNames: []string{"name"}}},
 	}
 	labSchema = &hcl.BodySchema{Attributes: optional("isolated", "reach", "omit", "max_agents")}
 	runSchema = &hcl.BodySchema{

@@ -77,7 +77,8 @@ func (i *Isolation) rules(bridge string) (out []rule) {
 	}
 	add("filter", "FORWARD", "-o", bridge, "-j", "ACCEPT")
 	tcpTo := func(to netip.AddrPort, action ...string) []string {
-		return append([]string{"-d", to.Addr().String(), "-p", "tcp", "--dport", strconv.Itoa(int(to.Port()))}, action...)
+		port := strconv.Itoa(int(to.Port()))
+		return append([]string{"-d", to.Addr().String(), "-p", "tcp", "--dport", port}, action...)
 	}
 	add("filter", "INPUT", tcpTo(i.Target, "-j", "ACCEPT")...)
 	for _, to := range i.Diverted {

@@ -41,7 +41,7 @@ type World struct {
 	// Hosts makes the lanes of a configuration's hosts.
 	Hosts func(*eval.Result, run.HostOptions) (run.Hosts, diag.List)
 	// Machines makes the hosts of tests; nil makes lab hosts.
-	Machines func(context.Context, []configtest.Machine) (*configtest.Machines, error)
+	Machines configtest.Maker
 	// Lookup gives the IPv4 addresses of a host's name.
 	Lookup func(ctx context.Context, name string) ([]netip.Addr, error)
 }

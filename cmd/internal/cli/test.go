@@ -98,8 +98,9 @@ func (f *testFlags) files(ctx context.Context, t *configtest.Tests) ([]*config.T
 	}
 	files, ds := configtest.Files(t.Options.Dir, f.filter)
 	if len(files) == 0 && !ds.HasErrors() {
-		ds = problem("No tests", "There are no *.cftest.hcl files in %s, so there is nothing to run. To write one, see "+
-			"docs/operate/testing.md. To rehearse a change without one, run: clusterform test -from=main", t.Options.Dir)
+		ds = problem("No tests", "There are no *.cftest.hcl files in %s, so there is nothing to run. "+
+			"To write one, see docs/operate/testing.md. "+
+			"To rehearse a change without one, run: clusterform test -from=main", t.Options.Dir)
 	}
 	return files, ds
 }

@@ -16,7 +16,7 @@ import (
 const memberMemory = 3 << 30
 
 // makeHosts makes lab hosts for a test, in a lab like spec.
-func (a *app) makeHosts(v view.Tests, spec lab.Spec) func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
+func (a *app) makeHosts(v view.Tests, spec lab.Spec) configtest.Maker {
 	if a.Machines != nil {
 		return a.Machines
 	}

@@ -101,16 +101,14 @@ func (a *adapter) forMachines(c *x509.Certificate, w *providers.World) *x509.Cer
 	template := &x509.Certificate{SerialNumber: c.SerialNumber, RawSubject: c.RawSubject, NotBefore: c.NotBefore,
 		NotAfter: c.NotAfter, KeyUsage: c.KeyUsage, ExtKeyUsage: c.ExtKeyUsage,
 		DNSNames: slices.Clone(c.DNSNames), IPAddresses: slices.Clone(c.IPAddresses)}
-	var named []string
+	isNamed := func(name string) bool { return c.VerifyHostname(name) == nil }
+	named := map[string]bool{} // by the address of a machine
 	for declared, machine := range a.moved {
-		if c.VerifyHostname(declared) == nil {
-			named = append(named, machine)
-		}
+		named[machine] = named[machine] || isNamed(declared)
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Hosts)) {
-		h := w.Hosts[name]
-		namesAlias := slices.ContainsFunc(a.aliases[name], func(alias string) bool { return c.VerifyHostname(alias) == nil })
-		if ip := net.ParseIP(h.Address); ip != nil && (namesAlias || slices.Contains(named, h.Address)) {
+		address := w.Hosts[name].Address
+		if ip := net.ParseIP(address); ip != nil && (named[address] || slices.ContainsFunc(a.aliases[name], isNamed)) {
 			template.IPAddresses, template.DNSNames = append(template.IPAddresses, ip), append(template.DNSNames, name)
 		}
 	}

@@ -71,13 +71,12 @@ func (s *session) impossible(ctx context.Context) string {
 	if past := s.file.progress; !s.block.IfPossible || past.Run == s.block.Name && past.Outcome != nil {
 		return ""
 	}
+	if !s.file.progress.RolledOut { // the rollback would undo an earlier run
+		return "The last apply left nothing to undo."
+	}
 	p, ds := s.Plan(ctx, s.options(), view.PlanOptions{})
 	p.Release()
 	s.said.plans, s.said.ds = nil, nil // the command makes its own plan
-	// Ledgers have whole seconds.
-	if applied := s.file.progress.Applied.Truncate(time.Second); p.Last != nil && p.Last.Begun.Before(applied) {
-		return "The last apply left nothing to undo."
-	}
 	for _, d := range ds {
 		if d.Severity == diag.Error && d.Kind == diag.Refused {
 			return "clusterform refuses it: " + d.Detail

@@ -199,14 +199,15 @@ func (a *adapter) isOwn(address string, w *providers.World) bool {
 	for _, names := range a.aliases {
 		own = append(own, names...)
 	}
-	return hostsNamedIn(address, w) != nil ||
-		slices.ContainsFunc(hostWord.FindAllString(address, -1), func(word string) bool { return slices.Contains(own, word) })
+	isOwn := func(word string) bool { return slices.Contains(own, word) }
+	return hostsNamedIn(address, w) != nil || slices.ContainsFunc(hostWord.FindAllString(address, -1), isOwn)
 }
 
 // addAlias notes a name under which the blocks know a host.
 func (s *site) addAlias(host, name string) {
 	_, notAnAddress := netip.ParseAddr(name)
-	if notAnAddress != nil && hostWord.FindString(name) == name && name != host && !slices.Contains(s.aliases[host], name) {
+	isName := notAnAddress != nil && hostWord.FindString(name) == name
+	if isName && name != host && !slices.Contains(s.aliases[host], name) {
 		s.aliases[host] = append(s.aliases[host], name)
 	}
 }

@@ -23,7 +23,7 @@ import (
 )
 
 // archives asks for the package archives of a host's distribution.
-var archives = steps.Output{Script: `cat /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/apt/mirrors/* 2>/dev/null |
+var archives = steps.Output{Script: `cd /etc/apt && cat sources.list sources.list.d/* mirrors/* 2>/dev/null |
 grep -v '^ *#' | grep -oE 'https?://[^[:space:]]+'`}
 
 // useMirror makes a host trust the mirror, and find it and the other hosts under their real names.

@@ -25,6 +25,9 @@ type Machine struct {
 	Member         bool // of a quorum or another group of daemons
 }
 
+// Maker makes the hosts for a file. After an error, it returns those that must be removed.
+type Maker func(context.Context, []Machine) (*Machines, error)
+
 // Machines are hosts that were made.
 type Machines struct {
 	// Address is "" for a host that isn't among them.

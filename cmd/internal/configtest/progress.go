@@ -21,8 +21,8 @@ type progress struct {
 	At   time.Time `json:"at"`
 	// Outcome is that of the run's command; nil if that hasn't succeeded.
 	Outcome *outcome `json:"outcome,omitempty"`
-	// Applied is when the last apply began.
-	Applied time.Time `json:"applied,omitzero"`
+	// RolledOut says that the last apply changed something that a rollback may undo.
+	RolledOut bool `json:"rolled_out,omitempty"`
 }
 
 // outcome is what conditions know of a command after it has ended.
@@ -42,7 +42,7 @@ func (f *file) identity() string {
 	return path
 }
 
-// save notes that a run has begun, or that its command has ended with an outcome.
+// save notes how far a run has come.
 func (f *file) save(r *config.TestRun, o *outcome) error {
 	p := &f.progress
 	p.File, p.Run, p.At, p.Outcome = f.identity(), r.Name, time.Now(), o

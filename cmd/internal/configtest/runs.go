@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/image"
 )
 
 // session is the configuration of one run block, with its hosts.
@@ -81,6 +82,8 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 	}
 	if s.outcome != nil {
 		s.outcome.Traffic = out.Traffic
+	}
+	if s.outcome != nil || f.progress.Outcome == nil {
 		ds = append(ds, run.Problems(f.save(r, s.outcome), "Progress can't be saved")...)
 	}
 	if ds = run.Ended(ctx, ds); ds.HasErrors() && out.Status == view.TestPass {
@@ -107,7 +110,7 @@ func (s *session) carryOut(ctx context.Context, i int) (ds diag.List) {
 		return nil
 	}
 	if r.Command == "apply" && f.progress.Run != r.Name { // a second attempt continues the rollout of the first
-		f.progress.Applied = time.Now()
+		f.progress.RolledOut = false
 	}
 	if err := f.save(r, nil); err != nil {
 		return run.Problems(err, "Progress can't be saved")
@@ -117,7 +120,11 @@ func (s *session) carryOut(ctx context.Context, i int) (ds diag.List) {
 			return ds
 		}
 	}
-	if ds = s.do(ctx); ds.HasErrors() {
+	ds = s.do(ctx)
+	if r.Command == "apply" && s.said.changesHosts() {
+		f.progress.RolledOut = true
+	}
+	if ds.HasErrors() {
 		return ds
 	}
 	s.outcome = &outcome{Plan: ctyjson.SimpleJSONValue{Value: planValue(s.said.plans)}, Planned: s.said.planned()}
@@ -162,7 +169,8 @@ func expected(rec *recorder, r *config.TestRun) (ds diag.List) {
 	}
 	for i, b := range blocks {
 		if !met[i] {
-			ds = append(ds, diag.Errorf(r.Expected[i].Range, "Expected failure is missing", "%s has no error, but this run expects one.", b.Name)...)
+			ds = append(ds, diag.Errorf(r.Expected[i].Range, "Expected failure is missing",
+				"%s has no error, but this run expects one.", b.Name)...)
 		}
 	}
 	return ds
@@ -193,6 +201,16 @@ func (r *recorder) Event(e plan.Event) {
 func (r *recorder) Plan(p *planfile.Outline, o view.PlanOptions) {
 	r.plans = append(r.plans, p)
 	r.Run.Plan(p, o)
+}
+
+// changesHosts reports whether the plans of a run do more than build images.
+func (r *recorder) changesHosts() bool {
+	images := providers.Map(run.Images(r.config), func(h *image.Handle) string { return h.Product.Recipe.Addr })
+	return slices.ContainsFunc(r.plans, func(p *planfile.Outline) bool {
+		return slices.ContainsFunc(p.Items, func(it planfile.OutlineItem) bool {
+			return it.Action.IsChange() && !slices.Contains(images, string(it.Addr))
+		})
+	})
 }
 
 // planned lists what the plans of a run change, for people.

@@ -173,7 +173,8 @@ func (s *site) notes() []string {
 
 // edited returns a copy of a body whose attributes have passed through a function, also those of nested blocks. path
 // has the types and labels of the blocks around them.
-func edited(b providers.Body, path string, edit func(path, name string, v providers.Value) providers.Value) providers.Body {
+func edited(b providers.Body, path string,
+	edit func(path, name string, v providers.Value) providers.Value) providers.Body {
 	b.Attrs, b.Blocks = maps.Clone(b.Attrs), slices.Clone(b.Blocks)
 	for name, v := range b.Attrs {
 		b.Attrs[name] = edit(path, name, v)

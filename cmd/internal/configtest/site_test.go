@@ -258,7 +258,8 @@ func TestCertificateIsIssuedAgain(t *testing.T) {
 	}
 	leaf, roots := issue()
 	for host, named := range map[string]bool{"m1": true, "a7": true, "a6": false} {
-		_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: res.Hosts[host].Address, CurrentTime: leaf.NotBefore})
+		address := res.Hosts[host].Address
+		_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: address, CurrentTime: leaf.NotBefore})
 		if (err == nil) != named {
 			t.Errorf("%s: %v", host, err)
 		}

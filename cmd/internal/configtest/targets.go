@@ -66,10 +66,11 @@ func routeTarget(res *eval.Result, route app.Routed, timeout time.Duration) (t t
 		if !is || !slices.ContainsFunc(route.Backends, serves) {
 			continue
 		}
-		e := entranceOf(route.Route, router.Settings())
+		settings, proxy := router.Settings(), res.Hosts[r.Lane].Address
+		e := entranceOf(route.Route, settings)
 		t.via = e.String()
-		t.names = append(t.names, r.Addr.Block(), fmt.Sprint("port ", e.port), app.Spell(route.Name(), router.Settings()))
-		asks = append(asks, func(ctx context.Context) (int, error) { return e.ask(ctx, res.Hosts[r.Lane].Address, timeout) })
+		t.names = append(t.names, r.Addr.Block(), fmt.Sprint("port ", e.port), app.Spell(route.Name(), settings))
+		asks = append(asks, func(ctx context.Context) (int, error) { return e.ask(ctx, proxy, timeout) })
 	}
 	turn := 0
 	t.app, t.ask = route.Resources[0], func(ctx context.Context) (status int, err error) {

@@ -23,10 +23,9 @@ import (
 type Tests struct {
 	// Options are for a session. Their View is asked for each run.
 	Options run.Options
-	// Make makes hosts for a file.
-	Make func(ctx context.Context, hosts []Machine) (*Machines, error)
-	View view.Tests
-	Keep bool // leaves the hosts
+	Make    Maker
+	View    view.Tests
+	Keep    bool // leaves the hosts
 	// Again lists the hosts that earlier tests left. If it is set, each file continues on its own ones.
 	Again func() ([]*Machines, error)
 	// Slowdown is about how many times longer than usual programs take on the hosts; 0 means 1.

@@ -45,8 +45,8 @@ func (v *versions) find(ctx context.Context, dir string, runs []*config.TestRun)
 			_, err = os.Stat(v.dirs[from])
 		}
 		if err != nil {
-			return within(r, diag.Errorf(r.From.Range, "Other version can't be read",
-				"clusterform can't read %s: %s. The path of a directory begins with ./, ../ or /.", from, run.Reason(err)))
+			return within(r, diag.Errorf(r.From.Range, "Other version can't be read", "clusterform can't read %s: %s. "+
+				"To name a directory, begin its path with ./, ../ or /.", from, run.Reason(err)))
 		}
 	}
 	return nil

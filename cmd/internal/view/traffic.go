@@ -51,5 +51,6 @@ func (r TestResult) traffic(s *Stream) (text string) {
 		rows = append(rows, gridRow{[]string{t.App, t.Via, fmt.Sprint(t.Requests), fmt.Sprint(t.Failed), gap,
 			cmp.Or(strings.Join(t.Announced, ", "), "nothing")}, st})
 	}
-	return text + s.grid([]string{"APP", "ASKED AT", "REQUESTS", "FAILED", "LONGEST GAP", "PLAN ANNOUNCED"}, rows) + remarks
+	headers := []string{"APP", "ASKED AT", "REQUESTS", "FAILED", "LONGEST GAP", "PLAN ANNOUNCED"}
+	return text + s.grid(headers, rows) + remarks
 }
