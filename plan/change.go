@@ -104,15 +104,30 @@ type Delta struct {
 	// Uncounted: it follows from the rest of its change, and releases didn't show it. The digests of saved plans and
 	// baselines leave it out, so that those of the releases stay valid.
 	Uncounted bool `json:"-"`
+	// Action is Create or Delete if the field of a secret delta comes or goes; see Concealed.
+	Action Action `json:"-"`
 	// Masked has the texts of a secret delta without their secrets, if these can be told from the rest. No digest
 	// covers them, and they are never stored.
 	Masked struct{ Before, After string } `json:"-"`
 }
 
+// Concealed returns the delta as a secret one, which only tells whether its field comes or goes.
+func (d Delta) Concealed() Delta {
+	out := Delta{Field: d.Field, Secret: true}
+	switch {
+	case d.Text || d.Before == d.After:
+	case d.Before == "":
+		out.Action = Create
+	case d.After == "":
+		out.Action = Delete
+	}
+	return out
+}
+
 // Shown returns the delta as the person who makes the plan may see it.
 func (d Delta) Shown() Delta {
 	if d.Hidden {
-		return Delta{Field: d.Field, Secret: true}
+		return d.Concealed()
 	}
 	if m := d.Masked; m.Before != m.After {
 		return Delta{Field: d.Field, Before: m.Before, After: m.After, Closed: true}

@@ -29,6 +29,8 @@ type Effect struct {
 	Owner string `json:"-"`
 	// OnlyTransient: it is about nothing but logs, caches, temporary files, and what a configuration can make again.
 	OnlyTransient bool `json:"-"`
+	// InEdits: the overview has it among the edits, so it shows no effect.
+	InEdits bool `json:"-"`
 	// FollowsTask: a rollout may move the task that it is about to a host whose turn comes later. It
 	// counts as announced there if the plan has it on any host.
 	FollowsTask bool `json:"-"`

@@ -244,6 +244,7 @@ func TestUnusualPlans(t *testing.T) {
 		plan("another path", in(`file "page"`, "index.html", "start.html"))
 		plan("another name, and edits", both(in(`app "web"`, "\n", "\n name = \"www\"\n"),
 			both(in(`app "web"`, "= 2", "= 1"), in(`app "web"`, "site:1.0", "site:2.0"))))
+		plan("a secret variable goes, and another comes", in(`app "api"`, "DB_PASSWORD", "DSN"))
 		plan("another name of a job, and an edit", both(in(`job "report"`, "\n", "\n name = \"daily\"\n"),
 			in(`job "report"`, "0 2 *", "0 3 *")))
 		plan("a first acl", in(`mesos "prod"`, "\n",

@@ -78,6 +78,9 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	switch {
 	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.Secret(text.Delta)):
 		text.Delta = plan.Delta{Field: text.Field, Secret: true}
+		if edit.Field == from.Field { // another attribute may be only a part of that field
+			text.action = cmp.Or(from.Action, text.action)
+		}
 		if x.Change.Action == plan.Create || x.Change.Action == plan.Delete {
 			text.action = x.Change.Action
 		}

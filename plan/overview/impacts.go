@@ -91,6 +91,9 @@ func (v *overview) impactsOf(x *shownItem, killed int, apps appBlocks) (out []pl
 		return nil
 	}
 	for _, e := range x.Change.Effects {
+		if e.InEdits {
+			continue
+		}
 		one := planfile.Impact{Kind: e.Kind, Object: e.Object, Detail: e.Detail, Needs: e.Needs}
 		if !e.OnlyTransient && !v.tidiesUp(x, e) {
 			one.Harm = planfile.HarmOf(e.Kind, e.Needs)

@@ -17,7 +17,7 @@ func (r Resource) lostDrift(f plan.Facts, next Resource) []plan.Effect {
 	in, s := next.Written.In, new(Spec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, Successor{next.App, &in, s})
-	return r.dropped(r.App, slices.DeleteFunc(fields, next.Written.generates), ok)
+	return r.dropped(r.App, next.ID, slices.DeleteFunc(fields, next.Written.generates), ok)
 }
 
 // lostDrift does for a job what it does for an app. It also finds a schedule that somebody has paused.
@@ -29,7 +29,7 @@ func (r JobResource) lostDrift(f plan.Facts, next JobResource) []plan.Effect {
 	in, s := next.Written.In, new(JobSpec)
 	_ = providers.Decode(in.Body, s) // the block has been accepted
 	fields, ok := old.Undeclared(f, &in, s)
-	return r.dropped(r.Job, fields, ok)
+	return r.dropped(r.Job, next.ID, fields, ok)
 }
 
 var (
@@ -42,12 +42,16 @@ var (
 			"leaves Swarm."}
 )
 
-func (m managed) dropped(w Workload, fields []string, compared bool) []plan.Effect {
+// dropped takes the ID of the successor.
+func (m managed) dropped(w Workload, next string, fields []string, compared bool) []plan.Effect {
 	if !compared {
 		return []plan.Effect{driftUnknown.On("any undeclared settings of "+w.Name(),
 			"the plan can't compare its block with what runs on "+PlatformOf(m.ID), "")}
 	}
+	_, renames := w.(Renamer)
 	return providers.Map(fields, func(field string) plan.Effect {
-		return driftDropped.On("the present "+field+" of "+w.Name(), "its block has another value, or none", "")
+		e := driftDropped.On("the present "+field+" of "+w.Name(), "its block has another value, or none", "")
+		e.InEdits = renames && PlatformOf(next) == PlatformOf(m.ID) // see since
+		return e
 	})
 }

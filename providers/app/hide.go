@@ -14,7 +14,7 @@ type Secrecy struct {
 func HideVariable(d plan.Delta, s Secrecy) plan.Delta {
 	switch {
 	case s.Sensitive:
-		return plan.Delta{Field: d.Field, Secret: true}
+		return d.Concealed()
 	case s.Foreign && d.Before != "":
 		d.Before = "(not shown)"
 	}
