@@ -14,12 +14,25 @@ import (
 // checkoutLimit is how long git may take to write the files of a commit.
 const checkoutLimit = 10 * time.Minute
 
-// Checkout writes a revision of the repository around a directory below the empty directory into, and returns that
-// directory's counterpart there. The repository doesn't change, and no hook runs.
+// ErrNoDirectory says that a directory is newer than a revision.
+var ErrNoDirectory = errors.New("the directory doesn't exist there")
+
+// Checkout is a revision in a directory of its own.
+type Checkout struct {
+	// Dir is the counterpart of the directory that it was made for.
+	Dir string
+	// Borrowed are the files of the work tree that it has too, relative to that directory.
+	Borrowed []string
+
+	git, original string
+}
+
+// CheckOut writes a revision of the repository around a directory below the empty directory into. The repository
+// doesn't change, and no hook runs.
 //
-// Git lacks some files that the revision needs, such as packages and keys. So the checkout also has those untracked
-// files that share accepts, and links to everything beside the repository.
-func Checkout(ctx context.Context, git, dir, revision, into string, share func(path string) bool) (string, error) {
+// Git lacks some files that the revision needs, such as packages and keys. So the checkout borrows the files that Git
+// ignores, and has links to everything beside the repository.
+func CheckOut(ctx context.Context, git, dir, revision, into string) (*Checkout, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkoutLimit)
 	defer cancel()
 	dir, err := filepath.Abs(dir)
@@ -27,24 +40,27 @@ func Checkout(ctx context.Context, git, dir, revision, into string, share func(p
 		dir, err = filepath.EvalSymlinks(dir)
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if !inRepository(dir) {
-		return "", fmt.Errorf("%s isn't in a Git repository", dir)
+		return nil, fmt.Errorf("%s isn't in a Git repository", dir)
 	}
 	top, err := run(ctx, git, dir, "rev-parse", "--show-toplevel")
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	id, err := resolve(ctx, git, top, revision)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if err := checkOut(ctx, git, top, id, filepath.Join(into, top), share); err != nil {
-		return "", err
+	if within, _ := filepath.Rel(top, dir); within != "." { // both are absolute
+		if _, err := run(ctx, git, top, "cat-file", "-e", id+":"+within); err != nil {
+			return nil, ErrNoDirectory
+		}
 	}
-	if _, err := os.Stat(filepath.Join(into, dir)); err != nil {
-		return "", fmt.Errorf("the directory %s doesn't exist in %s", strings.TrimPrefix(dir, top+"/"), revision)
+	c := &Checkout{Dir: filepath.Join(into, dir), git: git, original: dir}
+	if err := c.write(ctx, top, id, filepath.Join(into, top)); err != nil {
+		return nil, err
 	}
 	for inner := top; inner != filepath.Dir(inner); inner = filepath.Dir(inner) {
 		entries, _ := os.ReadDir(filepath.Dir(inner)) // the configuration may not be allowed to read it either
@@ -54,7 +70,7 @@ func Checkout(ctx context.Context, git, dir, revision, into string, share func(p
 			}
 		}
 	}
-	return filepath.Join(into, dir), nil
+	return c, nil
 }
 
 // resolve returns the id of a revision's commit.
@@ -68,11 +84,13 @@ func resolve(ctx context.Context, git, dir, revision string) (string, error) {
 	if _, err := find("origin/" + revision); err == nil {
 		return "", fmt.Errorf("this clone has no branch %s. Write origin/%[1]s", revision)
 	}
-	return "", fmt.Errorf("this clone has no commit %s. Check the name, or fetch it with git fetch", revision)
+	return "", fmt.Errorf("this clone has no commit %s. Check the name, or fetch it; "+
+		"a shallow clone needs git fetch --unshallow", revision)
 }
 
-// checkOut makes a linked work tree that the repository at top doesn't know of; see gitrepository-layout(5).
-func checkOut(ctx context.Context, git, top, id, tree string, share func(path string) bool) error {
+// write makes a linked work tree that the repository at top doesn't know of; see gitrepository-layout(5).
+func (c *Checkout) write(ctx context.Context, top, id, tree string) error {
+	git := c.git
 	common, err := run(ctx, git, top, "rev-parse", "--git-common-dir")
 	if err != nil {
 		return err
@@ -102,27 +120,30 @@ func checkOut(ctx context.Context, git, top, id, tree string, share func(path st
 		if _, absent := os.Lstat(filepath.Join(top, path, ".git")); !isSubmodule || absent != nil {
 			continue
 		}
-		if err := checkOut(ctx, git, filepath.Join(top, path), sub, filepath.Join(tree, path), share); err != nil {
+		if err := c.write(ctx, filepath.Join(top, path), sub, filepath.Join(tree, path)); err != nil {
 			return fmt.Errorf("submodule %s: %w", path, err)
 		}
 	}
-	untracked, err := run(ctx, git, top, "ls-files", "--others", "-z")
-	for path := range strings.SplitSeq(untracked, "\x00") {
-		if err == nil && path != "" && share(path) {
-			err = duplicate(filepath.Join(top, path), filepath.Join(tree, path))
+	ignored, err := run(ctx, git, top, "ls-files", "--others", "--ignored", "--exclude-standard", "-z")
+	for path := range strings.SplitSeq(ignored, "\x00") {
+		if _, absent := os.Lstat(filepath.Join(tree, path)); err != nil || absent == nil {
+			continue
 		}
+		shown, _ := filepath.Rel(c.original, filepath.Join(top, path)) // both are absolute
+		c.Borrowed = append(c.Borrowed, shown)
+		err = duplicate(filepath.Join(top, path), filepath.Join(tree, path))
 	}
 	return err
 }
 
-// duplicate gives a file a second name, unless the revision has something there. A build can't follow a symbolic link
-// out of its context, so that is only for what isn't a regular file.
+// duplicate gives a file a second name, unless the revision has a file in place of its directory. A build can't follow
+// a symbolic link out of its context, so that is only for what isn't a regular file.
 func duplicate(from, to string) error {
 	info, err := os.Lstat(from)
 	if err != nil {
 		return err
 	}
-	if _, err := os.Lstat(to); err == nil || os.MkdirAll(filepath.Dir(to), 0o755) != nil {
+	if os.MkdirAll(filepath.Dir(to), 0o755) != nil {
 		return nil
 	}
 	switch {

@@ -33,18 +33,18 @@ func TestCheckout(t *testing.T) {
 		git switch -qc change; echo new >prod/main; git rm -q prod/removed; mkdir next; echo new >next/main
 		(cd lib; echo new >module; git commit -qam new); git add .; git commit -qm new
 		git update-ref refs/remotes/origin/far main
-		echo secret >prod/key; echo new >prod/added`)
+		echo key >>.git/info/exclude; echo secret >prod/key; echo new >prod/added`)
 	const state = `cd repo; find .git -type f | sort | xargs cksum`
 	before := shell(state)
-	checkout := func(dir, revision string) (string, error) {
-		return Checkout(t.Context(), git, filepath.Join(root, "repo", dir), revision, t.TempDir(),
-			func(path string) bool { return path != "prod/added" })
+	checkout := func(dir, revision string) (*Checkout, error) {
+		return CheckOut(t.Context(), git, filepath.Join(root, "repo", dir), revision, t.TempDir())
 	}
 
-	dir, err := checkout("prod", "main")
-	if err != nil {
-		t.Fatal(err)
+	main, err := checkout("prod", "main")
+	if err != nil || strings.Join(main.Borrowed, " ") != "key" {
+		t.Fatal(main, err)
 	}
+	dir := main.Dir
 	for path, want := range map[string]string{"main": "old", "removed": "old", "key": "secret", "added": "",
 		"../lib/module": "old", "../../debs/mesos.deb": "package"} {
 		if got, _ := os.ReadFile(filepath.Join(dir, path)); strings.TrimSpace(string(got)) != want {
@@ -62,7 +62,7 @@ func TestCheckout(t *testing.T) {
 		t.Error("the repository has changed")
 	}
 	for _, c := range [][3]string{{"prod", "far", "Write origin/far"}, {"prod", "--all", "has no commit"},
-		{"next", "main", "next doesn't exist in main"}} {
+		{"next", "main", "doesn't exist there"}} {
 		if _, err := checkout(c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%s in %s: %v", c[0], c[1], err)
 		}
