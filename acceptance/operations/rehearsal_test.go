@@ -173,7 +173,7 @@ func TestAcceptanceRehearsalStaysInside(t *testing.T) {
 	near, far := database.Addr().String(), suite.Address(t, production, "db")+":22"
 	d := committed(t, fmt.Sprintf(outwards, registry.Host, near, far))
 	_, d.Env = fixture.StartBuildKit(t)
-	fixture.ShellIn(t, d.Path, `cp "$1" server`, fixture.BuildWordServer(t))
+	fixture.ShellIn(t, d.Path, `cp "$1" server; echo server >.gitignore`, fixture.BuildWordServer(t))
 	suite.Rewrite(t, d, "main.cf.hcl", "first", "second")
 
 	r := d.Run(t.Context(), "test", "-from=main", "-keep")
@@ -184,7 +184,7 @@ func TestAcceptanceRehearsalStaysInside(t *testing.T) {
 	name := strings.Fields(rest)[0]
 	defer suite.Must(t, d, 0, "lab", "down", "-name="+name)
 	suite.Want(t, suite.OneLine(r.Stdout), "pushed to a registry of the test, instead of "+registry.Host,
-		"without these blocks: cache", "Success: 5 passed")
+		"without these blocks: cache", "their changes aren't tested: server", "Success: 5 passed")
 	kept, err := lab.Find(name)
 	if err != nil {
 		t.Fatal(err)

@@ -125,8 +125,8 @@ mesos "prod" {
     ca          = file("tls/cert.pem")
   }
 
-  # ClusterD's libmesos has no Java bindings, so a marathon block for this
-  # cluster needs libmesos, or a container as its source.
+  # What Marathon logs in with. If you add a marathon block, give it a
+  # container as its source: ClusterD has no Java bindings for Marathon.
   credential "marathon" {
     secret = var.marathon_secret
   }

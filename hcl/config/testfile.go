@@ -52,7 +52,7 @@ type TestRun struct {
 	From Word
 	// Allow has consents, as in plan.Options.
 	Allow []string
-	// IfPossible skips a rollback that clusterform refuses.
+	// IfPossible skips a rollback that clusterform refuses, and a commit that doesn't have the configuration yet.
 	IfPossible bool
 	Wait       time.Duration // between the command and the conditions
 	Timeout    time.Duration // how long conditions may take to hold
@@ -79,7 +79,7 @@ var testCommands = []struct {
 	args, optional []string
 }{
 	{"plan", nil, []string{"allow"}},
-	{"apply", nil, []string{"allow"}},
+	{"apply", nil, []string{"allow", "if_possible"}},
 	{"rollback", nil, []string{"allow", "if_possible"}},
 	{"destroy", nil, []string{"allow"}},
 	{"exec", []string{"on", "script"}, nil},

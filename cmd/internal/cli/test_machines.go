@@ -32,9 +32,12 @@ func (a *app) makeHosts(v view.Tests, spec lab.Spec) configtest.Maker {
 			if spec.VM && h.Member {
 				host.Memory = memberMemory
 			}
-			if h.Agent && spec.Image == "" {
-				// Servers have curl, which runs the HTTP checks of tasks. Java would take each host a minute.
-				spec.Base = lab.JavaBase("curl")
+			switch {
+			case spec.Image != "":
+			case h.Agent:
+				spec.Base = lab.JavaBase("curl") // Java would take each host a minute
+			case h.Curl && spec.Base.Packages == nil:
+				spec.Base.Packages = []string{"curl"}
 			}
 			spec.Hosts, spec.Cgroup1 = append(spec.Hosts, host), spec.Cgroup1 || spec.VM && h.Cgroup1
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
@@ -35,7 +36,7 @@ func (f *file) deployed(before int) int {
 	now, previous := -1, -1
 	for i, r := range f.Runs[:before] {
 		switch {
-		case len(r.Expected) > 0:
+		case len(r.Expected) > 0, f.versions.lacks(r), f.isOther(r):
 		case r.Command == "apply":
 			now, previous = i, now
 		case r.Command == "rollback":
@@ -47,8 +48,35 @@ func (f *file) deployed(before int) int {
 	return now
 }
 
+// isOther reports whether a run is about a configuration that this one refers to.
+func (f *file) isOther(r *config.TestRun) bool {
+	return r.From.Text != "" && f.site.refersTo(f.versions.dirs[r.From.Text])
+}
+
+// waysOf returns how requests reach the apps that serve when a run begins.
+func (f *file) waysOf(ctx context.Context, s *run.Session, i int) ways {
+	load := func(i int) *eval.Result {
+		o, _ := f.forRun(i)
+		res, _ := run.Load(ctx, o.Options) // the check has passed
+		return res
+	}
+	w := ways{session: s, timeout: f.slower(requestTimeout)}
+	for n, r := range f.Runs[:i] {
+		if f.isOther(r) {
+			w.others = append(w.others, load(n))
+		}
+	}
+	if next := f.deployed(i + 1); next >= 0 && w.others != nil {
+		w.next = load(next)
+	}
+	return w
+}
+
 // startClient returns when each target has answered, or has had its time.
 func (f *file) startClient(ctx context.Context, i int) (*client, diag.List) {
+	if f.deployed(i) < 0 && slices.ContainsFunc(f.Runs[:i], f.versions.lacks) {
+		return &client{stop: func() {}}, nil
+	}
 	if f.deployed(i) < 0 {
 		return nil, within(f.Runs[i], diag.Errorf(f.Runs[i].Range, "Nothing to ask", "The client asks the apps "+
 			"that an earlier run has applied, and there is no such run. Add one before this."))
@@ -59,7 +87,7 @@ func (f *file) startClient(ctx context.Context, i int) (*client, diag.List) {
 	if s == nil {
 		return nil, ds
 	}
-	targets := targetsOf(ctx, s, f.slower(requestTimeout))
+	targets := f.waysOf(ctx, s, i).targets(ctx)
 	every := max(askEvery, time.Duration(len(targets))*time.Second/mostPerSecond)
 	ctx, cancel := context.WithCancel(ctx)
 	var begun, ended sync.WaitGroup
@@ -154,7 +182,10 @@ func (c *client) report(effects []planfile.Impact, planned *eval.Result) []view.
 		t := w.seen
 		w.mu.Unlock()
 		t.App, t.Via, t.Silent = string(w.app.Addr), w.via, w.silent
-		excused := w.silent
+		excused := w.silent || w.removed
+		if w.removed {
+			t.Announced = []string{"the route goes"}
+		}
 		for _, x := range w.effectsAmong(effects, planned) {
 			if !slices.Contains(t.Announced, string(x.Kind)) {
 				t.Announced = append(t.Announced, string(x.Kind))

@@ -67,12 +67,14 @@ func (s *session) options() plan.Options {
 }
 
 // impossible says why a rollback with if_possible is skipped, "" if it isn't.
-func (s *session) impossible(ctx context.Context) string {
-	if past := s.file.progress; !s.block.IfPossible || past.Run == s.block.Name && past.Outcome != nil {
+func (s *session) impossible(ctx context.Context, i int) string {
+	switch r, past := s.block, s.file.progress; {
+	case r.Command != "rollback" || !r.IfPossible || past.Run == r.Name && past.Outcome != nil:
 		return ""
-	}
-	if !s.file.progress.RolledOut { // the rollback would undo an earlier run
+	case !past.RolledOut: // the rollback would undo an earlier run
 		return "The last apply left nothing to undo."
+	case s.file.deployed(i+1) < 0:
+		return "There is no earlier version."
 	}
 	p, ds := s.Plan(ctx, s.options(), view.PlanOptions{})
 	p.Release()

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -215,6 +216,9 @@ func (s *site) addAlias(host, name string) {
 // move replaces the declared addresses of hosts in an argument by those of their machines.
 func (a *adapter) move(argument string, v cty.Value, w *providers.World) cty.Value {
 	v, _ = rewritten("", v, func(key string, part cty.Value) (cty.Value, bool) {
+		if argument == "constraints" {
+			part = a.movedConstraint(part)
+		}
 		text := stringIn(part)
 		moved := addressV4.ReplaceAllStringFunc(text, a.movedAddress)
 		if h := w.Hosts[key]; h != nil && text != "" && (argument == "addresses" || argument == "hostnames") {
@@ -231,6 +235,29 @@ func (a *adapter) move(argument string, v cty.Value, w *providers.World) cty.Val
 		return cty.StringVal(moved).WithSameMarks(part), true
 	})
 	return v
+}
+
+// movedConstraint replaces the value or the pattern of a constraint on host names by the machines of the hosts that
+// it matches. Any other value stays.
+func (a *adapter) movedConstraint(v cty.Value) cty.Value {
+	if v.IsMarked() || v.IsNull() || !v.IsKnown() || !v.CanIterateElements() || v.LengthInt() != 3 {
+		return v
+	}
+	words := v.AsValueSlice()
+	pattern, err := regexp.Compile("^(?:" + stringIn(words[2]) + ")$")
+	if err != nil || strings.TrimPrefix(stringIn(words[0]), "@") != "hostname" {
+		return v
+	}
+	var machines []string
+	for declared, machine := range a.moved {
+		if pattern.MatchString(declared) {
+			machines = append(machines, machine)
+		}
+	}
+	if machines == nil {
+		return v
+	}
+	return cty.TupleVal([]cty.Value{words[0], words[1], cty.StringVal(strings.Join(providers.SortedSet(machines), "|"))})
 }
 
 // movedAddress also moves a network with declared hosts, or their firewalls and routes would turn the machines away.

@@ -23,6 +23,8 @@ type Machine struct {
 	// Agent says that a Mesos agent runs on it, and Cgroup1 that this needs control groups of version 1.
 	Agent, Cgroup1 bool
 	Member         bool // of a quorum or another group of daemons
+	// Curl says that it has that program from the start, as servers do. Downloads and the checks of tasks need it.
+	Curl bool
 }
 
 // Maker makes the hosts for a file. After an error, it returns those that must be removed.

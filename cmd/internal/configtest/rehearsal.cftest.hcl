@@ -6,8 +6,9 @@ lab {
 }
 OTHERS
 run "the previous version comes up" {
-  from  = FROM
-  allow = DANGERS
+  from        = FROM
+  if_possible = true
+  allow       = DANGERS
 }
 
 run "the change does what its plan says" {

@@ -40,9 +40,13 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 	began := time.Now()
 	o, r := f.forRun(i)
 	out := view.TestResult{File: f.File, Name: r.Name, Status: view.TestPass}
+	if f.versions.lacks(r) {
+		out.Status, out.Why = view.TestSkip, r.From.Text+" doesn't have this directory, so the hosts begin empty."
+		return out
+	}
 	f.View.Running(r.Name, "", false)
 	s := &session{file: f, block: r, said: &recorder{}}
-	s.said.progress = func(e plan.Event) { f.View.Running(r.Name, string(e.Addr), false) }
+	s.said.progress = func(what string, slow bool) { f.View.Running(r.Name, what, slow) }
 	inner := o.View
 	o.View = func(res *eval.Result) view.Run {
 		s.said.config, s.said.Run = res, inner(res)
@@ -51,7 +55,7 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 	var ds diag.List
 	if s.Session, ds = run.Open(ctx, o); s.Session != nil {
 		defer s.Close()
-		if out.Why = s.impossible(ctx); out.Why != "" {
+		if out.Why = s.impossible(ctx, i); out.Why != "" {
 			out.Status = view.TestSkip
 			return out
 		}
@@ -107,6 +111,8 @@ func (s *session) carryOut(ctx context.Context, i int) (ds diag.List) {
 				"when its command ran. Run the test without -again."))
 		}
 		s.outcome = past.Outcome
+		f.View.Note(fmt.Sprintf("The command of %q isn't repeated. Its plan and its requests are those of the "+
+			"earlier test.", r.Name))
 		return nil
 	}
 	if r.Command == "apply" && f.progress.Run != r.Name { // a second attempt continues the rollout of the first
@@ -182,7 +188,7 @@ type recorder struct {
 	config   *eval.Result
 	ds       diag.List
 	plans    []*planfile.Outline
-	progress func(plan.Event)
+	progress func(what string, slow bool)
 	stopped  atomic.Bool // a first ^C only stops an apply
 }
 
@@ -190,10 +196,11 @@ func (r *recorder) Diagnostics(ds diag.List) { r.ds = append(r.ds, ds...) }
 
 func (r *recorder) Event(e plan.Event) {
 	if e.Addr != "" && (e.Type == plan.ApplyStart || e.Type == plan.ApplyLine || e.Type == plan.Waiting) {
-		r.progress(e)
+		r.progress(string(e.Addr), false)
 	}
 	if e.Type == plan.Stopping {
 		r.stopped.Store(true)
+		r.progress("waiting for running steps to finish. Press ^C again to abort", true)
 	}
 	r.Run.Event(e)
 }

@@ -66,7 +66,7 @@ func (a *adapter) measure(in *providers.Instance) {
 		if name == "constraints" || name == "placement" {
 			eachString(name, v.Value, func(_, text string) {
 				for _, host := range hostsNamedIn(text, in.World) {
-					add(host, role{fixed: true})
+					add(host, role{place: text})
 				}
 			})
 		}

@@ -32,6 +32,9 @@ type site struct {
 	leftOut []string
 	// remarks say what else differs from the declared cluster.
 	remarks []string
+	// arguments has those that the site adapts in some run, and addresses the declared one of each host.
+	arguments map[argument][]adaptedValue
+	addresses map[string]hostAddress
 
 	outside
 	groups
@@ -39,6 +42,7 @@ type site struct {
 
 func newSite(lab config.TestLab) *site {
 	return &site{lab: lab, machines: map[string]Machine{}, omitted: map[string]string{},
+		arguments: map[argument][]adaptedValue{}, addresses: map[string]hostAddress{},
 		outside: outside{aliases: map[string][]string{}},
 		groups:  groups{roles: map[string]map[role]bool{}, apps: map[string]demand{}}}
 }
@@ -64,6 +68,7 @@ func (s *site) placement(i int, m *Machines) *eval.Placement {
 		}
 		a.moved[h.Address] = address
 		s.addAlias(h.Name, h.Address)
+		s.compareAddress(i, h)
 		return address
 	}
 	if m != nil {
@@ -78,12 +83,16 @@ func (a *adapter) adapt(in *providers.Instance) bool {
 		a.omitted[a.lab.Omit[at].Text] = "as you asked"
 		return false
 	}
+	declared := in.Body
 	if a.lab.Isolated && !a.confine(in) {
 		return false
 	}
 	if a.lab.MaxAgents > 0 {
 		a.measure(in)
 		a.fit(in)
+	}
+	if a.lab.Isolated || a.lab.MaxAgents > 0 {
+		a.record(in, declared)
 	}
 	return true
 }
@@ -141,7 +150,11 @@ func absolute(path string) string {
 
 // wanted are the hosts to be made, by name.
 func (s *site) wanted() []Machine {
-	return providers.Map(s.hostNames(), func(name string) Machine { return s.machines[name] })
+	return providers.Map(s.hostNames(), func(name string) Machine {
+		m := s.machines[name]
+		m.Curl = m.Agent || s.lab.Isolated
+		return m
+	})
 }
 
 func (s *site) hostNames() []string {
@@ -159,6 +172,9 @@ func (s *site) notes() []string {
 	notes := slices.Clone(s.remarks)
 	for _, address := range slices.Sorted(maps.Keys(s.omitted)) {
 		notes = append(notes, fmt.Sprintf("%s is left out, %s.", address, s.omitted[address]))
+	}
+	if erased := s.erased(); erased != nil {
+		notes = append(notes, "These edits don't reach the hosts, so they aren't tested: "+diag.Listed(erased, 12)+".")
 	}
 	following := providers.Filter(s.leftOut, func(address string) bool {
 		return !slices.ContainsFunc(slices.Collect(maps.Keys(s.omitted)), func(omitted string) bool {

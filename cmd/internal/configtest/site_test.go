@@ -123,6 +123,12 @@ app "db" {
   platform = marathon.main
   command  = "store"
   marathon { constraints = [["hostname", "IS", "10.0.1.15"]] }
+}
+app "batch" {
+  platform  = marathon.main
+  command   = "work"
+  instances = var.agents
+  marathon { constraints = [["hostname", "LIKE", "10.0.1.1[01]"]] }
 }`, `
 lab {
   isolated   = true
@@ -132,7 +138,7 @@ run "before" {}
 run "more agents" {
   variables { agents = 30 }
 }`)
-	hosts := []string{"a0", "a1", "a10", "a17", "a20", "a21", "a22", "a5", "m1"}
+	hosts := []string{"a0", "a1", "a10", "a11", "a12", "a17", "a20", "a21", "a22", "a5", "m1"}
 	if !slices.Equal(f.site.hostNames(), hosts) || !slices.Equal(res.Members(), hosts) {
 		t.Errorf("machines %v, members %v", f.site.hostNames(), res.Members())
 	}
@@ -147,8 +153,10 @@ run "more agents" {
 		}
 	}
 	want(t, declared(res, "app.web"), `"instances":2`)
+	want(t, declared(res, "app.batch"), f.machines.Address("a0")+"|"+f.machines.Address("a1"))
 	want(t, declared(res, "app.db"), f.machines.Address("a5"))
-	want(t, strings.Join(f.site.notes(), "\n"), "from 30 hosts to 8", "at most 2 tasks", "capacity isn't tested")
+	want(t, strings.Join(f.site.notes(), "\n"), "from 30 hosts to 10", "aren't tested: app.batch.instances.",
+		"at most 2 tasks", "capacity isn't tested")
 }
 
 func TestSmallClusterStaysAsItIs(t *testing.T) {

@@ -94,7 +94,7 @@ func (f *file) run(ctx context.Context) bool {
 		}
 		f.View.Hosts(f.site.hostNames(), time.Since(began))
 	}
-	for _, note := range f.site.notes() {
+	for _, note := range append(f.site.notes(), f.versions.notes...) {
 		f.View.Note(note)
 	}
 	since := time.Now()
@@ -103,6 +103,10 @@ func (f *file) run(ctx context.Context) bool {
 		f.View.Result(f.versions.named(r))
 		if r.Status == view.TestFail || r.Status == view.TestError {
 			f.skip(i+1, fmt.Sprintf("%q failed", r.Name))
+			if r.Status == view.TestError && f.Lab.Isolated && f.machines != nil && !f.Interrupted {
+				f.View.Note("If this needs a server outside the test, let the hosts reach one (-reach), or leave " +
+					"the block out (-omit).")
+			}
 			return false
 		}
 	}
@@ -133,8 +137,9 @@ func (f *file) prepare(ctx context.Context) *view.TestResult {
 func (f *file) check(ctx context.Context) *view.TestResult {
 	failed := view.TestResult{File: f.File, Status: view.TestError, Sources: Sources([]*config.Test{f.Test})}
 	told := map[string]bool{}
+	f.site.arguments = map[argument][]adaptedValue{}
 	for i, r := range f.Runs {
-		if _, found := f.versions.dirs[r.From.Text]; r.From.Text != "" && !found {
+		if f.versions.lacks(r) {
 			continue
 		}
 		o, r := f.forRun(i)
@@ -172,7 +177,8 @@ func (f *file) forRun(i int) (run.Options, *config.TestRun) {
 	o.Prompt, o.Lookup = nil, nil
 	if r.From.Text != "" {
 		o.Dir, o.SpareVars = f.versions.dirs[r.From.Text], true
-		if !f.site.refersTo(o.Dir) {
+		o.Vars = variablesOf(o.Dir, f.Options.Dir, o.Vars)
+		if !f.isOther(r) {
 			o.Home = f.Options.Dir
 		}
 	}

@@ -2,23 +2,29 @@ package configtest
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
-	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images/commit"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // versions are the other configurations that the runs of a file name in from.
 type versions struct {
+	// dirs lacks those in which the configuration doesn't exist yet.
 	dirs map[string]string
 	// checkouts has the temporary directory of each commit.
 	checkouts map[string]string
+	notes     []string
 }
 
 // NamesDirectory reports whether the value of from is a path. No revision of Git begins like one.
@@ -29,7 +35,7 @@ func (v *versions) find(ctx context.Context, dir string, runs []*config.TestRun)
 	v.dirs, v.checkouts = map[string]string{}, map[string]string{}
 	for _, r := range runs {
 		from := r.From.Text
-		if from == "" || v.dirs[from] != "" {
+		if from == "" || v.dirs[from] != "" || v.checkouts[from] != "" {
 			continue
 		}
 		var err error
@@ -40,6 +46,10 @@ func (v *versions) find(ctx context.Context, dir string, runs []*config.TestRun)
 			v.dirs[from] = filepath.Join(dir, from)
 		default:
 			v.dirs[from], err = v.checkOut(ctx, dir, from)
+		}
+		if errors.Is(err, commit.ErrNoDirectory) && r.IfPossible {
+			delete(v.dirs, from)
+			continue
 		}
 		if err == nil {
 			_, err = os.Stat(v.dirs[from])
@@ -58,9 +68,36 @@ func (v *versions) checkOut(ctx context.Context, dir, revision string) (string, 
 		return "", err
 	}
 	v.checkouts[revision] = into
-	// A configuration file that isn't committed yet belongs to the change.
-	return commit.Checkout(ctx, "git", dir, revision, into, func(untracked string) bool {
-		return !config.IsConfigFile(path.Base(untracked))
+	c, err := commit.CheckOut(ctx, "git", dir, revision, into)
+	if err != nil {
+		return "", err
+	}
+	if c.Borrowed != nil {
+		// Those of the configuration's own directory come first.
+		slices.SortStableFunc(c.Borrowed, func(a, b string) int { return strings.Count(a, "/") - strings.Count(b, "/") })
+		v.notes = append(v.notes, fmt.Sprintf("%s gets the files that Git ignores from the working tree, so their "+
+			"changes aren't tested: %s.", revision, diag.Listed(c.Borrowed, 6)))
+	}
+	return c.Dir, nil
+}
+
+// lacks reports whether the version of a run wasn't checked out.
+func (v *versions) lacks(r *config.TestRun) bool {
+	return r.From.Text != "" && v.dirs[r.From.Text] == ""
+}
+
+// variablesOf returns variables whose files are those of another version, as far as it has them. They are relative to
+// the configuration in home.
+func variablesOf(version, home string, vars []eval.Var) []eval.Var {
+	return providers.Map(vars, func(v eval.Var) eval.Var {
+		relative, err := filepath.Rel(absolute(home), absolute(v.File))
+		if v.File == "" || err != nil {
+			return v
+		}
+		if _, err := os.Stat(filepath.Join(version, relative)); err == nil {
+			v.File = filepath.Join(version, relative)
+		}
+		return v
 	})
 }
 
@@ -74,6 +111,9 @@ func (v *versions) remove() {
 func (v *versions) named(r view.TestResult) view.TestResult {
 	for revision := range v.checkouts {
 		dir, label := v.dirs[revision]+"/", revision+":"
+		if dir == "/" {
+			continue
+		}
 		for i, d := range r.Diagnostics {
 			r.Diagnostics[i].Detail = strings.ReplaceAll(d.Detail, dir, label)
 			if d.Subject != nil && strings.HasPrefix(d.Subject.File, dir) {
