@@ -19,9 +19,9 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// committed makes a repository whose branch main has a configuration.
-func committed(t *testing.T, text string) harness.Dir {
-	d := suite.NewDir(t, map[string]string{"main.cf.hcl": text})
+// committed makes a repository whose branch main has these files.
+func committed(t *testing.T, files map[string]string) harness.Dir {
+	d := suite.NewDir(t, files)
 	fixture.ShellIn(t, d.Path, `git init -q -b main; git add .
 		git -c user.name=ci -c user.email=ci@example.com commit -qm first`)
 	return d
@@ -101,7 +101,7 @@ func TestAcceptanceRehearsal(t *testing.T) {
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
 	text := fmt.Sprintf(rehearsed, mesos.File, marathon, mesos.Version)
-	d := committed(t, text)
+	d := committed(t, map[string]string{"main.cf.hcl": text})
 	suite.Rewrite(t, d, "main.cf.hcl", "first", "second", "7days", "2days")
 	report := filepath.Join(t.TempDir(), "report.xml")
 	r := suite.Must(t, d, 0, "test", "-from=main", "-max-agents=2", "-junit-xml="+report)
@@ -115,6 +115,37 @@ func TestAcceptanceRehearsal(t *testing.T) {
 		suite.Want(t, r.Stdout, "fail +the change",
 			"app.web failed at http://web.example.com/ without notice: status 404")
 	})
+}
+
+const ofTeam = `
+configuration "platform" { source = "../platform" }
+app "shop" {
+  platform = configuration.platform.marathon
+  command  = "touch index.html health; exec busybox httpd -f -p $PORT0"
+  cpus     = 0.1
+  memory   = "32MB"
+  port "http" {
+    route { host = "shop.example.com" }
+  }
+  health {
+    http     = "/health"
+    interval = "2s"
+  }
+}
+`
+
+// TestAcceptanceRehearsalOfTeam rehearses an app whose cluster and proxy belong to another configuration.
+func TestAcceptanceRehearsalOfTeam(t *testing.T) {
+	suite.InTurn(t)
+	mesos, marathon := mesostest.Packages(t)
+	platform, _, _ := strings.Cut(fmt.Sprintf(rehearsed, mesos.File, marathon, mesos.Version), `app "web"`)
+	d := committed(t, map[string]string{
+		"platform/main.cf.hcl": platform + `output "marathon" { value = marathon.main }`,
+		"team/main.cf.hcl":     ofTeam,
+	})
+	suite.Rewrite(t, d, "team/main.cf.hcl", "touch index.html health", "touch health")
+	r := suite.Must(t, d, 1, "-chdir=team", "test", "-from=main", "-max-agents=2")
+	suite.Want(t, r.Stdout, "app.shop failed at http://shop.example.com/ without notice: status 404")
 }
 
 const outwards = `
@@ -171,7 +202,7 @@ func TestAcceptanceRehearsalStaysInside(t *testing.T) {
 		}
 	}()
 	near, far := database.Addr().String(), suite.Address(t, production, "db")+":22"
-	d := committed(t, fmt.Sprintf(outwards, registry.Host, near, far))
+	d := committed(t, map[string]string{"main.cf.hcl": fmt.Sprintf(outwards, registry.Host, near, far)})
 	_, d.Env = fixture.StartBuildKit(t)
 	fixture.ShellIn(t, d.Path, `cp "$1" server; echo server >.gitignore`, fixture.BuildWordServer(t))
 	suite.Rewrite(t, d, "main.cf.hcl", "first", "second")
