@@ -13,8 +13,8 @@ run "upgrades to 1.11, one host at a time" {
   variables { mesos_version = "1.11.0" }
 
   assert {
-    condition     = length(plan.rollout) == 5 && alltrue([for hosts in plan.rollout : length(hosts) == 1])
-    error_message = "Each master and each agent must have a step of its own."
+    condition     = length(distinct(flatten(plan.rollout))) == 5 && alltrue([for hosts in plan.rollout : length(hosts) == 1])
+    error_message = "All five hosts must change, and no two of them together."
   }
 
   assert {
