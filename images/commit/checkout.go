@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,6 +24,10 @@ type Checkout struct {
 	Dir string
 	// Borrowed are the files of the work tree that it has too, relative to that directory.
 	Borrowed []string
+	// MovedFrom is the place of that directory in the revision, if Git sees that it has moved since.
+	MovedFrom string
+	// Ahead says that the revision has commits that the work tree lacks.
+	Ahead bool
 
 	git, original string
 }
@@ -53,12 +58,17 @@ func CheckOut(ctx context.Context, git, dir, revision, into string) (*Checkout, 
 	if err != nil {
 		return nil, err
 	}
+	c := &Checkout{Dir: filepath.Join(into, dir), git: git, original: dir}
 	if within, _ := filepath.Rel(top, dir); within != "." { // both are absolute
 		if _, err := run(ctx, git, top, "cat-file", "-e", id+":"+within); err != nil {
-			return nil, ErrNoDirectory
+			if c.MovedFrom = c.origin(ctx, top, id, within); c.MovedFrom == "" {
+				return nil, ErrNoDirectory
+			}
+			c.Dir = filepath.Join(into, top, c.MovedFrom)
 		}
 	}
-	c := &Checkout{Dir: filepath.Join(into, dir), git: git, original: dir}
+	base, err := run(ctx, git, top, "merge-base", id, "HEAD")
+	c.Ahead = err == nil && base != id // a shallow clone may not know
 	if err := c.write(ctx, top, id, filepath.Join(into, top)); err != nil {
 		return nil, err
 	}
@@ -71,6 +81,23 @@ func CheckOut(ctx context.Context, git, dir, revision, into string) (*Checkout, 
 		}
 	}
 	return c, nil
+}
+
+// origin returns the directory of a revision from which files have moved into another, "" if there is none. A
+// directory that still has files of their type hasn't moved, but given some away.
+func (c *Checkout) origin(ctx context.Context, top, id, dir string) string {
+	renames, _ := run(ctx, c.git, top, "diff-index", "--name-status", "--find-renames", "--diff-filter=R", "-z", id)
+	for rename := range slices.Chunk(strings.Split(renames, "\x00"), 3) {
+		if len(rename) < 3 || filepath.Dir(rename[2]) != dir {
+			continue
+		}
+		old, kind := filepath.Dir(rename[1]), filepath.Ext(rename[1])
+		left, _ := os.ReadDir(filepath.Join(top, old))
+		if !slices.ContainsFunc(left, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == kind }) {
+			return old
+		}
+	}
+	return ""
 }
 
 // resolve returns the id of a revision's commit.

@@ -61,10 +61,23 @@ func TestCheckout(t *testing.T) {
 	if shell(state) != before {
 		t.Error("the repository has changed")
 	}
+	if main.Ahead || main.MovedFrom != "" {
+		t.Errorf("main is behind, and in its place: %+v", main)
+	}
 	for _, c := range [][3]string{{"prod", "far", "Write origin/far"}, {"prod", "--all", "has no commit"},
 		{"next", "main", "doesn't exist there"}} {
 		if _, err := checkout(c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%s in %s: %v", c[0], c[1], err)
 		}
+	}
+
+	shell(`cd repo; git switch -q main; git commit -q --allow-empty -m later; git switch -qc move HEAD~
+		mkdir envs; git mv prod envs/prod`)
+	moved, err := checkout("envs/prod", "main")
+	if err != nil || moved.MovedFrom != "prod" || !moved.Ahead {
+		t.Fatalf("after a move on a branch that is behind: %+v, %v", moved, err)
+	}
+	if got, _ := os.ReadFile(filepath.Join(moved.Dir, "main")); string(got) != "old\n" {
+		t.Errorf("the moved directory had %q", got)
 	}
 }

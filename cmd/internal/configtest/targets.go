@@ -28,35 +28,18 @@ type target struct {
 	via string // for people
 	// names are what effects call the things on that way.
 	names []string
-	// removed says that the run removes the route. The plan has no effect for that if another configuration serves it.
-	removed bool
 	// ask sends one request. A connection without HTTP has the status 0.
 	ask func(context.Context) (status int, err error)
 }
 
-// ways finds the targets of a configuration.
-type ways struct {
-	session *run.Session
-	// others are the configurations that it refers to. With these, next is the version that serves after the run.
-	others  []*eval.Result
-	next    *eval.Result
-	timeout time.Duration
-}
-
-// targets returns the routes of all apps, and the tasks of those to which no route surely lets everybody through.
-func (w ways) targets(ctx context.Context) (all []target) {
-	s, timeout, res := w.session, w.timeout, w.session.Config()
+// targetsOf returns the routes of all apps, and the tasks of those to which no route lets everybody through.
+func targetsOf(ctx context.Context, s *run.Session, timeout time.Duration) (all []target) {
+	res := s.Config()
 	open := map[plan.Addr]bool{}
 	for _, r := range app.Routes(res.Desired.Resources) {
 		if t, served := routeTarget(res, r, timeout); served {
 			all = append(all, t)
 			open[r.App] = open[r.App] || r.Login == nil && len(r.Allow) == 0
-		}
-		for _, other := range w.others {
-			if t, served := routeTarget(other, fromInside(r), timeout); served {
-				t.removed = !declares(w.next, r)
-				all = append(all, t)
-			}
 		}
 	}
 	for _, r := range res.Desired.Resources {
@@ -74,26 +57,7 @@ func (w ways) targets(ctx context.Context) (all []target) {
 	return all
 }
 
-// fromInside returns a route whose platforms have the addresses that they have in their own configuration.
-func fromInside(route app.Routed) app.Routed {
-	route.Backends = providers.Map(route.Backends, func(b table.Backend) table.Backend {
-		if parts := plan.Addr(b.Platform).Parts(); parts[0] == "configuration" {
-			b.Platform = strings.Join(parts[2:], ".")
-		}
-		return b
-	})
-	return route
-}
-
-// declares reports whether a configuration, which may be nil, has the address of a route.
-func declares(res *eval.Result, route app.Routed) bool {
-	return res != nil && slices.ContainsFunc(app.Routes(res.Desired.Resources), func(r app.Routed) bool {
-		return slices.Contains(r.Addresses(), route.Name())
-	})
-}
-
-// routeTarget asks the proxies of a route in a configuration, in turn.
-// Like a load balancer, it tries the next if one doesn't answer.
+// routeTarget asks the proxies of a route in turn. Like a load balancer, it tries the next if one doesn't answer.
 func routeTarget(res *eval.Result, route app.Routed, timeout time.Duration) (t target, served bool) {
 	var asks []func(context.Context) (int, error)
 	for _, r := range res.Desired.Resources {
