@@ -117,8 +117,17 @@ func TestAcceptanceRehearsal(t *testing.T) {
 	})
 }
 
+const forTeams = `
+output "marathon" { value = marathon.main }
+output "edge" { value = host.m1 }
+`
+
 const ofTeam = `
 configuration "platform" { source = "../platform" }
+proxy "edge" {
+  on        = configuration.platform.edge
+  platforms = [configuration.platform.marathon]
+}
 app "shop" {
   platform = configuration.platform.marathon
   command  = "touch index.html health; exec busybox httpd -f -p $PORT0"
@@ -134,13 +143,13 @@ app "shop" {
 }
 `
 
-// TestAcceptanceRehearsalOfTeam rehearses an app whose cluster and proxy belong to another configuration.
+// TestAcceptanceRehearsalOfTeam rehearses an app whose cluster belongs to another configuration.
 func TestAcceptanceRehearsalOfTeam(t *testing.T) {
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
-	platform, _, _ := strings.Cut(fmt.Sprintf(rehearsed, mesos.File, marathon, mesos.Version), `app "web"`)
+	platform, _, _ := strings.Cut(fmt.Sprintf(rehearsed, mesos.File, marathon, mesos.Version), `proxy "edge"`)
 	d := committed(t, map[string]string{
-		"platform/main.cf.hcl": platform + `output "marathon" { value = marathon.main }`,
+		"platform/main.cf.hcl": platform + forTeams,
 		"team/main.cf.hcl":     ofTeam,
 	})
 	suite.Rewrite(t, d, "team/main.cf.hcl", "touch index.html health", "touch health")

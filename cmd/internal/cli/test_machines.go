@@ -87,7 +87,7 @@ func machinesOf(s *lab.State) *configtest.Machines {
 		Plug:    func(ctx context.Context, host string, in bool) error { return lab.Plug(ctx, s, host, in) },
 		Isolate: func(ctx context.Context, to lab.Isolation) error { return lab.Isolate(ctx, s, to) },
 		Remove:  func(ctx context.Context) error { return lab.Down(ctx, s.Name, lab.DownOptions{}, nil) },
-		Kept: "\nThe hosts were kept, and -again continues on them." +
+		Kept: "\nThe hosts were kept. The same command with -again continues on them." +
 			strings.TrimRight(view.LabReady(labState(s, nil)), "\n"),
 	}
 }

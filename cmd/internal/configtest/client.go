@@ -53,25 +53,6 @@ func (f *file) isOther(r *config.TestRun) bool {
 	return r.From.Text != "" && f.site.refersTo(f.versions.dirs[r.From.Text])
 }
 
-// waysOf returns how requests reach the apps that serve when a run begins.
-func (f *file) waysOf(ctx context.Context, s *run.Session, i int) ways {
-	load := func(i int) *eval.Result {
-		o, _ := f.forRun(i)
-		res, _ := run.Load(ctx, o.Options) // the check has passed
-		return res
-	}
-	w := ways{session: s, timeout: f.slower(requestTimeout)}
-	for n, r := range f.Runs[:i] {
-		if f.isOther(r) {
-			w.others = append(w.others, load(n))
-		}
-	}
-	if next := f.deployed(i + 1); next >= 0 && w.others != nil {
-		w.next = load(next)
-	}
-	return w
-}
-
 // startClient returns when each target has answered, or has had its time.
 func (f *file) startClient(ctx context.Context, i int) (*client, diag.List) {
 	if f.deployed(i) < 0 && slices.ContainsFunc(f.Runs[:i], f.versions.lacks) {
@@ -87,7 +68,7 @@ func (f *file) startClient(ctx context.Context, i int) (*client, diag.List) {
 	if s == nil {
 		return nil, ds
 	}
-	targets := f.waysOf(ctx, s, i).targets(ctx)
+	targets := targetsOf(ctx, s, f.slower(requestTimeout))
 	every := max(askEvery, time.Duration(len(targets))*time.Second/mostPerSecond)
 	ctx, cancel := context.WithCancel(ctx)
 	var begun, ended sync.WaitGroup
@@ -182,10 +163,10 @@ func (c *client) report(effects []planfile.Impact, planned *eval.Result) []view.
 		t := w.seen
 		w.mu.Unlock()
 		t.App, t.Via, t.Silent = string(w.app.Addr), w.via, w.silent
-		excused := w.silent || w.removed
-		if w.removed {
-			t.Announced = []string{"the route goes"}
+		if !w.silent && w.usual >= http.StatusBadRequest {
+			t.Usual = w.usual
 		}
+		excused := w.silent
 		for _, x := range w.effectsAmong(effects, planned) {
 			if !slices.Contains(t.Announced, string(x.Kind)) {
 				t.Announced = append(t.Announced, string(x.Kind))

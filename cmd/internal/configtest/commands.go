@@ -79,6 +79,9 @@ func (s *session) impossible(ctx context.Context, i int) string {
 	p, ds := s.Plan(ctx, s.options(), view.PlanOptions{})
 	p.Release()
 	s.said.plans, s.said.ds = nil, nil // the command makes its own plan
+	if p != nil {
+		s.unrestored = p.Unrestored
+	}
 	for _, d := range ds {
 		if d.Severity == diag.Error && d.Kind == diag.Refused {
 			return "clusterform refuses it: " + d.Detail

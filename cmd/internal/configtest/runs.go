@@ -30,6 +30,8 @@ type session struct {
 	// client is nil unless a condition refers to it.
 	client  *client
 	outcome *outcome
+	// unrestored are the changes that a rollback with if_possible leaves.
+	unrestored []string
 }
 
 // imagined reports whether the file only plans, so that there are no hosts.
@@ -82,7 +84,7 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 		s.client.stop()
 	}
 	if out.Traffic = s.traffic(); out.Traffic != nil && len(s.said.plans) > 0 {
-		out.Plan = new(summary(s.said.plans))
+		out.Plan, out.Remarks = new(summary(s.said.plans)), s.remarks()
 	}
 	if s.outcome != nil {
 		s.outcome.Traffic = out.Traffic
@@ -156,6 +158,17 @@ func (s *session) traffic() []view.Traffic {
 		return s.outcome.Traffic
 	}
 	return nil
+}
+
+// remarks says what the run's plans do that no request shows.
+func (s *session) remarks() (lines []string) {
+	if effects := s.said.effects(); effects != nil {
+		lines = append(lines, fmt.Sprintf("Its effects: %s.", diag.Listed(effects, 5)))
+	}
+	if s.unrestored != nil {
+		lines = append(lines, fmt.Sprintf("It doesn't undo %s.", diag.Listed(s.unrestored, 5)))
+	}
+	return lines
 }
 
 // expected compares the errors of a run with those that it expects.
@@ -242,13 +255,16 @@ func (r *recorder) planned() string {
 		return "The plan changes nothing."
 	}
 	text := listing("The plan:", lines)
-	effects := providers.Map(impacts(r.plans), func(x planfile.Impact) string {
-		return "    " + plan.Effect{Kind: x.Kind, Object: x.Object, Detail: x.Detail}.String()
-	})
-	if effects != nil {
-		text += "\n" + listing("Its effects:", effects)
+	if effects := r.effects(); effects != nil {
+		text += "\n" + listing("Its effects:", providers.Map(effects, func(x string) string { return "    " + x }))
 	}
 	return text
+}
+
+func (r *recorder) effects() []string {
+	return providers.Map(impacts(r.plans), func(x planfile.Impact) string {
+		return plan.Effect{Kind: x.Kind, Object: x.Object, Detail: x.Detail}.String()
+	})
 }
 
 // listing has a heading and the first of some lines.

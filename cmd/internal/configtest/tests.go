@@ -177,7 +177,7 @@ func (f *file) forRun(i int) (run.Options, *config.TestRun) {
 	o.Prompt, o.Lookup = nil, nil
 	if r.From.Text != "" {
 		o.Dir, o.SpareVars = f.versions.dirs[r.From.Text], true
-		o.Vars = variablesOf(o.Dir, f.Options.Dir, o.Vars)
+		o.Vars = f.versions.variables(r.From.Text, f.Options.Dir, o.Vars)
 		if !f.isOther(r) {
 			o.Home = f.Options.Dir
 		}

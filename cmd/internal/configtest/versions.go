@@ -15,7 +15,6 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/images/commit"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
 )
 
 // versions are the other configurations that the runs of a file name in from.
@@ -75,8 +74,14 @@ func (v *versions) checkOut(ctx context.Context, dir, revision string) (string, 
 	if c.Borrowed != nil {
 		// Those of the configuration's own directory come first.
 		slices.SortStableFunc(c.Borrowed, func(a, b string) int { return strings.Count(a, "/") - strings.Count(b, "/") })
-		v.notes = append(v.notes, fmt.Sprintf("%s gets the files that Git ignores from the working tree, so their "+
-			"changes aren't tested: %s.", revision, diag.Listed(c.Borrowed, 6)))
+		v.note("%s gets the files that Git ignores from the working tree, so their changes aren't tested: %s.",
+			revision, diag.Listed(c.Borrowed, 6))
+	}
+	if c.MovedFrom != "" {
+		v.note("%s has this configuration in %s.", revision, c.MovedFrom)
+	}
+	if c.Ahead {
+		v.note("%s has commits that this branch lacks, so the test undoes them. Merge or rebase first.", revision)
 	}
 	return c.Dir, nil
 }
@@ -86,19 +91,32 @@ func (v *versions) lacks(r *config.TestRun) bool {
 	return r.From.Text != "" && v.dirs[r.From.Text] == ""
 }
 
-// variablesOf returns variables whose files are those of another version, as far as it has them. They are relative to
-// the configuration in home.
-func variablesOf(version, home string, vars []eval.Var) []eval.Var {
-	return providers.Map(vars, func(v eval.Var) eval.Var {
-		relative, err := filepath.Rel(absolute(home), absolute(v.File))
-		if v.File == "" || err != nil {
-			return v
+// variables returns variables whose files are those of another version. They are relative to the configuration in
+// home. A commit goes without a file that it lacks, because that file is part of the change.
+func (v *versions) variables(from, home string, vars []eval.Var) (own []eval.Var) {
+	for _, given := range vars {
+		relative, err := filepath.Rel(absolute(home), absolute(given.File))
+		if given.File == "" || err != nil {
+			own = append(own, given)
+			continue
 		}
-		if _, err := os.Stat(filepath.Join(version, relative)); err == nil {
-			v.File = filepath.Join(version, relative)
+		counterpart := filepath.Join(v.dirs[from], relative)
+		if _, err := os.Stat(counterpart); err == nil {
+			given.File = counterpart
+		} else if !NamesDirectory(from) {
+			v.note("%s doesn't have %s, so it goes without these variables.", from, given.File)
+			continue
 		}
-		return v
-	})
+		own = append(own, given)
+	}
+	return own
+}
+
+// note adds a note, once.
+func (v *versions) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(v.notes, text) {
+		v.notes = append(v.notes, text)
+	}
 }
 
 func (v *versions) remove() {

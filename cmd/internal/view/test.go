@@ -49,6 +49,8 @@ type TestResult struct {
 	// Traffic is nil unless a client ran. Plan is then the sum of the run's plans, if it has any.
 	Traffic []Traffic
 	Plan    *planfile.Summary
+	// Remarks are lines about these plans: their effects, and what a rollback leaves.
+	Remarks []string
 }
 
 // Journal are the last lines of the log of a host.

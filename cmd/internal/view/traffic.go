@@ -22,6 +22,8 @@ type Traffic struct {
 	Announced []string `json:"announced,omitempty"`
 	// Silent says that it didn't answer before the run either.
 	Silent bool `json:"silent_before,omitempty"`
+	// Usual is the error status that it answered before the run, and that therefore isn't a failure.
+	Usual int `json:"status_before,omitempty"`
 }
 
 // traffic shows the requests of a run beside what its plan announced; "" without a client.
@@ -30,6 +32,9 @@ func (r TestResult) traffic(s *Stream) (text string) {
 		text = fmt.Sprintf("Plan: %d to add, %d to change, %d to destroy.\n", p.Add, p.Change, p.Remove)
 	} else if p != nil {
 		text = "The plan changes nothing on these hosts.\n"
+	}
+	for _, line := range r.Remarks {
+		text += oneLine(line) + "\n"
 	}
 	if r.Traffic != nil && len(r.Traffic) == 0 {
 		return text + "No app has a route or a task with a port, so the client asked nothing.\n"
@@ -47,6 +52,9 @@ func (r TestResult) traffic(s *Stream) (text string) {
 		case t.Unannounced > 0:
 			st = red
 			remarks += fmt.Sprintf("%s failed at %s without notice: %s.\n", t.App, t.Via, oneLine(t.Reason))
+		case t.Usual != 0:
+			remarks += fmt.Sprintf("%s answered %d at %s before this run, so that isn't a failure there.\n",
+				t.App, t.Usual, t.Via)
 		}
 		rows = append(rows, gridRow{[]string{t.App, t.Via, fmt.Sprint(t.Requests), fmt.Sprint(t.Failed), gap,
 			cmp.Or(strings.Join(t.Announced, ", "), "nothing")}, st})
