@@ -154,7 +154,8 @@ func TestAcceptanceRehearsalOfTeam(t *testing.T) {
 	})
 	suite.Rewrite(t, d, "team/main.cf.hcl", "touch index.html health", "touch health")
 	r := suite.Must(t, d, 1, "-chdir=team", "test", "-from=main", "-max-agents=2")
-	suite.Want(t, r.Stdout, "app.shop failed at http://shop.example.com/ without notice: status 404")
+	suite.Want(t, r.Stdout, "platform is installed as it is now",
+		"app.shop failed at http://shop.example.com/ without notice: status 404")
 }
 
 const outwards = `

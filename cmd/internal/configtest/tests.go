@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Tests runs test files: each on hosts of its own, which have the names of the
@@ -96,6 +97,9 @@ func (f *file) run(ctx context.Context) bool {
 	}
 	for _, note := range append(f.site.notes(), f.versions.notes...) {
 		f.View.Note(note)
+	}
+	for _, r := range providers.Filter(f.Runs, f.isOther) {
+		f.View.Note(fmt.Sprintf("%s is installed as it is now. To rehearse its changes, test it too.", r.From.Text))
 	}
 	since := time.Now()
 	for i := first; i < len(f.Runs); i++ {
