@@ -139,6 +139,8 @@ type Input struct {
 	// Removals are the specs with which the plan removes shared objects, on any lane. A gate must not
 	// wait for these objects.
 	Removals []Spec
+	// Past is the state to which a rollback returns the resource; only the explainers of Words.Undo get it.
+	Past *Snapshot
 }
 
 // Spec is the kind-specific part of a resource: what must be known, and the pure

@@ -23,17 +23,20 @@ func (x *shownItem) attribute(field string) string {
 // explainer returns what translates the deltas of a change, in the direction of the plan.
 func (e *editor) explainer(x *shownItem) func(plan.Delta) ([]plan.Edit, bool) {
 	explain := x.Words.Explain
+	var past *plan.Snapshot
 	if e.Options.Rollback {
 		explain = nil
-		if x.Words.Undo != nil {
-			explain = x.Words.Undo(x.Change.Deltas)
+		if declared := cmp.Or(e.declaredFor(x), x.Item); declared.Words.Undo != nil {
+			explain, past = declared.Words.Undo(x.Change.Deltas), e.past(declared)
 		}
 	}
 	return func(d plan.Delta) ([]plan.Edit, bool) {
 		if explain == nil || x.Input() == nil {
 			return nil, false
 		}
-		return explain(*x.Input(), d)
+		in := *x.Input()
+		in.Past = past
+		return explain(in, d)
 	}
 }
 

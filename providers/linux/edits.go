@@ -11,8 +11,8 @@ func wordsOf(spec plan.Spec) plan.Words {
 	switch s := spec.(type) {
 	case Command:
 		return plan.Words{Verb: "run", Explain: explainCommand}
-	case File:
-		return plan.Words{Undo: undoFile}
+	case File, Directory, Symlink:
+		return plan.Words{Undo: pathUndo{spec, "path", "content"}.explainer}
 	case Archive:
 		return plan.Words{Explain: s.explain}
 	case Package:
@@ -26,15 +26,6 @@ func wordsOf(spec plan.Spec) plan.Words {
 // explainCommand shows what a command runs, and with what. The host has only a digest of its last run.
 func explainCommand(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 	return append(plan.Edited("runs", "", d.After), plan.Rest("command", "stdin")), d.Field == "command"
-}
-
-// undoFile calls the content of a file by its attribute. One that comes or goes keeps its path.
-func undoFile([]plan.Delta) plan.Explainer {
-	return func(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
-		isContent := strings.HasPrefix(d.Field, "/") && d.Before != "" && d.After != ""
-		d.Field = "content"
-		return []plan.Edit{{Delta: d}}, isContent
-	}
 }
 
 // explainPackageFile adds where a package comes from, which its host doesn't know.

@@ -70,8 +70,9 @@ func (b *ServiceBlock) add(m *maker, name, lane string) {
 	for _, d := range b.DropIns {
 		f := File{Path: dropInPath(name, d.Name), Content: []byte(d.Content.V), Parents: true}
 		f.Keep = OriginalPath(m.in.World.Name, f.Path)
-		r := m.add(fmt.Sprintf("drop_in[%q]", d.Name), lane, f)
-		r.Source = d.Range
+		part := fmt.Sprintf("drop_in[%q]", d.Name)
+		r := m.add(part, lane, f)
+		r.Source, r.Words.Undo = d.Range, pathUndo{f, part, part}.explainer
 		triggers = append(triggers, r.Key())
 		s.Watch, s.UnitFiles = append(s.Watch, f.Path), true
 	}
