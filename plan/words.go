@@ -21,6 +21,9 @@ type Words struct {
 	Generated bool
 	// Command is set for a step of a command, such as reboot. Its line is under that name, and Verb says what it does.
 	Command string
+	// Compared are the attributes and nested blocks that Renamed.Since compares, if its block has another name on a
+	// host. The overview restates the others.
+	Compared []string
 	// Explain may be nil.
 	Explain Explainer
 	// Undo returns the explainer of a rollback that has these deltas. It may be nil.
@@ -52,6 +55,8 @@ type Edit struct {
 	Public bool
 	// Removes is the path of a file whose removal belongs to this edit. Without a Field, the edit says only that.
 	Removes string
+	// Restated says that After is the declared value, and that it may be the same as before.
+	Restated bool
 	// Except is set by Rest.
 	Except []string
 }
@@ -61,7 +66,7 @@ func Edited(attribute, before, after string) []Edit {
 	return []Edit{{Delta: Delta{Field: attribute, Before: before, After: after}}}
 }
 
-// Rest returns the edit of a change whose lane doesn't tell which attributes were edited. The overview shows all of
+// Rest returns the edit of a change whose lane doesn't tell which attributes were edited. The overview restates all of
 // them as the block has them, except for those that other edits show.
 func Rest(shown string, more ...string) Edit { return Edit{Except: append(more, shown)} }
 

@@ -122,7 +122,7 @@ func (v *overview) running() map[plan.Addr]bool {
 		running[s.block()] = running[s.block()] || s.declared && !s.isNew() && !isDefault
 	}
 	for _, x := range v.changes {
-		if len(x.Predecessors) > 0 { // it runs under another name
+		if len(x.Predecessors) > 0 || v.renamed[x.Item] != nil { // it runs under another name
 			running[x.share.block()] = true
 		}
 	}
@@ -177,6 +177,8 @@ func (e *editor) place(x *shownItem) bool {
 		e.explain(b, x)
 	case x.Removal && (x.Replacement != nil || x.Successor() != "" || action == plan.Forget):
 		return false
+	case e.renamed[x.Item] != nil:
+		e.rename(b, x, e.renamed[x.Item])
 	case x.Removal && e.departs(x):
 		e.add(b, x, e.departure(x)).members = true
 	case x.Removal && x.share.group != "" && x.Path() != "": // an edit of its daemon may explain it

@@ -68,18 +68,28 @@ func (e *editor) detailBlock(b *block, x *shownItem) {
 	}
 }
 
+// restated returns the action of a line with a declared value, whose earlier value no host keeps.
+func (x *shownItem) restated() plan.Action {
+	if x.Change.Action == plan.Create {
+		return plan.Create
+	}
+	return plan.None
+}
+
 // restate adds the facts of a running block, except for some, and reports whether there are any.
-func (e *editor) restate(b *block, x *shownItem, except []string) bool {
+func (e *editor) restate(b *block, x *shownItem, except []string, action plan.Action) bool {
 	rest := slices.DeleteFunc(slices.Clone(e.written(x.share.instance)), func(d plan.Delta) bool {
-		return slices.Contains(except, d.Field)
+		unlabelled, _, _ := strings.Cut(d.Field, " ")
+		return slices.Contains(except, unlabelled)
 	})
 	ownLine := func(d plan.Delta) bool { return !isShort(d) || strings.HasPrefix(d.After, "{") }
-	if short := facts(slices.DeleteFunc(slices.Clone(rest), ownLine)); short != "" {
-		e.add(b, x, lineText{action: plan.Create, Delta: plan.Delta{Field: "with", After: short}})
+	short := slices.DeleteFunc(slices.Clone(rest), ownLine)
+	if listed := facts(short); len(short) > 1 && listed != "" {
+		e.add(b, x, lineText{action: action, Delta: plan.Delta{Field: "with", After: listed}})
 	}
 	for _, d := range rest {
-		if ownLine(d) {
-			e.add(b, x, lineText{action: plan.Create, Delta: withoutPEM(d)})
+		if ownLine(d) || len(short) == 1 {
+			e.add(b, x, lineText{action: action, Delta: withoutPEM(d)})
 		}
 	}
 	return len(rest) > 0

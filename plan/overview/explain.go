@@ -55,11 +55,14 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 		shown.Inherited = x.Change.Deltas[n].Inherited
 		for _, edit := range edits {
 			if edit.Except != nil {
-				placed = e.restate(b, x, edit.Except) || placed
+				placed = e.restate(b, x, edit.Except, x.restated()) || placed
 				continue
 			}
 			if edit.Removes != "" {
 				e.explainedRemovals[hostPath{x.Lane, edit.Removes}] = true
+			}
+			if edit.Restated && x.restated() == plan.None && x.Words.Verb != "" { // no line of a value has a change
+				e.add(b, x, lineText{action: plan.Update, Delta: plan.Delta{After: x.Words.Verb + " again"}})
 			}
 			if edit.Field != "" || edit.Removes == "" {
 				e.edit(b, x, edit, shown)
@@ -88,6 +91,9 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 		text.action = plan.Create
 	case text.After == "" && !text.Text:
 		text.action = plan.Delete
+	}
+	if edit.Restated {
+		text.action = x.restated()
 	}
 	if x.Drift && !from.Inherited && !e.onlyDrift {
 		text.remark = undoesDrift

@@ -135,7 +135,9 @@ func (v *overview) risk(x *shownItem, killed int) planfile.Impact {
 		tasks = "tasks"
 	}
 	several := len(v.lanes[partKey{x.share.block(), x.share.part}]) > 1
-	switch {
+	switch r := v.renamed[x.Item]; {
+	case r != nil && risk.Level == plan.Restart && x.stops() && x.Object().ID == r.move.Before:
+		return impact(plan.Stops, "the "+x.Object().Kind+" "+r.move.Before, r.move.After+" replaces it")
 	case risk.Tasks > 0 && risk.Level >= plan.Kills && (rolled || x.share.lane != ""):
 		return impact(planfile.Kills, tasks, plan.CountTasks(killed)+" in all")
 	case risk.Level == plan.Kills && x.Change.Action == plan.Delete && x.Replacement == nil:

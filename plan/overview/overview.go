@@ -27,6 +27,8 @@ type overview struct {
 	// runningParts has the parts that are set up on some host.
 	runningParts map[partKey]bool
 	onlyDrift    bool
+	// renamed has each renaming by both of its items.
+	renamed map[*planner.Item]*renaming
 }
 
 // shownItem is an item of the outline.
@@ -149,6 +151,7 @@ func newOverview(p *planner.Plan, items []*planner.Item, out *planfile.Outline) 
 			x.share = v.withMember(x.share)
 		}
 	}
+	v.findRenamings()
 	return v
 }
 

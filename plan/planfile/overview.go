@@ -36,6 +36,17 @@ type Line struct {
 	Items []int `json:"items,omitempty"`
 }
 
+// Restates reports whether the line only has a declared value, because no host keeps the earlier one.
+func (l Line) Restates() bool { return l.Action == plan.None }
+
+// Symbol is the sign that the reader of a plan sees.
+func (l Line) Symbol() string {
+	if l.Restates() {
+		return "="
+	}
+	return l.Action.Symbol()
+}
+
 // Note is a note of a block's changes. Hosts are as in Line.
 type Note struct {
 	Text  string   `json:"text"`

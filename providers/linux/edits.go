@@ -1,9 +1,11 @@
 package linux
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // wordsOf returns those of a block's resource. The deltas of most are in the words of the block already.
@@ -13,6 +15,14 @@ func wordsOf(spec plan.Spec) plan.Words {
 		return plan.Words{Verb: "run", Explain: explainCommand}
 	case File, Directory, Symlink:
 		return plan.Words{Undo: pathUndo{spec, "path", "content"}.explainer}
+	case User:
+		return plan.Words{Compared: []string{"name", "uid", "group", "groups", "comment", "home", "shell"}}
+	case Group:
+		return plan.Words{Compared: []string{"name", "gid"}}
+	case Service:
+		return plan.Words{Compared: []string{"name", "enabled", "running", "masked", "drop_in"}}
+	case Sysctl:
+		return plan.Words{Compared: []string{"name", "value"}, Explain: s.explain, Undo: s.undo}
 	case Archive:
 		return plan.Words{Explain: s.explain}
 	case Package:
@@ -25,8 +35,31 @@ func wordsOf(spec plan.Spec) plan.Words {
 
 // explainCommand shows what a command runs, and with what. The host has only a digest of its last run.
 func explainCommand(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
-	return append(plan.Edited("runs", "", d.After), plan.Rest("command", "stdin")), d.Field == "command"
+	edits := []plan.Edit{{Delta: d, Restated: true}}
+	if d.Field == "command" {
+		edits = append(edits, plan.Rest("command", "stdin"))
+	}
+	return edits, true
 }
+
+// explain leaves out the file of a parameter if it has the same edit as the running value.
+func (s Sysctl) explain(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	have, _ := steps.Sysctl{Name: s.Name}.In(in.Facts)
+	differs := words(have.Value) != words(s.Value)
+	return nil, d.Field == "persisted" && differs && s.sets(d.Before, have.Value)
+}
+
+// undo is like explain, for a rollback.
+func (s Sysctl) undo(all []plan.Delta) plan.Explainer {
+	return func(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+		return nil, d.Field == s.file().Path && slices.ContainsFunc(all, func(value plan.Delta) bool {
+			return value.Field == "value" && s.sets(d.Before, value.Before) && s.sets(d.After, value.After)
+		})
+	}
+}
+
+// sets reports whether a file gives the parameter this value, and does nothing else.
+func (s Sysctl) sets(content, value string) bool { return words(content) == words(s.Name+" = "+value) }
 
 // explainPackageFile adds where a package comes from, which its host doesn't know.
 func explainPackageFile(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {

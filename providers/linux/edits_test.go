@@ -86,3 +86,49 @@ func TestRollbackShowsTheEditsOfAPathReversed(t *testing.T) {
 		t.Run(e.name, e.check)
 	}
 }
+
+func TestNewNameIsAnEdit(t *testing.T) {
+	const dropIn = `; drop_in "d" { content = "[Service]" }`
+	for _, e := range []edit{
+		{kind: "user", before: `name = "shop"; shell = "/bin/sh"; comment = "web"`,
+			after: `name = "store"; shell = "/bin/bash"; comment = "web"; system = true`, plan: `
+			  ~  name  shop -> store
+			  ~  shell  /bin/sh -> /bin/bash
+			  =  system  true
+			  note  its home directory /home/shop stays`},
+		{kind: "group", before: `name = "shop"; gid = 700`, after: `name = "store"; gid = 701`, plan: `
+			  ~  name  shop -> store
+			  ~  gid  700 -> 701`},
+		{kind: "sysctl", before: `name = "vm.a"; value = 1`, after: `name = "vm.b"; value = 2`, plan: `
+			  ~  name  vm.a -> vm.b
+			  ~  value  1 -> 2`},
+		{kind: "service", before: `name = "shop"` + dropIn, after: `name = "store"; enabled = false` + dropIn, plan: `
+			  ~  drop_in["d"]  /etc/systemd/system/shop.service.d/d.conf -> /etc/systemd/system/store.service.d/d.conf
+			  ~  name  shop -> store
+			  ~  enabled  true -> false
+			  effect  stops  the service shop  on m1  store replaces it
+			  last line  stops  the service shop`, rollback: `
+			  ~  name  store -> shop
+			  ~  drop_in["d"]  /etc/systemd/system/store.service.d/d.conf -> /etc/systemd/system/shop.service.d/d.conf
+			  ~  enabled  false -> true
+			  effect  stops  the service store  on m1  shop replaces it
+			  last line  stops  the service store`},
+	} {
+		t.Run(e.kind, e.check)
+	}
+}
+
+func TestRestatedValuesAreNoAdditions(t *testing.T) {
+	edit{kind: "command", before: `command = "true"; env = { A = "1" }; workdir = "/"; stdin = "Example4711"`,
+		after: `command = "true"; env = { A = "2" }; workdir = "/"; stdin = "Example4711"`, plan: `
+		  ~  run again
+		  =  command  true
+		  =  env  { A 2 }
+		  =  workdir  /
+		  =  stdin  (sensitive)`}.check(t)
+}
+
+func TestValueOfASysctlIsOneEdit(t *testing.T) {
+	edit{kind: "sysctl", before: `name = "vm.a"; value = 1`, after: `name = "vm.a"; value = 2`,
+		plan: "~  value  1 -> 2", rollback: "~  value  2 -> 1"}.check(t)
+}

@@ -86,7 +86,15 @@ func words(v string) string { return strings.Join(strings.Fields(v), " ") }
 
 // removeSysctl removes the file; the kernel keeps the value until it starts again.
 func removeSysctl(c plan.Orphan) plan.Spec {
-	return removeFile(plan.Orphan{Claim: plan.Claim{ID: c.Data["path"], Adopted: c.Adopted}})
+	r := removeFile(sysctlFile(c)).(providers.Removal)
+	if c.Leaving.Moved {
+		r.Asks = append(r.Asks, formerText(sysctlFile(c)))
+	}
+	return r
+}
+
+func sysctlFile(c plan.Orphan) plan.Orphan {
+	return plan.Orphan{Claim: plan.Claim{ID: c.Data["path"], Adopted: c.Adopted}}
 }
 
 type sysctlBlock struct {

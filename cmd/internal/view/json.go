@@ -183,7 +183,7 @@ func (j *JSON) overview(p *planfile.Outline) {
 			for _, n := range l.Items {
 				edit.Resources = append(edit.Resources, jsonResource{p.Items[n].Addr, p.Items[n].Lane})
 			}
-			text := strings.TrimSpace(fmt.Sprintf("%s %s %s", l.Action.Symbol(), b.Addr, l.Field))
+			text := strings.TrimSpace(fmt.Sprintf("%s %s %s", l.Symbol(), b.Addr, l.Field))
 			j.planLine("planned_edit", "info", text, map[string]any{"edit": edit})
 		}
 	}

@@ -32,6 +32,9 @@ func (s *Stream) planOverview(b *strings.Builder, v *planfile.Overview) {
 	if slices.ContainsFunc(blocks, omitsValues) {
 		b.WriteString(s.paint(dim, "("+plan.Omitted+" stands for a value that is left to -expand)") + "\n")
 	}
+	if slices.ContainsFunc(blocks, restatesValues) {
+		b.WriteString(s.paint(dim, "("+restatedLegend+")") + "\n")
+	}
 	s.impacts(b, v.Impacts)
 	if len(v.Order) > 0 {
 		b.WriteString("\n" + s.paint(bold, "Order") + s.paint(dim, leastTime(v.Order)) + "\n")
@@ -91,7 +94,10 @@ func blockName(b planfile.Block) string {
 }
 
 func (s *Stream) sign(l planfile.Line) string {
-	return s.paint(actionStyle(l.Action), l.Action.Symbol())
+	if l.Restates() {
+		return s.paint(dim, l.Symbol())
+	}
+	return s.paint(actionStyle(l.Action), l.Symbol())
 }
 
 // wholeText describes a block that comes or goes.
@@ -109,7 +115,7 @@ func onHosts(hosts []string) string {
 
 func (s *Stream) edit(b *strings.Builder, l planfile.Line, width int) {
 	value, aside := s.editText(l)
-	if short, cut := withoutMiddle(value, longestValue); cut && l.Action == plan.Create {
+	if short, cut := withoutMiddle(value, longestValue); cut && (l.Action == plan.Create || l.Restates()) {
 		value, aside = short, strings.TrimPrefix(aside+"; "+shortenedMark, "; ")
 	}
 	if aside != "" {
@@ -117,14 +123,28 @@ func (s *Stream) edit(b *strings.Builder, l planfile.Line, width int) {
 	}
 	text := fmt.Sprintf("  %s %s  %s", s.sign(l), pad(oneLine(l.Field), width), strings.TrimLeft(value+"  "+aside, " "))
 	b.WriteString(strings.TrimRight(text, " ") + "\n")
-	if !l.Secret && isLong(l.Delta) {
+	switch {
+	case l.Secret || !isLong(l.Delta):
+	case l.Restates(): // any of its lines may be the edit
+		for _, line := range prefixed("      = ", s.Secrets.RedactPlan(l.After)) {
+			b.WriteString(strings.TrimRight(oneLine(line), " ") + "\n")
+		}
+	default:
 		s.text(b, s.Secrets.RedactPlan(l.Before), s.Secrets.RedactPlan(l.After), "      ", false)
 	}
+}
+
+const restatedLegend = "= marks a declared value that may be unchanged: hosts don't keep the earlier one"
+
+func restatesValues(b planfile.Block) bool {
+	return slices.ContainsFunc(b.Lines, planfile.Line.Restates)
 }
 
 // editText returns the values of an edit, unless they are long texts, and what else there is to say of it.
 func (s *Stream) editText(l planfile.Line) (value, aside string) {
 	switch {
+	case l.Secret && l.Restates():
+		value = s.values(plan.Create, l.Delta) // it isn't known to differ
 	case l.Secret:
 		value = s.values(l.Action, l.Delta)
 	case isLong(l.Delta):

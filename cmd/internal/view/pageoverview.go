@@ -51,12 +51,18 @@ func (g *pager) edit(l planfile.Line) part {
 	var value, long part = g.text(text), parts(nil)
 	switch {
 	case l.Secret:
+	case isLong(l.Delta) && l.Restates():
+		long = el("pre", g.lines(prefixed("= ", g.s.Secrets.RedactPlan(l.After))))
 	case isLong(l.Delta):
 		long, _ = g.diff(g.s.Secrets.RedactPlan(l.Before), g.s.Secrets.RedactPlan(l.After))
 	case l.Before != "" && l.After != "":
 		value, _ = g.values(l.Action, l.Delta)
 	}
-	return el("tr", el("th", actionSign(l.Action), sp, el("code", g.text(l.Field))),
+	sign := actionSign(l.Action)
+	if l.Restates() {
+		sign = span("sign", attr{"title", restatedLegend}, shown(l.Symbol()))
+	}
+	return el("tr", el("th", sign, sp, el("code", g.text(l.Field))),
 		el("td", value, when(aside != "", sp, el("small", g.text("("+aside+")"))), long))
 }
 

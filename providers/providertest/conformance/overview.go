@@ -24,7 +24,7 @@ func RenderOverview(p *planner.Plan) string {
 	for _, block := range v.Blocks {
 		fmt.Fprintln(&b, block.Addr)
 		for _, l := range block.Lines {
-			b.WriteString(row(l.Action.Symbol(), l.Field, values(l), on(l.Hosts), l.Remark))
+			b.WriteString(row(l.Symbol(), l.Field, values(l), on(l.Hosts), l.Remark))
 		}
 		for _, n := range block.Notes {
 			b.WriteString(row("note", on(n.Hosts), n.Text))
