@@ -148,7 +148,7 @@ func (v *overview) risk(x *shownItem, killed int) planfile.Impact {
 		return impact(planfile.Irreversible, block, "no rollback undoes this change")
 	case risk.Level == plan.Restart && !rolled && x.IsProcess() && x.stops():
 		return impact(plan.Stops, block, "")
-	case risk.Level == plan.Restart && !rolled && x.IsProcess() && several:
+	case risk.Level == plan.Restart && !rolled && x.IsProcess() && several && !x.Gated:
 		return impact(plan.Restarts, block, "it has no rollout, so its hosts don't wait for each other")
 	case risk.Level == plan.Restart && !rolled && x.IsProcess():
 		return impact(plan.Restarts, block, "")
