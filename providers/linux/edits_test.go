@@ -71,7 +71,7 @@ func TestRollbackShowsTheEditsOfAPathReversed(t *testing.T) {
 			after: `path = "/etc/b"; content = sensitive("Example4711"); mode = "0644"`, rollback: `
 			  ~  path  /etc/b -> /etc/a
 			  ~  content  (sensitive)`},
-		{name: "unmarked secret", kind: "file", before: `path = "/etc/a"; content = "password=Example4711"; mode = "0600"`,
+		{name: "unmarked", kind: "file", before: `path = "/etc/a"; content = "password=Example4711"; mode = "0600"`,
 			after: `path = "/etc/a"; content = "2"; mode = "0600"`, rollback: `
 			  ~  content  (sensitive)`},
 		{name: "directory", kind: "directory", before: `path = "/srv/a"; mode = "0700"`,

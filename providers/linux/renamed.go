@@ -100,8 +100,8 @@ func (s Group) Since(in plan.Input, old plan.Orphan) (deltas []plan.Delta, compl
 func (s Service) Since(_ plan.Input, old plan.Orphan) (deltas []plan.Delta, complete bool) {
 	declared := s.Claim().Data
 	for _, field := range []string{"enabled", "running", "masked"} {
-		was, now := old.Data[field] == "true", declared[field] == "true"
-		deltas = append(deltas, plan.Delta{Field: field, Before: strconv.FormatBool(was), After: strconv.FormatBool(now)})
+		was, now := strconv.FormatBool(old.Data[field] == "true"), strconv.FormatBool(declared[field] == "true")
+		deltas = append(deltas, plan.Delta{Field: field, Before: was, After: now})
 	}
 	return differing(deltas...), true
 }
