@@ -23,17 +23,20 @@ func (x *shownItem) attribute(field string) string {
 // explainer returns what translates the deltas of a change, in the direction of the plan.
 func (e *editor) explainer(x *shownItem) func(plan.Delta) ([]plan.Edit, bool) {
 	explain := x.Words.Explain
+	var past *plan.Snapshot
 	if e.Options.Rollback {
 		explain = nil
-		if x.Words.Undo != nil {
-			explain = x.Words.Undo(x.Change.Deltas)
+		if declared := cmp.Or(e.declaredFor(x), x.Item); declared.Words.Undo != nil {
+			explain, past = declared.Words.Undo(x.Change.Deltas), e.past(declared)
 		}
 	}
 	return func(d plan.Delta) ([]plan.Edit, bool) {
 		if explain == nil || x.Input() == nil {
 			return nil, false
 		}
-		return explain(*x.Input(), d)
+		in := *x.Input()
+		in.Past = past
+		return explain(in, d)
 	}
 }
 
@@ -52,11 +55,14 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 		shown.Inherited = x.Change.Deltas[n].Inherited
 		for _, edit := range edits {
 			if edit.Except != nil {
-				placed = e.restate(b, x, edit.Except) || placed
+				placed = e.restate(b, x, edit.Except, x.restated()) || placed
 				continue
 			}
 			if edit.Removes != "" {
 				e.explainedRemovals[hostPath{x.Lane, edit.Removes}] = true
+			}
+			if edit.Restated && x.restated() == plan.None && x.Words.Verb != "" { // no line of a value has a change
+				e.add(b, x, lineText{action: plan.Update, Delta: plan.Delta{After: x.Words.Verb + " again"}})
 			}
 			if edit.Field != "" || edit.Removes == "" {
 				e.edit(b, x, edit, shown)
@@ -88,6 +94,9 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 		text.action = plan.Create
 	case text.After == "" && !text.Text:
 		text.action = plan.Delete
+	}
+	if edit.Restated {
+		text.action = x.restated()
 	}
 	if x.Drift && !from.Inherited && !e.onlyDrift {
 		text.remark = undoesDrift
