@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // progress is how far a file has come. It is kept with the hosts, so that the file can continue there.
@@ -64,7 +65,7 @@ func (f *file) resume() (int, error) {
 	}
 	for _, m := range kept {
 		var p progress
-		text, _ := os.ReadFile(filepath.Join(m.Dir, progressFile)) // other labs have none
+		text, _ := limits.ReadLarge(filepath.Join(m.Dir, progressFile)) // other labs have none
 		if json.Unmarshal(text, &p) == nil && p.File == f.identity() && p.At.After(f.progress.At) {
 			f.machines, f.progress = m, p
 		}

@@ -263,7 +263,7 @@ func (r *recorder) planned() string {
 
 func (r *recorder) effects() []string {
 	return providers.Map(impacts(r.plans), func(x planfile.Impact) string {
-		return plan.Effect{Kind: x.Kind, Object: x.Object, Detail: x.Detail}.String()
+		return strings.TrimSuffix(fmt.Sprintf("%s %s: %s", x.Kind, x.Object, x.Detail), ": ")
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // images is a registry that lies over all real ones: it takes what is pushed, and reads the rest from them.
@@ -51,7 +52,7 @@ func openImages(o Options) (*images, error) {
 			s.pushed[tag.Name()], s.pushed[tag.Context().Name()] = true, true
 		}
 	}
-	text, err := os.ReadFile(s.journal)
+	text, err := limits.ReadLarge(s.journal)
 	if errors.Is(err, os.ErrNotExist) {
 		return s, nil
 	}
@@ -128,7 +129,7 @@ func (s *images) store(w http.ResponseWriter, r *http.Request) {
 	journal, err := os.OpenFile(s.journal, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err == nil {
 		defer journal.Close()
-		m.Content, err = io.ReadAll(http.MaxBytesReader(w, r.Body, mostManifest))
+		m.Content, err = limits.ReadAll(http.MaxBytesReader(w, r.Body, mostManifest))
 	}
 	if err == nil {
 		err = json.NewEncoder(journal).Encode(m)

@@ -15,13 +15,15 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // certificateIn returns the certificate of a directory with its PEM text, and makes it at first. Daemons read the
 // certificates that they trust only once.
 func certificateIn(dir string, names []string) (tls.Certificate, string, error) {
 	file := filepath.Join(dir, "certificate.pem")
-	text, err := os.ReadFile(file)
+	text, err := limits.ReadSmall(file)
 	if errors.Is(err, os.ErrNotExist) {
 		if text, err = selfSigned(names); err == nil {
 			err = errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(file, text, 0o600))
