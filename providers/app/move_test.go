@@ -122,7 +122,8 @@ func TestDeltasHidePasswordHashes(t *testing.T) {
 		other := plan.Delta{Field: "labels.HAPROXY_0_VHOST", After: "a"}
 		r := &plan.Resource{Spec: Resource{App: knownApp{state: State{Asked: true, Deltas: []plan.Delta{delta, other}}}}}
 		c := r.Compare(plan.Input{})
-		if c.Deltas[0].Shown() != (plan.Delta{Field: field, Secret: true}) || c.Deltas[1].Shown() != other {
+		concealed := plan.Delta{Field: field, Secret: true, Action: plan.Create}
+		if c.Deltas[0].Shown() != concealed || c.Deltas[1].Shown() != other {
 			t.Errorf("the deltas are %+v", c.Deltas)
 		}
 		now, _ := r.DifferenceOf(c)
