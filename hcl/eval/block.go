@@ -217,7 +217,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 		return false, false
 	}
 	s.run.addSecretArguments(b.schema, inst.Body)
-	s.run.report(warnOfPublishedKeys(inst.Body))
+	s.run.report(inst.Body.WarnOfPublishedKeys())
 	x, ds := b.def.Expand(inst, v)
 	s.run.report(ds)
 	if ds.HasErrors() {

@@ -466,6 +466,7 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 		if up != nil && up.Size <= shownContent {
 			if text, err := limits.ReadSmall(up.Local); err == nil && isText(text) {
 				s.Shown = text
+				ds = append(ds, providers.WarnOfPublishedKey(b.Source.At, string(text))...)
 			}
 		}
 		if b.Sensitive.V {

@@ -42,16 +42,22 @@ func privateKeys(t *testing.T, files fs.FS) (found []string) {
 // validate knows every key in the repository, in any argument.
 func TestPublishedKeysAreNamedInEveryBlock(t *testing.T) {
 	for _, name := range privateKeys(t, os.DirFS(checkout)) {
-		key, err := os.ReadFile(filepath.Join(checkout, name))
+		path, err := filepath.Abs(filepath.Join(checkout, name))
 		if err != nil {
 			t.Fatal(err)
 		}
+		key, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const file = "file \"key\" {\non = host.h\npath = \"/etc/key.pem\"\n"
 		for _, block := range []string{
-			"file \"key\" {\non = host.h\npath = \"/etc/key.pem\"\ncontent = sensitive(%q)\n}",
-			"command \"use\" {\non = host.h\ncommand = \"true\"\nenv = { KEY = %q }\n}",
+			fmt.Sprintf(file+"content = sensitive(%q)\n}", key),
+			fmt.Sprintf(file+"source = %q\n}", path),
+			fmt.Sprintf("command \"use\" {\non = host.h\ncommand = \"true\"\nenv = { KEY = %q }\n}", key),
 		} {
 			dir := t.TempDir()
-			text := "host \"h\" { address = \"192.0.2.1\" }\n" + fmt.Sprintf(block, key)
+			text := "host \"h\" { address = \"192.0.2.1\" }\n" + block
 			if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}

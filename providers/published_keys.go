@@ -1,4 +1,4 @@
-package eval
+package providers
 
 import (
 	"crypto"
@@ -6,13 +6,13 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
 )
 
 // publishedKeys are the digests of the public keys whose private keys are, or were, in the examples.
@@ -21,38 +21,42 @@ var publishedKeys = []string{
 	"c2312b8f6bf9b0b5bff43952c5386481c9e34b58ad08f187ea39997a1dba7fee",
 }
 
-// warnOfPublishedKeys checks the arguments of a block and of its nested blocks.
-func warnOfPublishedKeys(b providers.Body) (ds diag.List) {
-	var found []string
-	for name, v := range b.Attrs {
-		if hasPublishedKey(v.Value) {
-			found = append(found, name)
-		}
-	}
-	slices.Sort(found)
-	for _, name := range found {
-		ds = append(ds, diag.Advisef(b.Attrs[name].At, "Private key is public", "This key is published with the "+
-			"examples of clusterform, so anybody can pose as its owner. Replace the key and its certificate; "+
-			"clusterform init -from=tls DIR writes a new pair.")...)
+// WarnOfPublishedKeys checks the arguments of a block and of its nested blocks.
+func (b Body) WarnOfPublishedKeys() (ds diag.List) {
+	for _, name := range slices.Sorted(maps.Keys(b.Attrs)) {
+		ds = append(ds, WarnOfPublishedKey(b.Attrs[name].At, textsIn(b.Attrs[name].Value)...)...)
 	}
 	for _, nested := range b.Blocks {
-		ds = append(ds, warnOfPublishedKeys(nested.Body)...)
+		ds = append(ds, nested.Body.WarnOfPublishedKeys()...)
 	}
 	return ds
 }
 
-// hasPublishedKey looks at a string, or at the strings of a map, such as the certificates of a proxy.
-func hasPublishedKey(v cty.Value) bool {
-	v, _ = v.Unmark()
-	if t := v.Type(); v.IsNull() || !v.IsKnown() || !t.IsMapType() && !t.IsObjectType() {
-		return containsPublishedKey(stringIn(v))
+// WarnOfPublishedKey checks the texts that an argument has, or names.
+func WarnOfPublishedKey(at diag.Range, texts ...string) diag.List {
+	if !slices.ContainsFunc(texts, containsPublishedKey) {
+		return nil
 	}
-	for _, element := range v.Elements() {
-		if containsPublishedKey(stringIn(element)) {
-			return true
+	return diag.Advisef(at, "Private key is public", "This key is published with the examples of clusterform, so "+
+		"anybody can pose as its owner. Replace the key and its certificate; "+
+		"clusterform init -from=tls DIR writes a new pair.")
+}
+
+// textsIn returns a string, or the strings of a map, such as the certificates of a proxy.
+func textsIn(v cty.Value) (texts []string) {
+	v, _ = v.Unmark()
+	switch t := v.Type(); {
+	case v.IsNull() || !v.IsKnown():
+	case t == cty.String:
+		return []string{v.AsString()}
+	case t.IsMapType() || t.IsObjectType():
+		for _, element := range v.Elements() {
+			if element.Type() == cty.String {
+				texts = append(texts, textsIn(element)...)
+			}
 		}
 	}
-	return false
+	return texts
 }
 
 func containsPublishedKey(text string) bool {
