@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/base64"
 	"slices"
+	"strings"
 
 	version "github.com/hashicorp/go-version"
 
@@ -140,6 +141,35 @@ func (w *access) authenticate(in *providers.Instance, b *Block) diag.List {
 		ds = append(ds, diag.Errorf(a.HTTPAuthenticators.At, "Executor tokens are not accepted", "With http_authenticators = \"basic\", agents accept only passwords and would reject their executors, which use tokens (http_executors). Remove http_authenticators: agents then accept both.")...)
 	}
 	return ds
+}
+
+// frameworkLogins are the ways on which frameworks register, each with its switch (docs/authentication.md).
+var frameworkLogins = []struct {
+	argument, flag string
+	since          release.Feature
+}{
+	{"frameworks", "authenticate_frameworks", ""},
+	{"http_frameworks", "authenticate_http_frameworks", release.HTTPSchedulers},
+}
+
+// checkClaimedPrincipals warns of a rule for some frameworks, if any framework can say that it is one of them.
+func (c *Cluster) checkClaimedPrincipals(b *Block, master settings.Daemon) diag.List {
+	rule, namesFrameworks := providers.First(b.ACLs, func(r acl.Block) bool {
+		return (r.Action == "register_frameworks" || r.Action == "run_tasks") && len(r.Principals.V.Values) > 0
+	})
+	var missing []string
+	for _, login := range frameworkLogins {
+		_, f, _ := master.Lookup(login.flag, c.Version)
+		if login.since.In(c.Version) && settings.Truth(f.Value) != "true" {
+			missing = append(missing, login.argument+" = true")
+		}
+	}
+	if !namesFrameworks || missing == nil {
+		return nil
+	}
+	return diag.Advisef(rule.Principals.At, "Principal isn't checked", "Without a login, any framework can claim to "+
+		"be %q. Give each framework a credential, and then set %s in the authentication block.",
+		rule.Principals.V.Values[0], strings.Join(missing, " and "))
 }
 
 // masterAccess makes the flags and files with which masters authenticate and authorize clients.

@@ -29,6 +29,7 @@ func (c *Cluster) check(b *Block) diag.List {
 		d, more := d.Check(b.Masters.Environment, fromSSL, c.Masters.Version)
 		ds = append(ds, more...)
 		ds = append(ds, c.checkAgentCredentials(b, d)...)
+		ds = append(ds, c.checkClaimedPrincipals(b, d)...)
 		masters = d
 	}
 	for i := range b.Agents {
