@@ -225,6 +225,22 @@ func Routes(rs []*plan.Resource) (out []Routed) {
 	return out
 }
 
+// LabelledRoutes returns the host names that labels for marathon-lb give to ports without a route block.
+func LabelledRoutes(rs []*plan.Resource) (out []Routed) {
+	for _, res := range rs {
+		s, _ := res.Spec.(Resource)
+		for _, e := range s.ports {
+			l := e.read()
+			if e.declared != nil || len(l.Hosts) == 0 || l.TCP {
+				continue
+			}
+			l.Backends = []table.Backend{{Platform: e.platform, App: s.App.Name(), Index: e.index, Labels: e.labels}}
+			out = append(out, Routed{Route: l.Route, Declared: &Route{}, App: e.app, Resources: []*plan.Resource{res}})
+		}
+	}
+	return out
+}
+
 // Platforms returns those of the declared apps, by address.
 func Platforms(rs []*plan.Resource) map[string]AppPlatform {
 	out := map[string]AppPlatform{}

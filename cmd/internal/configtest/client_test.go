@@ -101,6 +101,32 @@ app "web" {
 	}
 }
 
+func TestHostsInLabelsAreAskedWhereAProxyServesThem(t *testing.T) {
+	_, res := adapted(t, cluster+`
+proxy "edge" {
+  on        = host.m1
+  groups    = ["external"]
+  platforms = [marathon.main]
+}
+app "web" {
+  for_each = toset(["external", "internal"])
+  platform = marathon.main
+  command  = "serve"
+  labels   = { HAPROXY_GROUP = each.key, HAPROXY_1_VHOST = "${each.key}.example.com", HAPROXY_1_PATH = "/shop" }
+  port "admin" {}
+  port "http" {}
+}`, isolated)
+	var asked []string
+	for _, route := range app.LabelledRoutes(res.Desired.Resources) {
+		if way, served := routeTarget(res, route, time.Second); served {
+			asked = append(asked, way.via)
+		}
+	}
+	if !slices.Equal(asked, []string{"http://external.example.com/shop"}) {
+		t.Errorf("the client asks %q", asked)
+	}
+}
+
 func TestConnectionThatEndsAtOnceFails(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()

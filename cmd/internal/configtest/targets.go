@@ -36,7 +36,7 @@ type target struct {
 func targetsOf(ctx context.Context, s *run.Session, timeout time.Duration) (all []target) {
 	res := s.Config()
 	open := map[plan.Addr]bool{}
-	for _, r := range app.Routes(res.Desired.Resources) {
+	for _, r := range append(app.Routes(res.Desired.Resources), app.LabelledRoutes(res.Desired.Resources)...) {
 		if t, served := routeTarget(res, r, timeout); served {
 			all = append(all, t)
 			open[r.App] = open[r.App] || r.Login == nil && len(r.Allow) == 0
@@ -62,7 +62,9 @@ func routeTarget(res *eval.Result, route app.Routed, timeout time.Duration) (t t
 	var asks []func(context.Context) (int, error)
 	for _, r := range res.Desired.Resources {
 		router, is := r.Spec.(app.Router)
-		serves := func(b table.Backend) bool { return router.Serves(b.Platform, route.Declared) }
+		serves := func(b table.Backend) bool {
+			return router.Serves(b.Platform, route.Declared) && router.Excludes(b.Labels, b.Index) == nil
+		}
 		if !is || !slices.ContainsFunc(route.Backends, serves) {
 			continue
 		}
