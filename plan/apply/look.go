@@ -280,5 +280,5 @@ func (w *walker) peerLost(m member, v verdict) {
 	w.ds = append(w.ds, diag.Diagnostic{Summary: "Quorum has lost a member", Host: m.lane,
 		Subject: w.s.Group(m.group).Source.Ptr(),
 		Detail: fmt.Sprintf("%s: this run didn't change %s, which served before it and no longer does%s.\n\n%s",
-			m.group, m.lane, v.because(), advice)})
+			m.group, m.lane, v.because(), Advice)})
 }

@@ -339,7 +339,7 @@ func (w *walker) tellWhatStays() {
 // account adds to the diagnostic of a failure what became of its member.
 func (w *walker) account(diag int, text string) {
 	d := &w.ds[diag]
-	if strings.HasSuffix(d.Detail, advice) {
+	if strings.HasSuffix(d.Detail, Advice) {
 		d.Detail += "\n"
 	}
 	d.Detail += "\n" + text

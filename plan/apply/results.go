@@ -202,13 +202,13 @@ func (w *walker) refused() bool {
 	list := w.s.Refuse()
 	for _, r := range list {
 		w.skip(r.Skipped, r.Group.Name)
-		w.ds = append(w.ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Rollout stopped", Subject: r.Group.Source.Ptr(), Detail: r.Why + "\n\n" + advice})
+		w.ds = append(w.ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Rollout stopped", Subject: r.Group.Source.Ptr(), Detail: r.Why + "\n\n" + Advice})
 	}
 	return len(list) > 0
 }
 
-// advice follows the cause in the diagnostic of every failure.
-const advice = "Fix the cause, then run the same command again: it continues from here."
+// Advice follows the cause in the diagnostic of every failure.
+const Advice = "Fix the cause, then run the same command again: it continues from here."
 
 // failure says the cause and the remedy, and then what became of the run.
 func failure(it *planner.Item, out plan.Outcome, skipped int, more []string) diag.Diagnostic {
@@ -237,7 +237,7 @@ func failure(it *planner.Item, out plan.Outcome, skipped int, more []string) dia
 	for line := range strings.Lines(strings.TrimRight(said, "\n")) {
 		b.WriteString("\n    " + strings.TrimRight(line, "\n"))
 	}
-	b.WriteString("\n" + advice)
+	b.WriteString("\n" + Advice)
 	if account = append(account, more...); len(account) > 0 {
 		b.WriteString("\n\n" + strings.Join(account, "\n"))
 	}

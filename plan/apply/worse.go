@@ -65,7 +65,7 @@ func (w *walker) explain(harms []harm, blocks, hosts []string) string {
 	if w.p.Options.Maintenance == "" {
 		b.WriteString("If you intend this, set lifecycle { gate = false } in the block. ")
 	}
-	return b.String() + advice
+	return b.String() + Advice
 }
 
 // tellUnrestored names the gated changes of a host that no restore can undo, such as commands.

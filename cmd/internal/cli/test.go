@@ -40,7 +40,7 @@ hosts and run anywhere.
 
 With -from, it rehearses a change instead, on isolated hosts. It applies the other
 version, and then this one while a client asks every app. It checks that the plan
-announced each failed request, that a second plan is empty and that status is clean,
+announced each failed request, that status is clean and that a second plan is empty,
 and tries the rollback.
 
 The runs of a file build on each other: after one that fails, the rest is skipped.

@@ -1,6 +1,7 @@
 package configtest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -76,4 +77,11 @@ func (s *site) compareAddress(run int, h *providers.Host) {
 		}
 	}
 	s.addresses[h.Name] = hostAddress{h.Address, run}
+}
+
+// compareName notes a new name of the configuration. No plan shows it, because each name has its own ledger.
+func (s *site) compareName(name string) {
+	if s.name = cmp.Or(s.name, name); name != "" && name != s.name {
+		s.remark("The name changes from %s to %s, so no plan removes what only %[1]s has installed.", s.name, name)
+	}
 }

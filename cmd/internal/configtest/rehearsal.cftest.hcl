@@ -20,20 +20,20 @@ run "the change does what its plan says" {
   }
 }
 
-run "a second plan is empty" {
-  command = plan
-  assert {
-    condition     = length(plan.changes) == 0
-    error_message = "The hosts still differ from the configuration, so every apply would change them again."
-  }
-}
-
 run "status is clean" {
   command = plan
   timeout = "1m"
   assert {
     condition     = length(status.problems) == 0
     error_message = "The cluster has problems after the change."
+  }
+}
+
+run "a second plan is empty" {
+  command = plan
+  assert {
+    condition     = length(plan.changes) == 0
+    error_message = "The hosts still differ from the configuration, so every apply would change them again."
   }
 }
 

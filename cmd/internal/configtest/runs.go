@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/providers"
@@ -96,6 +97,9 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 		out.Status = view.TestError
 	}
 	out.Diagnostics = providers.Filter(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
+	for i, d := range out.Diagnostics { // the same command would make new hosts
+		out.Diagnostics[i].Detail = strings.TrimRight(strings.ReplaceAll(d.Detail, "\n"+apply.Advice, ""), "\n")
+	}
 	f.Interrupted = f.Interrupted || s.said.stopped.Load()
 	if s.Session != nil && out.Status != view.TestPass {
 		out.Journals = s.journals(ctx, hosts, since)

@@ -35,6 +35,8 @@ type site struct {
 	// arguments has those that the site adapts in some run, and addresses the declared one of each host.
 	arguments map[argument][]adaptedValue
 	addresses map[string]hostAddress
+	// name is that of the configuration in the first run.
+	name string
 
 	outside
 	groups

@@ -162,6 +162,9 @@ func (f *file) check(ctx context.Context) *view.TestResult {
 			}
 		}
 		f.site.evaluated(res)
+		if !f.isOther(r) {
+			f.site.compareName(res.Name)
+		}
 	}
 	if failed.Diagnostics == nil {
 		return nil
