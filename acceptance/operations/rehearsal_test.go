@@ -126,16 +126,19 @@ const ofTeam = `
 configuration "platform" { source = "../platform" }
 proxy "edge" {
   on        = configuration.platform.edge
+  groups    = ["external"]
   platforms = [configuration.platform.marathon]
 }
 app "shop" {
   platform = configuration.platform.marathon
-  command  = "touch index.html health; exec busybox httpd -f -p $PORT0"
+  command  = "touch index.html health; busybox httpd -f -p $PORT1 & exec busybox httpd -f -p $PORT0"
   cpus     = 0.1
   memory   = "32MB"
+  labels   = { HAPROXY_GROUP = "external", HAPROXY_1_VHOST = "old.example.com" }
   port "http" {
     route { host = "shop.example.com" }
   }
+  port "old" {}
   health {
     http     = "/health"
     interval = "2s"
@@ -143,7 +146,8 @@ app "shop" {
 }
 `
 
-// TestAcceptanceRehearsalOfTeam rehearses an app whose cluster belongs to another configuration.
+// TestAcceptanceRehearsalOfTeam rehearses an app whose cluster belongs to another configuration. One of its host names
+// is in a label for marathon-lb.
 func TestAcceptanceRehearsalOfTeam(t *testing.T) {
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
@@ -155,7 +159,8 @@ func TestAcceptanceRehearsalOfTeam(t *testing.T) {
 	suite.Rewrite(t, d, "team/main.cf.hcl", "touch index.html health", "touch health")
 	r := suite.Must(t, d, 1, "-chdir=team", "test", "-from=main", "-max-agents=2")
 	suite.Want(t, r.Stdout, "platform is installed as it is now",
-		"app.shop failed at http://shop.example.com/ without notice: status 404")
+		"app.shop failed at http://shop.example.com/ without notice: status 404",
+		"app.shop failed at http://old.example.com/ without notice: status 404")
 }
 
 const outwards = `
