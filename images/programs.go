@@ -1,9 +1,15 @@
 package images
 
 import (
+	"archive/tar"
+	"bytes"
 	"cmp"
+	"errors"
 	"runtime"
 	"slices"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/moby/buildkit/client/llb"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/plan/programs"
@@ -34,4 +40,28 @@ func (o Make) Programs() (needed []*programs.Program) {
 		}
 	}
 	return needed
+}
+
+// send returns a directory that has only a program. The graph carries the program once, and compressed, because
+// Docker 20.10 accepts only 4 MB for a whole graph.
+func (g *Graph) send(p *programs.Program, name string) (llb.State, error) {
+	content, err := g.Load(p)
+	if err != nil {
+		return llb.State{}, err
+	}
+	var packed bytes.Buffer
+	compressor := gzip.NewWriter(&packed)
+	archive := tar.NewWriter(compressor)
+	header := &tar.Header{Name: name, Mode: 0o755, Size: int64(len(content)), ModTime: fileTime}
+	if err := archive.WriteHeader(header); err != nil {
+		return llb.State{}, err
+	}
+	_, err = archive.Write(content)
+	if err := errors.Join(err, archive.Close(), compressor.Close()); err != nil {
+		return llb.State{}, err
+	}
+	const file = "/program.tar.gz"
+	write := llb.Mkfile(file, 0o644, packed.Bytes(), llb.WithCreatedTime(fileTime))
+	unpack := llb.Copy(write.WithState(llb.Scratch()), file, "/", &llb.CopyInfo{AttemptUnpack: true})
+	return llb.Scratch().File(unpack, llb.WithCustomName("unpack the "+name)), nil
 }

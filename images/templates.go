@@ -71,16 +71,9 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 			return err
 		}
 	} else {
-		program, err := entrypoint.Binary(platforms.FormatAll(b.platform))
-		if err != nil {
-			return placedList(err, at)
+		if err := g.addRenderer(at, b); err != nil {
+			return err
 		}
-		content, err := g.Load(program)
-		if err != nil {
-			return diag.Errorf(at, "A part of clusterform is missing", "%v.", err)
-		}
-		// A layer of its own, the same in all images.
-		g.write(b, at, "write the entrypoint", file{to: entrypoint.ProgramPath, content: content, mode: 0o755})
 		list = append(list, file{to: entrypoint.SpecPath, content: text, mode: 0o444})
 	}
 	for _, t := range r.Templates {
@@ -89,6 +82,23 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 	// A directory that has a template must not be made as the parent of another one.
 	slices.SortStableFunc(list, func(x, y file) int { return strings.Count(x.target, "/") - strings.Count(y.target, "/") })
 	g.write(b, at, "write templates", list...)
+	return nil
+}
+
+// addRenderer puts the static entrypoint into a layer of its own, which is the same in all images.
+func (g *Graph) addRenderer(at diag.Range, b *built) error {
+	program, err := entrypoint.Binary(platforms.FormatAll(b.platform))
+	if err != nil {
+		return placedList(err, at)
+	}
+	const name, what = "entrypoint", "write the entrypoint"
+	sent, err := g.send(program, name)
+	if err != nil {
+		return diag.Errorf(at, "A part of clusterform is missing", "%v.", err)
+	}
+	a := mkdir(nil, entrypoint.Dir).Copy(sent, name, entrypoint.ProgramPath, &llb.CopyInfo{CreatedTime: &fileTime})
+	b.state = b.state.File(a, g.options(at, what)...)
+	b.history(what, false)
 	return nil
 }
 

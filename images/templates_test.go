@@ -26,7 +26,7 @@ func TestTemplates(t *testing.T) {
 			written[f.Path] = f.Mode
 		}
 	}
-	if written[entrypoint.ProgramPath] != 0o755 || written[entrypoint.SpecPath] != 0o444 || written[templatesDir+"/app.conf"] != 0o444 {
+	if written[entrypoint.SpecPath] != 0o444 || written[templatesDir+"/app.conf"] != 0o444 {
 		t.Errorf("written are %v", written)
 	}
 	// An image that is made of it keeps its templates and its entrypoint.
@@ -80,6 +80,25 @@ func TestDirectoriesOfTemplates(t *testing.T) {
 		if !slices.Equal(modes, []int32{c.mode}) {
 			t.Errorf("user %q, owner %q: the directory has the mode %o", c.user, c.owner, modes)
 		}
+	}
+}
+
+func TestGraphCarriesTheEntrypointOnce(t *testing.T) {
+	base := twoStages()
+	base.Templates = []Template{{Name: "a", At: at(9), Content: []byte("x"), To: "/run/a"}}
+	child := &Recipe{Addr: "image.child", Stages: []*Stage{{From: Origin{Kind: FromImage, Image: base}}},
+		Templates: []Template{{Name: "b", At: at(9), Content: []byte("x"), To: "/run/b"}}}
+	var unpacked, copied int
+	for _, a := range solve(t, child, amd64).files() {
+		if a.GetCopy().GetAttemptUnpackDockerCompatibility() {
+			unpacked++
+		}
+		if a.GetCopy().GetDest() == entrypoint.ProgramPath {
+			copied++
+		}
+	}
+	if unpacked != 1 || copied != 2 {
+		t.Errorf("the entrypoint is unpacked %d times and copied %d times, want 1 and 2", unpacked, copied)
 	}
 }
 

@@ -118,7 +118,7 @@ func (t Test) arguments(c ocispecs.ImageConfig) ([]string, error) {
 // configuration passes a test. The test has a network of its own: the builder's ports may be taken,
 // and another server must not answer for the image.
 func (g *Graph) Test(t Test, name string, files llb.State, image ocispecs.Image) (llb.State, error) {
-	program, err := g.tester(image.Platform)
+	tester, err := g.tester(image.Platform)
 	if err != nil {
 		return llb.State{}, diag.Errorf(t.At, "Test can't run", "The image can't be tested: %v.", err)
 	}
@@ -149,18 +149,17 @@ func (g *Graph) Test(t Test, name string, files llb.State, image ocispecs.Image)
 		content := files.File(mkdir(nil, dir), llb.WithCustomName("make the volume "+dir))
 		opts = append(opts, llb.AddMount(dir, content, llb.SourcePath(dir)))
 	}
-	tester := llb.Scratch().File(llb.Mkfile("/tester", 0o755, program, llb.WithCreatedTime(fileTime)),
-		llb.WithCustomName("write the tester"))
 	return files.Run(opts...).AddMount(testerDir, tester), nil
 }
 
-// tester returns the program for the image's platform, or else for the builder's own, which can
-// start the programs that its kernel emulates.
-func (g *Graph) tester(image ocispecs.Platform) ([]byte, error) {
+// tester returns a directory with the program for the image's platform, or else for the builder's own,
+// which can start the programs that its kernel emulates.
+func (g *Graph) tester(image ocispecs.Platform) (llb.State, error) {
 	for _, p := range []ocispecs.Platform{image, g.Native} {
 		if program := entrypoint.For(entrypoint.Tester, p.OS+"/"+p.Architecture); program != nil {
-			return g.Load(program)
+			return g.send(program, "tester")
 		}
 	}
-	return nil, fmt.Errorf("tests need a builder for %s", strings.Join(entrypoint.Platforms(entrypoint.Tester), " or "))
+	supported := strings.Join(entrypoint.Platforms(entrypoint.Tester), " or ")
+	return llb.State{}, fmt.Errorf("tests need a builder for %s", supported)
 }

@@ -95,7 +95,7 @@ func pulledByDocker(t *testing.T, docker func(...string) (string, error), format
 }
 
 // sharedDirectories takes parts of directories that several users write to. Its test prints their
-// modes, and fails.
+// modes, and fails. The template makes the request to the builder large.
 const sharedDirectories = `
 builder "docker" { address = "docker://" }
 image "shared" {
@@ -112,6 +112,10 @@ image "shared" {
     from     = "files"
     programs = ["sh", "stat"]
     paths    = ["/srv/group/a", "/tmp/a", "/usr/share/ca-certificates/mozilla/[A-S]*"] # many copies
+  }
+  template "words" {
+    source = "words"
+    to     = "/run/words"
   }
   entrypoint = ["/bin/sh", "-c", "stat -c '%%a %%u:%%g %%n' /srv/group /tmp; exit 3"]
   test {}
@@ -143,10 +147,14 @@ func TestDockersOwn(t *testing.T) {
 	want(t, r.Stdout+r.Stderr, "containerd-snapshotter")
 
 	// This builder has a umask, and its errors may be only text.
-	d = at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(sharedDirectories, shared.Bases())})
+	words := strings.Repeat("word\n", 400_000)
+	d = at(t, map[string]string{"main.cf.hcl": fmt.Sprintf(sharedDirectories, shared.Bases()), "words": words})
 	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address)
 	r = must(t, d, 7, "image", "build")
 	want(t, r.Stdout+r.Stderr, "775 0:50 /srv/group", "777 0:0 /tmp", "status 3")
+	write(t, d, "words", strings.Repeat(words, 8))
+	r = must(t, d, 1, "image", "build")
+	want(t, r.Stdout+r.Stderr, "too large for this builder")
 
 	// Without a builder block, clusterform finds the daemon if there is no other builder.
 	d = at(t, smallImage(t))

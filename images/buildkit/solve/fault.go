@@ -46,6 +46,10 @@ func (l *Solver) fault(ctx stdcontext.Context, c *builder.Conn, r *images.Recipe
 		f.Lost = true
 	case errors.Is(err, syscall.ENOSPC), strings.Contains(text, "no space left on device"):
 		text = "no space left on the disk of the builder or of this machine: " + text + ". Free some, for example with \"clusterform image prune\", and run the same command again"
+	case strings.Contains(text, "message larger than max"):
+		text = "the image's steps are too large for this builder: " + text + ". They include its templates, " +
+			"the content of copy blocks, and the names of taken files. Copy large files with source, take whole " +
+			"directories with paths, or use a buildkitd instead of Docker 20.10"
 	case exitStatus(err) != "":
 		text = "the command ended with status " + exitStatus(err)
 	}
