@@ -171,7 +171,7 @@ variable "images" { type = string }
 image "slow" {
   from = "${var.images}/debian:12"
   tags = ["%REGISTRY%/team/slow:1"]
-  run { command = "echo begun; sleep ${var.sleep}; echo done >/done" }
+  run { command = "echo BEGUN | tr A-Z a-z; sleep ${var.sleep}; echo done >/done" }
   output "oci" { path = "out" }
 }
 
@@ -181,7 +181,7 @@ variable "sleep" {
 }
 `
 
-// begun starts a build and waits until its long step runs.
+// begun starts a build and waits until its long step runs. The plan shows the command, so only its output has the word.
 func begun(t *testing.T, d harness.Dir, args ...string) (*exec.Cmd, *transcript) {
 	t.Helper()
 	cmd := d.Command(t.Context(), args...)
