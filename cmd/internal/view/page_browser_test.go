@@ -152,8 +152,8 @@ func TestPageInBrowser(t *testing.T) {
 	b.is(shownChanges, "3")
 
 	// A link to a change that the search left out shows it.
-	b.do(chromedp.Click(chromedp.CSS(`a[href="#c5"]`)))
-	b.is(`c5.open && c5.checkVisibility()`, "true")
+	b.do(chromedp.Click(chromedp.CSS(`a[href="#c5"]`)), chromedp.Poll[chromedp.Void](`c5.open`))
+	b.is(`c5.checkVisibility()`, "true")
 
 	// Paper shows every change; the page is as it was after that.
 	b.do(chromedp.Evaluate[chromedp.Void](`dispatchEvent(new Event("beforeprint"))`))
