@@ -182,7 +182,7 @@ type Change struct {
 	Repairs bool
 	// Starts: the update starts an object of which nothing runs now.
 	Starts bool
-	// NeedsPeers: it waits for a check that may only pass once other hosts have the same change.
+	// NeedsPeers: it may only become healthy once other hosts have the same change.
 	NeedsPeers bool
 	// Drifted: the object was changed since the last apply, whether or not its declaration was too.
 	Drifted bool

@@ -184,20 +184,31 @@ func (w *walker) checkRestored(ctx context.Context, r *restore) {
 	})
 }
 
-// checkMembers judges the hosts of the members that a rollout has changed so far. A host with further changes to come
-// may be between two states, so it is left to a later check.
+// checkMembers judges the hosts of the members that a rollout has changed so far.
 func (w *walker) checkMembers(ctx context.Context, c *rollout.State, then func()) {
-	unfinished := map[string]bool{}
-	for n, it := range w.s.Items {
-		if w.s.Todo(n) && w.p.Node(n).ChangesHost() && !w.p.Node(n).Gated {
-			unfinished[it.Lane] = true
-		}
-	}
+	unfinished := w.unfinished()
 	goesOn := slices.ContainsFunc(c.Barriers(), w.s.Paused)
 	w.checkHosts(ctx, func(lane string) bool {
 		m := member{c.Name, lane}
 		return goesOn && w.mustServe(m) && !w.passed[m].Gated && !unfinished[lane]
 	}, then)
+}
+
+// unfinished returns the hosts that may be between two states, and so are left to a later check. They have further
+// changes to come, or a member that needs those of its peers.
+func (w *walker) unfinished() map[string]bool {
+	hosts, groups := map[string]bool{}, map[string]bool{}
+	for n := range w.s.Items {
+		if it := w.p.Node(n); w.s.Todo(n) && it.ChangesHost() && !it.Gated {
+			hosts[it.Lane], groups[it.Group] = true, true
+		}
+	}
+	for _, it := range w.p.Items {
+		if it.Change.NeedsPeers && it.Group != "" && groups[it.Group] {
+			hosts[it.Lane] = true
+		}
+	}
+	return hosts
 }
 
 // checkLast judges all changed hosts before the run ends. After a failure, that would find its consequences, so only

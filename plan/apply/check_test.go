@@ -155,6 +155,37 @@ func TestFindingStopsTheRolloutOfMembers(t *testing.T) {
 	}
 }
 
+// needsPeers is a gate whose member only works once the others have changed too.
+type needsPeers struct{ Spec }
+
+func (n needsPeers) Diff(in Input) Change {
+	c := n.Spec.Diff(in)
+	c.NeedsPeers = true
+	return c
+}
+
+func TestMemberThatNeedsItsPeersIsJudgedAfterThem(t *testing.T) {
+	for recovers, files := range map[bool]string{true: "222", false: "122"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newExamined(t, 3)
+			w.kernel, w.value = "1", "2"
+			w.edit = func(d *Desired) {
+				for _, r := range d.Resources {
+					if r.Addr == "thing.gatem1" {
+						r.Spec = needsPeers{r.Spec}
+					}
+				}
+			}
+			w.ill = func(_ string, f Facts) bool {
+				return f["filem1"] == "2" && !(recovers && w.values("fileHOST") == "222")
+			}
+			if ds := w.apply(t); w.values("fileHOST") != files || ds.HasErrors() == recovers {
+				t.Errorf("recovers %t: the files are %s: %v", recovers, w.values("fileHOST"), ds)
+			}
+		})
+	}
+}
+
 // Otherwise a late finding would leave all changed members drained.
 func TestRestoredMembersReturnToService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

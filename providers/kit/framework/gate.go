@@ -156,7 +156,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 	} else if len(in.Changed) > 0 {
 		cutOff := g.cutOff(in)
 		ops := append([]plan.Operation{g.f.waits(g.i, cutOff)}, g.f.reached(g.i, in.Lanes)...)
-		c := plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its service changes"}}
+		c := plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its service changes"}, NeedsPeers: cutOff}
 		if cutOff {
 			c.Notes = []string{"requests to this instance fail until the leader has also changed between HTTP and HTTPS. Tasks keep running"}
 		}
