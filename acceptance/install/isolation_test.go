@@ -168,7 +168,8 @@ func TestAcceptanceIsolation(t *testing.T) {
 	}
 	suite.InTurn(t)
 	_, env := fixture.StartBuildKit(t)
-	s := suite.NewLabFrom(t, suite.LabSpec(t, "accisolation", suite.JavaWith("busybox-static"), lab.HostSpec{Name: "m1"},
+	base := suite.JavaWith("busybox-static", "curl") // Mesos runs HTTP health checks with curl
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "accisolation", base, lab.HostSpec{Name: "m1"},
 		lab.HostSpec{Name: "a1", Containers: true, Kubelet: true}))
 	registry := fixture.PerlRegistry(t, s.Gateway.String()+":80") // on other ports, Mesos expects HTTPS
 	d := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "page": "hello ${GREETING}\n",
