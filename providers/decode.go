@@ -44,6 +44,8 @@ type AttrSchema struct {
 	// Secret says that the value is sensitive, however it was written; MaySecret, that
 	// it is where the block says sensitive = true.
 	Secret, MaySecret bool
+	// TakesSecrets says that its type is made for values that may be sensitive.
+	TakesSecrets bool
 
 	Doc   string
 	Type  string // in the words of the reference: string, number, size, ...
@@ -162,12 +164,17 @@ func schemaOf(t reflect.Type) *Schema {
 			s.Attrs[name] = AttrSchema{
 				Required: opts["required"], Loose: opts["loose"], Reads: opts["reads"], Secret: value.Type == secType, MaySecret: value.Type == textType,
 				Doc: f.Tag.Get("doc"), Type: typeName(value.Type), field: f.Index,
+				TakesSecrets: takesSecrets(value.Type),
 			}
 			s.names = append(s.names, name)
 		}
 	}
 	sort.Strings(s.names)
 	return s
+}
+
+func takesSecrets(t reflect.Type) bool {
+	return t == anyType || t == secType || reflect.PointerTo(t).Implements(reflect.TypeFor[Sensitive]())
 }
 
 // typeNames are the words for types whose Go name says less.

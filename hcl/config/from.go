@@ -28,6 +28,9 @@ type From struct {
 	Program     providers.Attr[string]               `cf:"program" doc:"the program to run instead of the usual one"`
 	Environment providers.Attr[map[string]string]    `cf:"env" was:"environment" doc:"further environment variables of the program"`
 	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long the program may run; default: 2m"`
+
+	// Sensitive says that the variable is. It is known only when the variables files have been read.
+	Sensitive bool
 }
 
 // FromTimeout is the default of From.Timeout. It leaves time to unlock a key.

@@ -216,7 +216,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 	if ds.HasErrors() {
 		return false, false
 	}
-	s.run.addSecretArguments(b.schema, inst.Body)
+	b.n.addArguments(b.schema, inst.Body)
 	s.run.report(inst.Body.WarnOfPublishedKeys())
 	x, ds := b.def.Expand(inst, v)
 	s.run.report(ds)

@@ -272,6 +272,7 @@ func (r *run) load() {
 		return
 	}
 	r.name = configName(cfg, cmp.Or(r.opts.Home, r.dir))
+	r.secrets.AddName(r.name)
 	r.checkSettings(cfg)
 	r.readBaseline(cfg.Settings)
 	prog := r.program(cfg, nil)
@@ -306,9 +307,12 @@ func (r *run) finish() diag.List {
 	return r.ds
 }
 
-// report adds diagnostics, each only once.
+// report adds diagnostics, each only once. Errors lose the keys of sensitive values, which HCL, cty and providers quote.
 func (r *run) report(ds diag.List) {
 	for _, d := range ds {
+		if d.Severity == diag.Error {
+			d.Detail = r.secrets.RedactKeys(d.Detail, r.inSources)
+		}
 		k := diagKey{sev: d.Severity, summary: d.Summary, detail: d.Detail}
 		if d.Subject != nil {
 			k.at = *d.Subject

@@ -161,9 +161,7 @@ func explain(e hclsyntax.Expression, ctx *hcl.EvalContext, ds hcl.Diagnostics) {
 			case *hclsyntax.RelativeTraversalExpr:
 				name, ok := step(n.Traversal, 0)
 				if v, vds := n.Source.Value(in); ok && n.Traversal[0].SourceRange() == *d.Subject && !vds.HasErrors() {
-					if names, ok := keysOf(v); ok && !slices.Contains(names, name) {
-						d.Summary, d.Detail = "Unknown attribute", unknownAttribute("This value", name, names)
-					}
+					explainAttribute(d, "This value", v, name)
 				}
 			}
 			return nil
@@ -181,25 +179,32 @@ func explainStep(t hcl.Traversal, ctx *hcl.EvalContext, d *hcl.Diagnostic) {
 			continue
 		}
 		v, ds := t[:i].TraverseAbs(ctx)
-		if ds.HasErrors() {
-			return
-		}
-		names, ok := keysOf(v)
-		if ok && !slices.Contains(names, name) {
-			d.Summary = "Unknown attribute"
-			d.Detail = unknownAttribute(spell(t[:i]), name, names)
+		if !ds.HasErrors() {
+			explainAttribute(d, spell(t[:i]), v, name)
 		}
 		return
 	}
 }
 
+// explainAttribute rewrites an error if the value, which the message calls what, lacks the attribute.
+func explainAttribute(d *hcl.Diagnostic, what string, v cty.Value, name string) {
+	names, ok := keysOf(v)
+	if !ok || slices.Contains(names, name) {
+		return
+	}
+	d.Summary, d.Detail = "Unknown attribute", unknownAttribute(what, name, names)
+	if v.IsMarked() {
+		d.Detail = fmt.Sprintf("%s has no attribute %q. It is sensitive, so its keys are not shown.", what, name)
+	}
+}
+
 // keysOf are the attributes of an object or the keys of a map.
 func keysOf(v cty.Value) ([]string, bool) {
-	v, marks := v.Unmark()
+	v, _ = v.Unmark()
 	switch {
 	case v.Type().IsObjectType():
 		return slices.Sorted(maps.Keys(v.Type().AttributeTypes())), true
-	case v.Type().IsMapType() && v.IsKnown() && !v.IsNull() && len(marks) == 0:
+	case v.Type().IsMapType() && v.IsKnown() && !v.IsNull():
 		return slices.Sorted(maps.Keys(v.AsValueMap())), true
 	}
 	return nil, false

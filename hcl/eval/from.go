@@ -40,6 +40,7 @@ func (s *scope) read(it *item, in input) (input, bool) {
 		}
 	}
 	if r.opts.Read != nil {
+		from.Sensitive = it.variable.Sensitive
 		v, ds := r.opts.Read(from, dir)
 		for _, d := range ds { // many variables may share a source
 			if !slices.ContainsFunc(r.ds, func(x diag.Diagnostic) bool { return x.Detail == d.Detail }) {
@@ -67,11 +68,12 @@ func (s *scope) read(it *item, in input) (input, bool) {
 	return in, false
 }
 
-// passOn tells the node that is being evaluated which from block one of its references depends on.
+// passOn tells the node that is being evaluated what one of its references depends on.
 func (r *run) passOn(n *node) {
-	if n.from != "" && len(r.stack) > 0 {
+	if len(r.stack) > 0 {
 		by := r.stack[len(r.stack)-1]
 		by.from = cmp.Or(by.from, n.from)
+		by.uncovered = by.uncovered || n.uncovered
 	}
 }
 

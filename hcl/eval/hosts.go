@@ -65,6 +65,7 @@ func (s *scope) ssh(n *node) bool {
 	if ds.HasErrors() || !s.run.checkSSH(spec.SSH) {
 		return false
 	}
+	n.addArguments(it.block.Schema, body)
 	addr := s.address(it.name)
 	s.run.handles[addr] = sshHandle(spec)
 	s.ctx.Variables[it.name] = cty.ObjectVal(map[string]cty.Value{"id": cty.StringVal(addr), "name": cty.StringVal(it.block.Label)})
@@ -148,7 +149,7 @@ func (s *scope) hostBlock(n *node) bool {
 	for _, in := range insts {
 		if it.body.inst && !s.fill(&body, it.body, in.context(s.ctx), true) {
 			failed++
-		} else if h := s.host(it, in, body, base); h == nil {
+		} else if h := s.host(n, in, body, base); h == nil {
 			failed++
 		} else {
 			h.From = cmp.Or(n.from, s.from)
@@ -166,8 +167,8 @@ func (s *scope) hostBlock(n *node) bool {
 }
 
 // host makes one host; nil after an error.
-func (s *scope) host(it *item, in instance, body providers.Body, base providers.SSH) *providers.Host {
-	r := s.run
+func (s *scope) host(n *node, in instance, body providers.Body, base providers.SSH) *providers.Host {
+	r, it := s.run, n.it
 	var spec hostSpec
 	ds := it.block.Schema.Decode(body, &spec)
 	r.report(ds)
@@ -202,6 +203,8 @@ func (s *scope) host(it *item, in instance, body providers.Body, base providers.
 			h.Name = it.block.Label + h.Name
 		}
 	}
+	r.secrets.AddName(h.Name)
+	n.addArguments(it.block.Schema, body)
 	if p := r.opts.Placement; p != nil {
 		h.Address, h.SSH = p.Address(h), p.SSH
 	}

@@ -162,6 +162,7 @@ func (s *scope) forEach(it *item) ([]instance, bool) {
 		case k.IsNull():
 			return fail("The set contains null, which can't name an instance.")
 		}
+		s.run.secrets.AddName(k.AsString())
 		out = append(out, instance{suffix: keySuffix(k), key: k, value: x})
 	}
 	return out, true

@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"strings"
+
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/ext/typeexpr"
 	"github.com/zclconf/go-cty/cty"
@@ -135,6 +137,11 @@ func (r *run) program(cfg *config.Module, path []string) *program {
 }
 
 func (p *program) add(it *item) {
+	_, label, _ := strings.Cut(it.name, ".")
+	p.run.secrets.AddLabel(label)
+	if schema := it.schema(); schema != nil && schema.Attrs["name"].Type != "" {
+		p.run.secrets.AddName(label) // the default of its name
+	}
 	p.items = append(p.items, it)
 	if _, ok := p.names[it.name]; !ok {
 		p.names[it.name] = it

@@ -35,6 +35,8 @@ type scope struct {
 	filled bool
 	// from is like node.from, for the for_each or count of the module blocks around.
 	from string
+	// uncovered is like node.uncovered, for the module blocks around.
+	uncovered bool
 	// external is the root module of the other configuration that it is part of; nil in this one.
 	// That scope has the configuration's name, and the handles of its blocks.
 	external *scope
@@ -66,9 +68,11 @@ type node struct {
 	empty  map[string]bool
 	hosts  []*providers.Host // of a host block; empty and not nil when it has no instance
 	// from is the first variable with a from block that its value depends on. Secrets don't count.
-	from     string
-	children []*scope
-	late     []lateInstance // instances with attributes read from hosts
+	from string
+	// uncovered says that its value may depend on a call of nonsensitive.
+	uncovered bool
+	children  []*scope
+	late      []lateInstance // instances with attributes read from hosts
 }
 
 func (r *run) newScope(p *program, parent *scope, call *item, suffix string) *scope {
@@ -153,7 +157,7 @@ func (s *scope) demand(name string) (*node, bool) {
 		s.run.cycle(n)
 		return n, false
 	}
-	n.state = running
+	n.state, n.uncovered = running, s.uncovered || s.run.uncovers(n.it)
 	s.run.stack = append(s.run.stack, n)
 	ok := !n.it.broken && s.evaluate(n)
 	s.run.stack = s.run.stack[:len(s.run.stack)-1]
@@ -384,6 +388,7 @@ func (s *scope) expand(n *node) bool {
 	for _, in := range insts {
 		c := s.run.newScope(it.child, s, it, in.suffix)
 		c.inst, c.needs, c.from = in, needs, cmp.Or(n.from, s.from)
+		c.uncovered = n.uncovered
 		if c == c.external && !c.openExternal() {
 			return false
 		}

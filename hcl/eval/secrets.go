@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"bytes"
 	"fmt"
 	"math/big"
 	"reflect"
@@ -27,23 +28,65 @@ func (r *run) addSecrets(v cty.Value) {
 		if text := stringIn(e); text != "" {
 			r.secrets.Add(secret.New(text))
 		}
+		keys, _ := keysOf(e)
+		for _, key := range keys {
+			r.secrets.AddKey(key)
+		}
 	}
 }
 
-// addSecretArguments adds the arguments that are always secret, even if their values have no mark.
-func (r *run) addSecretArguments(schema *providers.Schema, b providers.Body) {
+// addArguments tells the run's secret.Set of the arguments that are always secret, even if their values have no mark,
+// and of those that never are. The latter don't count as names if nonsensitive may have put a secret into them.
+func (n *node) addArguments(schema *providers.Schema, b providers.Body) {
+	secrets := n.scope.run.secrets
 	for name, v := range b.Attrs {
-		if a, known := schema.Attrs[schema.Current(name)]; known && a.Secret {
+		switch a := schema.Attrs[schema.Current(name)]; {
+		case a.Secret:
 			var text providers.Text
 			_ = text.FromCty(unmark(v.Value)) // null is no secret
-			r.secrets.Add(text.Text)
+			secrets.Add(text.Text)
+		case !a.TakesSecrets && !n.uncovered:
+			addNames(secrets, v.Value)
 		}
 	}
 	for _, nb := range b.Blocks {
+		for _, label := range nb.Labels {
+			secrets.AddName(label)
+		}
 		if inner, known := schema.Blocks[schema.Current(nb.Type)]; known {
-			r.addSecretArguments(inner.Schema, nb.Body)
+			n.addArguments(inner.Schema, nb.Body)
 		}
 	}
+}
+
+// addNames adds a string, or those of a list.
+func addNames(secrets *secret.Set, v cty.Value) {
+	switch t := v.Type(); {
+	case v.IsMarked() || v.IsNull() || !v.IsKnown():
+	case t.IsTupleType() || t.IsListType() || t.IsSetType():
+		for _, element := range v.Elements() {
+			addNames(secrets, element)
+		}
+	default:
+		secrets.AddName(stringIn(v))
+	}
+}
+
+// uncovers reports whether a declaration may call nonsensitive.
+func (r *run) uncovers(it *item) bool {
+	source := r.sources[it.span.File]
+	end := min(it.span.End.Byte, len(source))
+	return bytes.Contains(source[min(it.span.Start.Byte, end):end], []byte("nonsensitive"))
+}
+
+// inSources reports whether the files have a text in clear.
+func (r *run) inSources(text string) bool {
+	for _, source := range r.sources {
+		if bytes.Contains(source, []byte(text)) {
+			return true
+		}
+	}
+	return false
 }
 
 // stringIn returns "" for anything but a known string.
@@ -176,7 +219,11 @@ func (w watcher) collect(v cty.Value, sensitive bool) {
 	case v.CanIterateElements():
 		for key, element := range v.Elements() {
 			w.collect(element, sensitive)
-			w.secrets.Exempt(stringIn(key)) // keys name hosts, apps and variables
+			if sensitive {
+				w.secrets.AddKey(stringIn(key))
+			} else {
+				w.secrets.Publish(stringIn(key))
+			}
 		}
 	}
 	if sensitive {

@@ -3,11 +3,14 @@ package eval
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -130,6 +133,109 @@ func TestErrorsOmitShortSecrets(t *testing.T) {
 		if !ds.HasErrors() || strings.Contains(fmt.Sprintf("%#v", ds), "q7z") {
 			t.Errorf("%s: %v", mistake, ds)
 		}
+	}
+}
+
+// tokens is a document whose keys are the secrets.
+const tokens = `{"tok_4f9a1c77": ["admin"], "walrus": ["reader"]}`
+
+func TestErrorsOmitKeysOfSecrets(t *testing.T) {
+	for _, c := range []struct{ attributes, expression string }{
+		{"", `jsondecode(var.doc).other`},
+		{"", `jsondecode(var.doc).tok_4f9a1c7`},
+		{"", `jsondecode(var.doc).walrs`},
+		{"", `[for d in [jsondecode(var.doc)] : d.other]`},
+		{"", `[for d in jsondecode("[${var.doc}]") : d.other]`},
+		{"", `true ? jsondecode(var.doc) : { other = "x" }`},
+		{"", `[for k, _ in jsondecode(var.doc) : file(k)]`},
+		{"", `[for k, _ in jsondecode(var.doc) : tobool(k)]`},
+		{"type = map(list(string))", `var.doc.other`},
+		{"type = any", `var.doc.other`},
+		{"type = map(string)", `var.doc`},
+		{"type = map(list(number))", `var.doc`},
+	} {
+		for _, sensitive := range []bool{false, true} {
+			text := fmt.Sprintf("variable \"doc\" {\nsensitive = %t\n%s\n}\nlocals { x = %s }\n",
+				sensitive, c.attributes, c.expression)
+			_, ds := withFile(t, text, tokens, c.attributes != "")
+			said := fmt.Sprint(ds)
+			hasKey := strings.Contains(said, "tok_4f9a1c77") || strings.Contains(said, "walrus")
+			if !ds.HasErrors() || hasKey == sensitive {
+				t.Errorf("%s %s, sensitive = %t: %s", c.attributes, c.expression, sensitive, said)
+			}
+		}
+	}
+}
+
+func TestErrorsKeepKeysThatTheFilesHave(t *testing.T) {
+	_, ds := withFile(t, "variable \"doc\" {\nsensitive = true\ntype = object({ walrus = number })\n}\n", tokens, true)
+	if !strings.Contains(fmt.Sprint(ds), `attribute "walrus"`) {
+		t.Errorf("the error doesn't name the attribute: %v", ds)
+	}
+}
+
+// withFile loads one file. Its variable doc gets a JSON document: as a string, or decoded.
+func withFile(t *testing.T, text, doc string, decoded bool) (*Result, diag.List) {
+	t.Helper()
+	if !decoded {
+		doc = strconv.Quote(doc)
+	}
+	files := fstest.MapFS{"main.cf.hcl": {Data: []byte(text)}}
+	values := filepath.Join(t.TempDir(), "doc.cfvars.json")
+	if err := os.WriteFile(values, []byte(`{"doc": `+doc+`}`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return Load(Options{Dir: t.TempDir(), Files: func(string) fs.FS { return files }, Providers: fakeProviders(),
+		Vars: []Var{{File: values}}})
+}
+
+func TestNamesInClearAreShown(t *testing.T) {
+	const head = `
+		variable "doc" { sensitive = true }
+		host "other" { address = "10.0.0.1" }
+		locals {
+			doc   = try(jsondecode(var.doc), var.doc)
+			clear = "orders1"
+		}
+	`
+	file := func(attributes string) string { return "file \"f\" {\non = host.other\n" + attributes + "\n}" }
+	for _, c := range []struct {
+		blocks string
+		shown  bool
+	}{
+		{`host "orders1" { address = "10.0.0.2" }`, true},
+		{`host "h" { address = "orders1" }`, true},
+		{"host \"orders\" {\ncount = 2\naddress = \"10.0.1.${count.index}\"\n}", true},
+		{"host \"h\" {\nfor_each = { orders1 = \"10.0.0.2\" }\naddress = each.value\n}", true},
+		{`ssh "default" { user = "orders1" }`, true},
+		{file("for_each = toset([local.clear])\npath = \"/x\""), true},
+		{file("path = \"/x\"\nowner = local.clear"), true},
+
+		{"", false},
+		{file("path = \"/x\"\ncontent = local.clear"), false},
+		{file("path = \"/x\"\nkey = local.clear"), false},
+	} {
+		for _, decoded := range []bool{false, true} {
+			res, ds := withFile(t, head+c.blocks, `{"database": "orders1", "key": "`+exampleKey+`"}`, decoded)
+			want := map[bool]string{true: "orders1 (sensitive)", false: "(sensitive) (sensitive)"}[c.shown]
+			if got := res.Secrets.Redact("orders1 " + exampleKey); ds.HasErrors() || got != want {
+				t.Errorf("%s: output has %q; %v", c.blocks, got, ds)
+			}
+		}
+	}
+}
+
+func TestUncoveredSecretIsNoName(t *testing.T) {
+	res, ds := withFile(t, `
+		variable "doc" { sensitive = true }
+		host "h" { address = "10.0.0.1" }
+		locals { hook = "/hooks/${nonsensitive(var.doc)}" }
+		file "f" {
+			on   = host.h
+			path = local.hook
+		}`, exampleKey, false)
+	if got := res.Secrets.Redact("/hooks/" + exampleKey); ds.HasErrors() || got != "/hooks/(sensitive)" {
+		t.Errorf("output has %q; %v", got, ds)
 	}
 }
 

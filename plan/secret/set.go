@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -17,11 +19,12 @@ const shortest = 4
 
 // Set collects the secrets of a run and removes their text from output: the
 // text as it is, each of its lines, and its base64, JSON, URL and shell-quoted
-// forms. Secrets that are common words stay in names; see words.go. Safe for
-// concurrent use. The zero Set is ready.
+// forms. Names stay readable; see names.go and words.go. Safe for concurrent
+// use. The zero Set is ready.
 type Set struct {
 	mu    sync.Mutex
 	texts map[string]standing
+	names names
 	// search is nil after a change: a configuration may add thousands of secrets before the first text is redacted.
 	search *search
 }
@@ -32,6 +35,7 @@ type standing int
 const (
 	unknown standing = iota
 	exempt
+	key
 	derived
 	published
 	declared
@@ -53,7 +57,10 @@ func (s *Set) AddDerived(t Text) { s.note(t.Reveal(), derived, unknown) }
 // Exempt makes later calls of AddDerived ignore a text.
 func (s *Set) Exempt(text string) { s.note(text, exempt, unknown) }
 
-// Publish is Exempt that also undoes earlier calls of AddDerived. It never undoes Add.
+// AddKey is Exempt for a key of a sensitive map. Keys name hosts, apps and variables, so only RedactKeys hides them.
+func (s *Set) AddKey(text string) { s.note(text, key, exempt) }
+
+// Publish is Exempt that also undoes earlier calls of AddKey and AddDerived. It never undoes Add.
 func (s *Set) Publish(text string) { s.note(text, published, derived) }
 
 // note gives a text a standing, unless it has a higher one than overrides.
@@ -81,21 +88,24 @@ func (s *Set) Empty() bool {
 // search finds the forms of a set's secrets. It never changes.
 type search struct {
 	replacer *strings.Replacer // nil for none
+	// inNames matches the forms that also occur in names; nil for none.
+	inNames *regexp.Regexp
 	// words are the forms that are common words. Each says whether it is also hidden where it stands alone.
 	words map[string]bool
+	names names
 }
 
 func (s *Set) currentSearch() *search {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.search == nil {
-		s.search = newSearch(s.texts)
+		s.search = newSearch(s.texts, maps.Clone(s.names))
 	}
 	return s.search
 }
 
-func newSearch(texts map[string]standing) *search {
-	out, others := &search{words: map[string]bool{}}, map[string]bool{}
+func newSearch(texts map[string]standing, names names) *search {
+	out, others := &search{words: map[string]bool{}, names: names}, map[string]bool{}
 	for text, is := range texts {
 		if is != declared && is != derived {
 			continue
@@ -110,14 +120,25 @@ func newSearch(texts map[string]standing) *search {
 			}
 		}
 	}
-	var pairs []string
-	for _, f := range slices.SortedFunc(maps.Keys(others), func(a, b string) int { return len(b) - len(a) }) {
+	var patterns, pairs []string
+	for _, f := range names.parts(longestFirst(others)) {
+		patterns = append(patterns, regexp.QuoteMeta(f))
+		delete(others, f)
+	}
+	if patterns != nil {
+		out.inNames = regexp.MustCompile(strings.Join(patterns, "|"))
+	}
+	for _, f := range longestFirst(others) {
 		pairs = append(pairs, f, Redacted)
 	}
 	if pairs != nil {
 		out.replacer = strings.NewReplacer(pairs...)
 	}
 	return out
+}
+
+func longestFirst(texts map[string]bool) []string {
+	return slices.SortedFunc(maps.Keys(texts), func(a, b string) int { return len(b) - len(a) })
 }
 
 // Redact returns text with every known secret replaced by Redacted. The text may come from anywhere.
@@ -135,10 +156,37 @@ func (s *Set) redact(text string, wordsAlone bool) string {
 	if find.replacer != nil {
 		text = find.replacer.Replace(text)
 	}
+	if find.inNames != nil {
+		text = find.names.redactOutside(text, find.inNames)
+	}
 	if len(find.words) == 0 {
 		return text
 	}
-	return redactWords(text, find.words, wordsAlone)
+	return find.redactWords(text, wordsAlone)
+}
+
+// RedactKeys hides the keys of sensitive maps in a message, except those that are public. It hides a common word only
+// in quotes.
+func (s *Set) RedactKeys(text string, public func(key string) bool) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := map[string]bool{}
+	for k, is := range s.texts {
+		if is != key {
+			continue
+		}
+		form := strconv.Quote(k)
+		if strings.Contains(text, k) && !commonWord.MatchString(k) {
+			form = k
+		}
+		if strings.Contains(text, form) && !s.names[k] && !public(k) {
+			found[form] = true
+		}
+	}
+	for _, form := range longestFirst(found) {
+		text = strings.ReplaceAll(text, form, Redacted)
+	}
+	return text
 }
 
 // unescapeHTML turns the JSON of json.Marshal into that of most other encoders.

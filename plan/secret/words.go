@@ -29,19 +29,19 @@ var (
 const surroundings = 64
 
 // redactWords hides words in the lines that look as if they had a secret, and after the options for passwords. With
-// alone, it also hides those that aren't part of a name, if their value in words is true.
-func redactWords(text string, words map[string]bool, alone bool) string {
+// alone, it also hides those that aren't part of a name, if their value in s.words is true.
+func (s *search) redactWords(text string, alone bool) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		hasSecret := sync.OnceValue(func() bool { return guess.Text(line) })
 		done := 0
 		for _, at := range token.FindAllStringIndex(line, -1) {
 			from, to := at[0], at[1]
-			if _, is := words[line[from:to]]; !is && strings.HasSuffix(line[:from+1], "-p") {
+			if _, is := s.words[line[from:to]]; !is && strings.HasSuffix(line[:from+1], "-p") {
 				from++ // mysql -pWORD
 			}
-			alsoAlone, is := words[line[from:to]]
-			if !is {
+			alsoAlone, is := s.words[line[from:to]]
+			if !is || s.names.cover(line, from, to) {
 				continue
 			}
 			before := line[max(0, from-surroundings):from]

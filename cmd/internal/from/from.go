@@ -210,14 +210,20 @@ func (s source) field(v cty.Value) (cty.Value, diag.List) {
 				"The source has no field %q: the value at this level isn't an object. Correct field.", name)
 		}
 		if !v.Type().HasAttribute(name) {
-			known := slices.Sorted(maps.Keys(v.Type().AttributeTypes()))
-			hint := diag.DidYouMean(name, known)
-			if hint == "" && len(known) > 0 {
-				hint = " Use one of: " + diag.Listed(known, 12) + "."
+			hint := " Its keys are not shown, because it is sensitive. Look them up in the source."
+			if !s.Sensitive && len(marks) == 0 {
+				hint = nearField(name, slices.Sorted(maps.Keys(v.Type().AttributeTypes())))
 			}
 			return cty.NilVal, diag.Errorf(s.Field.At, "Unknown field", "The source has no field %q.%s", name, hint)
 		}
 		v = v.GetAttr(name).WithMarks(marks)
 	}
 	return v, nil
+}
+
+func nearField(name string, known []string) string {
+	if hint := diag.DidYouMean(name, known); hint != "" || len(known) == 0 {
+		return hint
+	}
+	return " Use one of: " + diag.Listed(known, 12) + "."
 }

@@ -1,0 +1,40 @@
+package secret
+
+import "testing"
+
+func TestNames(t *testing.T) {
+	var s Set
+	for _, text := range []string{"dbhost1", "orders_db", "postgres", "dbhost1-Xy77", "sql://ann@dbhost1/shop"} {
+		s.Add(New(text))
+	}
+	for _, name := range []string{"dbhost1", "/var/lib/orders_db", "postgres", "echo dbhost1-Xy77"} {
+		s.AddName(name)
+	}
+	for text, want := range map[string]string{
+		"dbhost1":                         "",
+		"on dbhost1, host.dbhost1:22.":    "",
+		"\x1b[1mdbhost1\x1b[0m":           "",
+		`file.x["dbhost1"] on “dbhost1”`:  "",
+		"/var/lib/orders_db/base":         "",
+		"postgres":                        "",
+		"dbhost1: it needs DB_PW=aBc4711": "",
+
+		"dbhost12":                    "(sensitive)2",
+		"ädbhost1":                    "ä(sensitive)",
+		"the database orders_db":      "the database (sensitive)",
+		"dbhost1 has dbhost1-Xy77":    "dbhost1 has (sensitive)",
+		"echo dbhost1-Xy77":           "echo (sensitive)",
+		"sql://ann@dbhost1/shop":      "(sensitive)",
+		"dbhost1: password = dbhost1": "dbhost1: password = (sensitive)",
+		"sql://ann:postgres@db/shop":  "sql://ann:(sensitive)@db/shop",
+		"mysql -pdbhost1":             "mysql -p(sensitive)",
+		"mysql -p postgres":           "mysql -p (sensitive)",
+	} {
+		if want == "" {
+			want = text
+		}
+		if got := s.Redact(text); got != want {
+			t.Errorf("%q became %q, want %q", text, got, want)
+		}
+	}
+}
