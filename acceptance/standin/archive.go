@@ -1,8 +1,6 @@
 package standin
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"context"
 	"os"
 	"path"
@@ -36,40 +34,13 @@ func release(ctx context.Context, o Options, name string) (string, error) {
 // tarball writes a tar.gz with directories, programs that lie in bin under their last names,
 // and links.
 func tarball(bin, out string, dirs, programs []string, links map[string]string) error {
-	f, err := os.Create(out)
+	files, err := assemble(bin, dirs, programs, links)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	z := gzip.NewWriter(f)
-	t := tar.NewWriter(z)
-	for _, d := range dirs {
-		if err := t.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: d, Mode: 0o755, ModTime: epoch}); err != nil {
-			return err
-		}
-	}
-	for _, p := range programs {
-		data, err := os.ReadFile(filepath.Join(bin, path.Base(p)))
-		if err != nil {
-			return err
-		}
-		if err := t.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: p, Mode: 0o755, Size: int64(len(data)), ModTime: epoch}); err != nil {
-			return err
-		}
-		if _, err := t.Write(data); err != nil {
-			return err
-		}
-	}
-	for name, to := range links {
-		if err := t.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: name, Linkname: to, Mode: 0o777, ModTime: epoch}); err != nil {
-			return err
-		}
-	}
-	if err := t.Close(); err != nil {
+	archive, err := tarGz("", files)
+	if err != nil {
 		return err
 	}
-	if err := z.Close(); err != nil {
-		return err
-	}
-	return f.Close()
+	return os.WriteFile(out, archive, 0o644)
 }

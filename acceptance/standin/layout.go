@@ -3,18 +3,9 @@ package standin
 import (
 	"bytes"
 	"embed"
-	"fmt"
-	"maps"
 	"os"
-	"path/filepath"
-	"slices"
 	"text/template"
 	"time"
-
-	"github.com/goreleaser/nfpm/v2"
-	_ "github.com/goreleaser/nfpm/v2/deb" // registers the format
-	"github.com/goreleaser/nfpm/v2/files"
-	_ "github.com/goreleaser/nfpm/v2/rpm" // registers the format
 )
 
 // family is one of the ways in which Mesos was packaged. They differ in what
@@ -133,88 +124,4 @@ func marathon(unitDir, arch string) layout {
 		links:    map[string]string{"/usr/bin/marathon": "../share/marathon/bin/marathon"},
 		scripts:  []string{"preinst", "postinst", "prerm", "postrm"},
 	}
-}
-
-// pack writes a deb or rpm to out, with the binaries of dir bin.
-func pack(format string, l layout, o Options, bin, out string) error {
-	stage, err := os.MkdirTemp("", "standin-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(stage)
-	put := func(name string, data []byte) (string, error) {
-		p := filepath.Join(stage, name)
-		return p, os.WriteFile(p, data, 0o644)
-	}
-	owner := func(mode os.FileMode) *files.ContentFileInfo {
-		return &files.ContentFileInfo{Owner: "root", Group: "root", Mode: mode, MTime: epoch}
-	}
-	var contents files.Contents
-	for i, it := range l.items {
-		data := []byte(it.text)
-		if it.from != "" {
-			if data, err = render(it.from, l.data); err != nil {
-				return err
-			}
-		}
-		src, err := put(fmt.Sprint(i), data)
-		if err != nil {
-			return err
-		}
-		c := &files.Content{Source: src, Destination: it.path, FileInfo: owner(it.mode)}
-		if it.config {
-			c.Type = files.TypeConfigNoReplace
-		}
-		contents = append(contents, c)
-	}
-	for _, b := range l.binaries {
-		contents = append(contents, &files.Content{Source: filepath.Join(bin, filepath.Base(b)), Destination: b, FileInfo: owner(0o755)})
-	}
-	for _, at := range slices.Sorted(maps.Keys(l.links)) {
-		contents = append(contents, &files.Content{Source: l.links[at], Destination: at, Type: files.TypeSymlink, FileInfo: owner(0o777)})
-	}
-	for _, d := range l.dirs {
-		contents = append(contents, &files.Content{Destination: d, Type: files.TypeDir, FileInfo: owner(0o755)})
-	}
-	scripts := map[string]string{}
-	for _, s := range l.scripts {
-		data, err := render(s, l)
-		if err != nil {
-			return err
-		}
-		if scripts[s], err = put(s, data); err != nil {
-			return err
-		}
-	}
-	if l.arch == "" {
-		l.arch = o.Arch
-	}
-	summary := "Stand-in for " + l.Of + ", for tests"
-	info := nfpm.WithDefaults(&nfpm.Info{
-		Name: l.Name, Arch: l.arch, Platform: "linux", Version: o.Version, Release: o.Release, VersionSchema: "none",
-		Section: "misc", Priority: "extra", Maintainer: "clusterform <noreply@clusterform.invalid>", Homepage: l.home,
-		Vendor: "clusterform", License: "Apache-2.0", MTime: epoch,
-		Description: summary + "\n" + l.description,
-		Overridables: nfpm.Overridables{
-			Contents: contents,
-			Scripts:  nfpm.Scripts{PreInstall: scripts["preinst"], PostInstall: scripts["postinst"], PreRemove: scripts["prerm"], PostRemove: scripts["postrm"]},
-			RPM:      nfpm.RPM{Group: l.group, Summary: summary, BuildHost: "localhost"},
-		},
-	})
-	if err := nfpm.PrepareForPackager(info, format); err != nil {
-		return fmt.Errorf("standin: %s: %w", format, err)
-	}
-	p, err := nfpm.Get(format)
-	if err != nil {
-		return err
-	}
-	w, err := os.Create(out)
-	if err != nil {
-		return err
-	}
-	if err := p.Package(info, w); err != nil {
-		_ = w.Close() // the first error says more
-		return fmt.Errorf("standin: %s: %w", format, err)
-	}
-	return w.Close()
 }

@@ -5,9 +5,8 @@
 // files; their description says what they are.
 //
 // Nothing outside acceptance/ may import or know it: suites build a package and
-// hand its path in, as a user does with a real one. Packages are written by
-// github.com/goreleaser/nfpm, which makes deb and rpm without the tools of either
-// family and the same bytes each time.
+// hand its path in, as a user does with a real one. Packages are written without
+// dpkg or rpm, and have the same bytes each time.
 //
 // Start reading at BuildDeb, then layout.go. The doubles themselves are in
 // master, agent, marathon and metronome below this directory.
@@ -89,8 +88,7 @@ func WriteEmptyDeb(version, file string) error {
 // unit call the agent by its newer name in some places and not in others.
 func BuildRPM(ctx context.Context, o Options) (string, error) {
 	return build(ctx, o, "rpm", func(o Options) string {
-		arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[o.Arch]
-		return fmt.Sprintf("mesos-%s-%s.%s.rpm", o.Version, o.Release, arch)
+		return fmt.Sprintf("mesos-%s-%s.%s.rpm", o.Version, o.Release, rpmArchs[o.Arch])
 	}, func(o Options, bin, out string) error { return pack("rpm", apache.layout(), o, bin, out) }, mesos...)
 }
 
