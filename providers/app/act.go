@@ -9,25 +9,25 @@ import (
 
 // Restarted returns a resource whose plan replaces the app's running tasks with new ones of the
 // same definition, whatever is declared.
-func (r Resource) Restarted() plan.Spec { return restart{r} }
+func (r Resource) Restarted() plan.Spec { return restart{variant{r}} }
 
 // Scaled is a resource whose plan changes the number of tasks and nothing else.
-func (r Resource) Scaled(instances int) plan.Spec { return scale{r, instances} }
+func (r Resource) Scaled(instances int) plan.Spec { return scale{variant{r}, instances} }
 
 // Earlier returns a resource whose plan rolls the app back to its previous version.
 func (r Resource) Earlier(ask Ask) (plan.Spec, error) {
 	var err error
 	r.App, err = r.App.Revision(ask, Previous)
-	return earlier{r}, err
+	return earlier{variant{r}}, err
 }
 
-type restart struct{ Resource }
+type restart struct{ variant }
 
 // Diff implements plan.Spec. The new tasks have the same definition as the old ones, so a later
 // plan can't tell whether the restart happened; the call itself waits for the new tasks.
 func (r restart) Diff(in plan.Input) plan.Change {
-	s := stateOf(r.App, in)
-	if c, ok := r.there(s); !ok {
+	s := stateOf(r.Resource.App, in)
+	if c, ok := r.Resource.there(s); !ok {
 		return c
 	}
 	if in.Lanes == nil { // the change is being verified
@@ -35,31 +35,31 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	}
 	s.Replaces, s.Wanted = true, max(s.Running, 1)
 	s.Restarts = true
-	s.Capacity = r.App.Capacity(in, s)
+	s.Capacity = r.Resource.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
-	c := plan.Change{Action: plan.Update, Ops: r.App.Apply(Restart, s), Notes: []string{s.traffic()},
+	c := plan.Change{Action: plan.Update, Ops: r.Resource.App.Apply(Restart, s), Notes: []string{s.traffic()},
 		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}}
 	s.Capacity.AddTo(&c)
 	if c.Risk, c.Agreed = s.risk(); s.Deployment.ID != "" {
 		c.Notes = append(c.Notes, s.locked())
 	}
 	s.Deltas, s.Wanted = nil, s.Instances // a restart leaves both as they are
-	return r.withTransition(c, in, s)
+	return r.Resource.withTransition(c, in, s)
 }
 
-type earlier struct{ Resource }
+type earlier struct{ variant }
 
 // Diff implements plan.Spec. A rollback is allowed while the version that it replaces is still
 // being deployed.
 func (r earlier) Diff(in plan.Input) plan.Change {
-	s := stateOf(r.App, in)
+	s := stateOf(r.Resource.App, in)
 	s.Deployment.ID, s.Paused = "", false
-	if c, ok := r.there(s); !ok {
+	if c, ok := r.Resource.there(s); !ok {
 		return c
 	}
 	closed := r.closedRoutes()
 	if closed != nil {
-		r.reached = nil // the proxies would wait for the missing port
+		r.Resource.reached = nil // the proxies would wait for the missing port
 	}
 	c := r.Resource.Diff(in)
 	if c.IsChange() {
@@ -67,7 +67,7 @@ func (r earlier) Diff(in plan.Input) plan.Change {
 		c.Notes = append(c.Notes, "the configuration still declares the newer version, "+
 			"and the next apply returns to it; change the block to keep this one")
 	}
-	if c.IsChange() && addressesOf(r.ports) != nil {
+	if c.IsChange() && addressesOf(r.Resource.ports) != nil {
 		c.Notes = append(c.Notes, "proxies keep its present routes, even if that version had other logins or networks")
 	}
 	return c
@@ -80,17 +80,17 @@ var routeLacksPort = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
 
 // closedRoutes names the declared routes whose port the earlier version lacks.
 func (r earlier) closedRoutes() (effects []plan.Effect) {
-	l, shows := r.App.(Labeller)
+	l, shows := r.Resource.App.(Labeller)
 	if !shows {
 		return nil
 	}
 	version := l.Shown()
-	for _, p := range r.ports {
-		at := table.Backend{Port: p.name, Index: p.index}.Among(portNames(r.ports)).PortIn(version)
+	for _, p := range r.Resource.ports {
+		at := table.Backend{Port: p.name, Index: p.index}.Among(portNames(r.Resource.ports)).PortIn(version)
 		if p.declared != nil && (at < 0 || at >= len(version.Ports)) {
 			e := routeLacksPort.On("the route "+p.declared.inTable().Name(), "that version lacks its port "+p.name,
 				"To keep the route, undo the other changes in the block, and apply.")
-			if r.reached == nil { // no proxy block serves it
+			if r.Resource.reached == nil { // no proxy block serves it
 				e = e.Waived()
 			}
 			effects = append(effects, e)
@@ -100,13 +100,13 @@ func (r earlier) closedRoutes() (effects []plan.Effect) {
 }
 
 type scale struct {
-	Resource
+	variant
 	instances int
 }
 
 // State leaves other differences from the declaration as they are, such as the version after a rollback.
 func (r scale) State(in plan.Input) State {
-	s := stateOf(r.App, in)
+	s := stateOf(r.Resource.App, in)
 	differs := s.Replaces
 	s.Consequences = plan.Consequences{Notes: s.Notes}
 	s.Paused = s.Paused && r.instances > 0
@@ -115,7 +115,7 @@ func (r scale) State(in plan.Input) State {
 		return s
 	}
 	s.Deltas = []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted)}}
-	if s = s.with(r.App.Capacity(in, s)); differs {
+	if s = s.with(r.Resource.App.Capacity(in, s)); differs {
 		s.Impossible = "" // it is about the declared definition
 	}
 	return s
@@ -123,14 +123,14 @@ func (r scale) State(in plan.Input) State {
 
 func (r scale) Diff(in plan.Input) plan.Change {
 	s := r.State(in)
-	if c, ok := r.there(s); !ok {
+	if c, ok := r.Resource.there(s); !ok {
 		return c
 	}
-	return r.withTransition(r.decide(in, s), in, s)
+	return r.Resource.withTransition(r.Resource.decide(in, s), in, s)
 }
 
 func (r scale) Return(past plan.Snapshot) plan.Spec {
-	return r.afterFailure(r.State(past.Failure.Input), past.Failure)
+	return r.Resource.afterFailure(r.State(past.Failure.Input), past.Failure)
 }
 
 // there reports whether the app can be acted on; if not, the change says why.

@@ -34,7 +34,7 @@ func TestRollbackClosesARoute(t *testing.T) {
 		{nil, true},
 	} {
 		r.App = storedVersion{ports: c.ports}
-		got := earlier{r}.closedRoutes()
+		got := earlier{variant{r}}.closedRoutes()
 		if len(got) > 0 != c.closes || c.closes && got[0].Needs != plan.AllowAccess {
 			t.Errorf("with the ports %q: %+v", c.ports, got)
 		}

@@ -48,29 +48,31 @@ func (r Resource) Return(past plan.Snapshot) plan.Spec {
 	if f := past.Failure; f != nil {
 		return r.afterFailure(stateOf(r.App, f.Input), f)
 	}
-	return returned{r, past.Noted}
+	return returned{variant{r}, past.Noted}
 }
 
 // returned is an app as it was before the last rollout.
 type returned struct {
-	Resource
+	variant
 	noted map[string]string
 }
 
 func (r returned) Queries() []plan.Query {
 	if r.noted[notedVersion] == "" {
-		return r.App.Queries()
+		return r.Resource.App.Queries()
 	}
-	return append(r.App.Queries(), QueriesOf(r.revision)...)
+	return append(r.Resource.App.Queries(), QueriesOf(r.revision)...)
 }
 
-func (r returned) revision(ask Ask) (App, error) { return r.App.Revision(ask, r.noted[notedVersion]) }
+func (r returned) revision(ask Ask) (App, error) {
+	return r.Resource.App.Revision(ask, r.noted[notedVersion])
+}
 
 // target returns the resource that declares the noted version, and the input for it.
 func (r returned) target(in plan.Input) (Resource, plan.Input, error) {
 	old, err := r.revision((&Replay{Facts: in.Facts}).Ask)
-	r.reached = nil // they check the declared ports, which that version may lack
-	if r.App, r.gone = old, false; r.noted[notedFree] != "" {
+	r.Resource.reached = nil // they check the declared ports, which that version may lack
+	if r.Resource.App, r.Resource.gone = old, false; r.noted[notedFree] != "" {
 		in.Ignored = []string{"instances"}
 	}
 	return r.Resource, in, err
@@ -82,24 +84,24 @@ func (r returned) Diff(in plan.Input) plan.Change {
 	stays := func(format string, args ...any) plan.Change {
 		return plan.Change{Action: plan.None, Notes: []string{"it isn't rolled back: " + fmt.Sprintf(format, args...)}}
 	}
-	s, version := stateOf(r.App, in), r.noted[notedVersion]
+	s, version := stateOf(r.Resource.App, in), r.noted[notedVersion]
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}
-	case r.noted[notedID] != r.ID:
+	case r.noted[notedID] != r.Resource.ID:
 		return stays("the rollout changed %s, and the block declares another app now", r.noted[notedID])
-	case s.Unread != "" && r.gone:
+	case s.Unread != "" && r.Resource.gone:
 		return stays("the platform doesn't answer (%s); declare the app again, and apply", s.Unread)
 	case s.Unread != "":
 		return stays("the platform doesn't answer (%s); run clusterform app rollback when it does", s.Unread)
 	case version == "" && s.Persistent:
 		return stays("removing it would delete its persistent volumes")
 	case version == "":
-		return r.removal(in, s)
+		return r.Resource.removal(in, s)
 	}
 	old, in, err := r.target(in)
 	switch {
-	case err != nil && r.gone: // platforms drop the versions of removed apps at any time
+	case err != nil && r.Resource.gone: // platforms drop the versions of removed apps at any time
 		return stays("%v; declare the app again, and apply", err)
 	case err != nil:
 		return plan.Change{Action: plan.None, Refusal: plan.Impossiblef(
@@ -113,14 +115,14 @@ func (r returned) Return(past plan.Snapshot) plan.Spec {
 	f := *past.Failure
 	old, in, err := r.target(f.Input)
 	if f.Input = in; err != nil {
-		return fallback{Resource: r.Resource}
+		return fallback{variant: r.variant}
 	}
 	return old.Return(plan.Snapshot{Failure: &f})
 }
 
 // fallback is an app whose change has just failed. With the goal GoBack, App is its last healthy version.
 type fallback struct {
-	Resource
+	variant
 	goal    Goal // GoBack, Cancel, or neither
 	before  State
 	notes   []string
@@ -130,7 +132,7 @@ type fallback struct {
 // afterFailure reads how the app is now, and chooses its way back. before is the state from which
 // the failed change started.
 func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
-	out, claim := fallback{Resource: r, before: before}, r.Claim()
+	out, claim := fallback{variant: variant{r}, before: before}, r.Claim()
 	facts, err := f.Ask(append(r.App.Queries(), QueriesOf(r.App.Endpoints)...)...)
 	failed := plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true}
 	now := stateOf(r.App, failed)
@@ -158,7 +160,7 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 			out.problem = err.Error() + "."
 			return out
 		}
-		out.App, out.goal = old, GoBack
+		out.Resource.App, out.goal = old, GoBack
 		return out
 	case now.Healthy == "":
 		out.notes = append(out.notes, "The app stays as it is: it has no earlier version that was healthy.")
@@ -221,13 +223,13 @@ func (r fallback) Diff(in plan.Input) plan.Change {
 	if r.before.ExternallyScaled {
 		in.Ignored = []string{"instances"}
 	}
-	switch s := r.State(in); {
+	switch s := r.Resource.State(in); {
 	case r.goal == GoBack && len(s.Deltas) > 0:
 		s.Deployment.Supersede, s.Forced = true, true
-		c.Action, c.Deltas, c.Ops = plan.Update, hideLogins(s.Deltas), r.App.Apply(GoBack, s)
+		c.Action, c.Deltas, c.Ops = plan.Update, hideLogins(s.Deltas), r.Resource.App.Apply(GoBack, s)
 	case r.goal == Cancel && s.Deployment.ID != "":
 		s.Forced = len(r.before.Deltas) > 0 // this run started the deployment
-		c.Action, c.Ops = plan.Wait, r.App.Apply(Cancel, s)
+		c.Action, c.Ops = plan.Wait, r.Resource.App.Apply(Cancel, s)
 	}
 	return c
 }

@@ -213,14 +213,14 @@ var addressReused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // newerAttachments finds the containers on workers whose addresses a backup doesn't reserve. They keep running, and the
 // restored manager hands out their addresses again. It asks the workers, so it needs no quorum.
 func (c comparison) newerAttachments() (effects []plan.Effect) {
-	for _, n := range c.Nodes {
-		f, _ := c.q.FactsBeyond(n.Name, c.local("/info"))
-		own, _ := c.engine(n.Name, f)
+	for _, n := range c.Swarm.Nodes {
+		f, _ := c.q.FactsBeyond(n.Name, c.Swarm.local("/info"))
+		own, _ := c.Swarm.engine(n.Name, f)
 		reserved := c.then.NodeStates[own.Swarm.NodeID].Attachments
 		if n.Name == c.lane || reserved == nil {
 			continue
 		}
-		for _, guest := range c.attachedOn(c.q, n.Name) {
+		for _, guest := range c.Swarm.attachedOn(c.q, n.Name) {
 			if network := guest.unreserved(reserved[guest.id]); network != "" {
 				effects = append(effects, addressReused.On("the container "+guest.name+" on "+n.Name,
 					"it joined the network "+network+" after the backup, so the swarm may give its address "+

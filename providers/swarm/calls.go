@@ -24,9 +24,11 @@ type operator struct {
 	api steps.API
 }
 
-func (m member) operator(lanes map[string]plan.Facts) operator { return operator{m, m.view(lanes).api} }
+func (m member) operator(lanes map[string]plan.Facts) operator {
+	return operator{m, m.Swarm.view(lanes).api}
+}
 
-func (o operator) info() steps.Ask  { return o.local("/info") }
+func (o operator) info() steps.Ask  { return o.Swarm.local("/info") }
 func (o operator) nodes() steps.Ask { return askNodes(o.api) }
 
 // toEngine returns a request to the node's own engine.
@@ -109,8 +111,8 @@ func (o operator) addresses() map[string]any {
 
 func (o operator) create() steps.Call {
 	body := o.addresses()
-	body["DefaultAddrPool"], body["SubnetSize"] = o.rules.pool, cmp.Or(o.rules.subnetSize, 24)
-	body["Spec"] = map[string]any{"Labels": map[string]string{OwnerLabel: o.Owner}}
+	body["DefaultAddrPool"], body["SubnetSize"] = o.Swarm.rules.pool, cmp.Or(o.Swarm.rules.subnetSize, 24)
+	body["Spec"] = map[string]any{"Labels": map[string]string{OwnerLabel: o.Swarm.Owner}}
 	return o.onEngine("create the swarm", isActive, o.toEngine("/swarm/init", body).Always)
 }
 
@@ -146,7 +148,7 @@ func (o operator) unlock(others bool) steps.Call {
 	unlocked := func(own info) bool { return own.state() != locked }
 	c := o.onEngine("unlock the manager", unlocked, func(f plan.Facts) (steps.Ask, string) {
 		told, _ := Read[unlockKey](f, key)
-		if told.UnlockKey = cmp.Or(told.UnlockKey, o.rules.unlockKey.Reveal()); told.UnlockKey == "" {
+		if told.UnlockKey = cmp.Or(told.UnlockKey, o.Swarm.rules.unlockKey.Reveal()); told.UnlockKey == "" {
 			return steps.Ask{}, "the unlock key, which no other manager tells"
 		}
 		return *o.toEngine("/swarm/unlock", told), ""
@@ -161,7 +163,7 @@ func (o operator) checkKey() steps.Call {
 	key := Get(o.api, "/swarm/unlockkey")
 	return o.call("check the unlock key", func(f plan.Facts, _ info, _ nodes) steps.Move {
 		told, err := Read[unlockKey](f, key)
-		if err == nil && told.UnlockKey != o.rules.unlockKey.Reveal() {
+		if err == nil && told.UnlockKey != o.Swarm.rules.unlockKey.Reveal() {
 			return steps.Move{Fail: "unlock_key isn't the key of this swarm, so the manager would stay locked. " +
 				"To print the key, run on the manager: docker swarm unlock-key"}
 		}
@@ -212,7 +214,7 @@ func (o operator) promote() steps.Call {
 		}
 		return o.setRole(me, roleManager)
 	})
-	c.Mutex, c.Hint = o.managersGroup(), "The managers must reach its port "+managerPort+": run clusterform doctor"
+	c.Mutex, c.Hint = o.Swarm.managersGroup(), "The managers must reach its port "+managerPort+": run clusterform doctor"
 	return c
 }
 
@@ -228,7 +230,7 @@ func (o operator) demote(exceptLast bool) steps.Call {
 		}
 		return o.setRole(me, roleWorker)
 	})
-	c.Mutex = o.managersGroup()
+	c.Mutex = o.Swarm.managersGroup()
 	return c
 }
 
@@ -247,7 +249,7 @@ func (o operator) remove(id string) steps.Call {
 		q := Delete(o.api, "/nodes/"+old.ID+"?force=true")
 		return steps.Move{Send: &q}
 	})
-	c.Mutex = o.managersGroup()
+	c.Mutex = o.Swarm.managersGroup()
 	return c
 }
 

@@ -16,20 +16,20 @@ import (
 // scheduler describes the services of the swarm to backups and restores.
 func (m member) scheduler() *daemon.Scheduler {
 	return &daemon.Scheduler{Name: m.Swarm.Name, Read: m.census,
-		Queries: []plan.Query{m.local("/nodes"), m.local("/services"), m.local("/tasks"),
-			m.local("/networks"), m.local(hostNetworkPath)}}
+		Queries: []plan.Query{m.Swarm.local("/nodes"), m.Swarm.local("/services"), m.Swarm.local("/tasks"),
+			m.Swarm.local("/networks"), m.Swarm.local(hostNetworkPath)}}
 }
 
 func (m member) census(f plan.Facts) ([]census.Workload, error) {
-	services, err := Read[[]service](f, m.local("/services"))
+	services, err := Read[[]service](f, m.Swarm.local("/services"))
 	if err != nil {
 		return nil, err
 	}
-	tasks, err := Read[[]task](f, m.local("/tasks"))
+	tasks, err := Read[[]task](f, m.Swarm.local("/tasks"))
 	if err != nil {
 		return nil, err
 	}
-	all, err := Read[nodes](f, m.local("/nodes"))
+	all, err := Read[nodes](f, m.Swarm.local("/nodes"))
 	if err != nil {
 		return nil, err
 	}
@@ -45,15 +45,15 @@ func (m member) census(f plan.Facts) ([]census.Workload, error) {
 		}
 	}
 	// The index of a service also rises with each new leader, so its version is the digest of its spec.
-	specs, _ := Read[[]struct{ Spec json.RawMessage }](f, m.local("/services"))
+	specs, _ := Read[[]struct{ Spec json.RawMessage }](f, m.Swarm.local("/services"))
 	var list []census.Workload
 	for i, s := range services {
 		w := census.Workload{Name: s.Spec.Name, Kind: census.Job, Version: plan.Hash(specs[i].Spec),
 			Tasks: byService[s.ID], Constraints: append([]string{}, s.Spec.TaskTemplate.Placement.Constraints...)}
-		w.Published, w.Traefik, w.NeverRestarts = m.published(f, s.Spec), s.Spec.traefikAccess(), s.neverRestarts()
+		w.Published, w.Traefik, w.NeverRestarts = m.Swarm.published(f, s.Spec), s.Spec.traefikAccess(), s.neverRestarts()
 		w.Forwards = s.Spec.forwards()
 		w.Targets = s.Spec.targets()
-		w.Networks = m.networksOf(f, s.Spec)
+		w.Networks = m.Swarm.networksOf(f, s.Spec)
 		w.Settings = settingsOf(specs[i].Spec)
 		w.Storage = s.Spec.recordMounts(nodeIDs[s.ID])
 		if mode := s.Spec.Mode; mode.Replicated != nil {

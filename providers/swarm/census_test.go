@@ -20,7 +20,7 @@ func TestCensusDistrustsTasksOfLostNodes(t *testing.T) {
 		"/tasks": `[{"ID": "a", "NodeID": "m2", ` + runs + `}, {"ID": "b", "NodeID": "w1", ` + runs + `},
 			{"ID": "c", "NodeID": "w2", ` + runs + `}]`,
 	} {
-		f[m.local(path).Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)}
+		f[m.Swarm.local(path).Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)}
 	}
 	want := []census.Task{{ID: "a", Serves: true, Interrupted: true}, {ID: "b", Serves: true}, {ID: "c"}}
 	if list, err := m.census(f); err != nil || !reflect.DeepEqual(list[0].Tasks, want) {
@@ -30,14 +30,14 @@ func TestCensusDistrustsTasksOfLostNodes(t *testing.T) {
 
 func TestCensusRecordsAddresses(t *testing.T) {
 	m, f := member{Swarm: new(Swarm)}, plan.Facts{}
-	respond(f, m.local("/nodes"), `[]`)
-	respond(f, m.local("/tasks"), `[{"ID": "run", "DesiredState": "complete", "Status": {"State": "running"}}]`)
-	respond(f, m.local("/networks"), `[{"Id": "inner", "Internal": true}]`)
-	respond(f, m.local(hostNetworkPath), `{"Id": "h"}`)
+	respond(f, m.Swarm.local("/nodes"), `[]`)
+	respond(f, m.Swarm.local("/tasks"), `[{"ID": "run", "DesiredState": "complete", "Status": {"State": "running"}}]`)
+	respond(f, m.Swarm.local("/networks"), `[{"Id": "inner", "Internal": true}]`)
+	respond(f, m.Swarm.local(hostNetworkPath), `{"Id": "h"}`)
 	for network, want := range map[string][]string{
 		"back": {"port 53/udp"}, "inner": {}, "h": {"every undeclared port", "port 53/udp"},
 	} {
-		respond(f, m.local("/services"), `[{"Spec": {"Labels": {"traefik.frontend.Auth.basic": "u:x",
+		respond(f, m.Swarm.local("/services"), `[{"Spec": {"Labels": {"traefik.frontend.Auth.basic": "u:x",
 			"traefik.port": "80"},
 			"TaskTemplate": {"Networks": [{"Target": "`+network+`"}], "RestartPolicy": {"Condition": "none"}},
 			"EndpointSpec": {"Ports": [{"PublishMode": "host", "PublishedPort": 53, "Protocol": "udp",

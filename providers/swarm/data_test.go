@@ -155,15 +155,15 @@ func TestDestroyNamesForeignObjects(tt *testing.T) {
 
 func TestRestoreNamesDataOfTasks(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
-	api := m.localAPI()
+	api := m.Swarm.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
 	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
-	answers(m.local("/info"), `{"DockerRootDir": "/srv", "Swarm": {"NodeID": "1"}}`)
-	answers(m.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Spec": {"Availability": "active"}}]`)
+	answers(m.Swarm.local("/info"), `{"DockerRootDir": "/srv", "Swarm": {"NodeID": "1"}}`)
+	answers(m.Swarm.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Spec": {"Availability": "active"}}]`)
 	answers(askTasks(api), `[{"ServiceID": "s", "NodeID": "1", "DesiredState": "running"}]`)
-	answers(m.local("/containers/json"), `[{"Labels": {"com.docker.swarm.service.name": "db"}, "Mounts": [
+	answers(m.Swarm.local("/containers/json"), `[{"Labels": {"com.docker.swarm.service.name": "db"}, "Mounts": [
 		{"Name": "`+volume+`", "Destination": "/data"}, {"Name": "`+volume+`", "Destination": "/mnt/mesos/sandbox"}]}]`)
 	for labels, want := range map[string]string{
 		``: leavesOrders + "; leaves behind the data in /data of the service db",
@@ -187,8 +187,8 @@ func TestRestoreNamesDataOfTasks(t *testing.T) {
 func TestUnknownVolumesNeedConsent(t *testing.T) {
 	w := vacancy{operator: operator{member: member{&Swarm{}, Node{Name: "w1"}}}}
 	info := steps.HTTPFact{Status: 200, Body: []byte(`{"ContainersRunning": 1}`)}
-	facts := plan.Facts{w.local("/info").Key(): info}
-	for _, q := range append(askWorkload(w.api), w.nodes()) {
+	facts := plan.Facts{w.operator.Swarm.local("/info").Key(): info}
+	for _, q := range append(askWorkload(w.operator.api), w.operator.nodes()) {
 		facts[q.Key()] = steps.HTTPFact{Status: 503}
 	}
 	got := w.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"w1": facts}}, "w1")

@@ -14,14 +14,14 @@ import (
 // becomeWorker adds the demotion of a node to a change.
 func (o operator) becomeWorker(c *plan.Change, me node) {
 	c.Ops = append(c.Ops, o.demote(false))
-	declared := slices.IndexFunc(o.Nodes, func(n Node) bool { return n.Name == o.Node.Name })
+	declared := slices.IndexFunc(o.Swarm.Nodes, func(n Node) bool { return n.Name == o.Node.Name })
 	if !me.ready() || declared < 0 { // the drain of a leaving node names its tasks
 		return
 	}
 	c.Ops = append(c.Ops, o.onNode("see the node ready", func(_ info, me node) steps.Move {
 		return steps.Move{Done: me.ready(), State: "the managers list the node as " + me.Status.State}
 	}))
-	if !o.Nodes[declared].Drained {
+	if !o.Swarm.Nodes[declared].Drained {
 		c.Finders = append(c.Finders, demotion{o, me})
 	}
 }
@@ -32,13 +32,13 @@ var demotionRestarts = plan.Rule{Kind: plan.Restarts,
 
 // demotion finds the tasks that a node may lose when it becomes a worker, and their data.
 type demotion struct {
-	operator
-	me node
+	operator operator
+	me       node
 }
 
 // Effects implements plan.EffectFinder.
 func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	w, all, _ := d.survey(q, lane)
+	w, all, _ := d.operator.survey(q, lane)
 	staying := workload{tasks: w.tasks}
 	var names []string
 	for _, x := range w.services {
@@ -54,5 +54,5 @@ func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	e := demotionRestarts.On("tasks of "+diag.Listed(names, 8),
 		"only if "+d.me.name()+" counts as down while its role changes; to avoid that, drain it first", "")
 	e.FollowsTask = true
-	return append([]plan.Effect{e}, d.partings(staying, all, d.me.ID, brief)...)
+	return append([]plan.Effect{e}, d.operator.Swarm.partings(staying, all, d.me.ID, brief)...)
 }

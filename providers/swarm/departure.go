@@ -68,8 +68,8 @@ func (d departure) Note(plan.Input) map[string]string {
 
 func (d departure) compare(in plan.Input) plan.Change {
 	m := member{d.swarm, Node{Name: d.claim.Data["host"], Address: d.claim.Data["address"]}}
-	own, _ := m.engine(m.Node.Name, in.Facts)
-	v := m.view(in.Lanes)
+	own, _ := m.Swarm.engine(m.Node.Name, in.Facts)
+	v := m.Swarm.view(in.Lanes)
 	o, c := operator{m, v.api}, plan.Change{Action: plan.Delete, Why: []string{"it is no longer declared"}}
 	// Destroy has no other lanes, and neither has a verification.
 	switch dissolves := d.blockless || in.Lanes == nil; {
@@ -77,7 +77,7 @@ func (d departure) compare(in plan.Input) plan.Change {
 		return providers.Stays("it was in the swarm before clusterform")
 	case dissolves:
 		o.dissolve(&c, d.claim.Kind, own, in.Facts)
-	case v.nodes == nil && len(v.waiting) == 0 && !m.recovers(v) && own.state() != inactive:
+	case v.nodes == nil && len(v.waiting) == 0 && !m.Swarm.recovers(v) && own.state() != inactive:
 		return plan.Unsafe("The node can't leave in a safe way, because no manager has a quorum.").Change()
 	case d.claim.Kind == managerClaim:
 		if me, _ := v.nodes.of(m.Node, own); me.votes() || me.Spec.Role == roleManager || own.Swarm.ControlAvailable {
@@ -117,8 +117,8 @@ func (o operator) depart(c *plan.Change, in plan.Input, own info, v view, demote
 // dissolve takes a node out without moving its tasks. The swarm may be older than the node and
 // outlive it, so a manager still gives up its vote first.
 func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) {
-	all, _ := Read[nodes](f, o.local("/nodes"))
-	ours := own.Swarm.Cluster.Spec.Labels[OwnerLabel] == o.Owner
+	all, _ := Read[nodes](f, o.Swarm.local("/nodes"))
+	ours := own.Swarm.Cluster.Spec.Labels[OwnerLabel] == o.Swarm.Owner
 	switch voters, _ := all.votes(); {
 	case own.state() == inactive || own.state() == stopped:
 	case kind == managerClaim && voters > 1 && ours:
@@ -144,7 +144,7 @@ func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) 
 
 // Find implements plan.UserFinder: the users of a swarm are the services of others.
 func (o operator) Find(q *plan.Inquiry, lane string) (users []plan.User, unknown string) {
-	list := o.local("/services")
+	list := o.Swarm.local("/services")
 	f, _ := q.Facts(lane, list)
 	services, err := Read[[]service](f, list)
 	if err != nil {

@@ -36,12 +36,12 @@ var serviceLosesItsNodes = plan.Rule{Kind: plan.Stops, Needs: plan.AllowInUse,
 // dissolution finds what others lose when a node leaves without a drain. If all managers leave, that is
 // all their objects in the swarm; the leader's change names them.
 type dissolution struct {
-	operator
-	own info
+	operator operator
+	own      info
 }
 
 func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	s := d.Swarm
+	s := d.operator.Swarm
 	manages := d.own.Swarm.ControlAvailable || d.own.state() == locked
 	if manages { // the other managers of its claim may be gone
 		s = &Swarm{Owner: s.Owner, Managers: []string{lane}, socket: s.socket}
@@ -56,7 +56,7 @@ func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	})
 	if survives {
 		return slices.Concat(s.partings(w, all, d.own.Swarm.NodeID, permanent), d.stopped(q, w, all),
-			d.unnamedOf(w).Effects(q, lane), s.vacatedPorts(w, all, d.own.Swarm.NodeID, permanent))
+			d.operator.unnamedOf(w).Effects(q, lane), s.vacatedPorts(w, all, d.own.Swarm.NodeID, permanent))
 	}
 	if leader, found := all.find(node.leads); !found || leader.ID != d.own.Swarm.NodeID {
 		return nil

@@ -21,11 +21,11 @@ import (
 // drain returns the operation that moves the node's tasks, and adds its cost to a change.
 func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) steps.Call {
 	id := own.Swarm.NodeID
-	w, err := o.workload(in.Lanes)
-	all := o.plannedView(in.Lanes).nodes
+	w, err := o.Swarm.workload(in.Lanes)
+	all := o.Swarm.plannedView(in.Lanes).nodes
 	v := vacancy{operator: o, id: id, away: away, busy: own.ContainersRunning > 0, named: err == nil && all != nil}
 	if c.Risk = (plan.Risk{Level: plan.Drains, Tasks: own.ContainersRunning}); err == nil {
-		v.endangered = o.weigh(c, w, id, o.declaredChanges(in.Lanes).madeTo(all).inService().without(id))
+		v.endangered = o.weigh(c, w, id, o.Swarm.declaredChanges(in.Lanes).madeTo(all).inService().without(id))
 	} else if v.busy {
 		c.Notes = append(c.Notes, "the plan can't tell which services stop or have downtime: "+err.Error())
 	}
@@ -33,7 +33,8 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 		c.Effects = append(c.Effects, v.dataAndPorts(w, all)...)
 	}
 	c.Finders = append(c.Finders, v)
-	d := draining{operator: o, id: id, before: w.shortfalls(), mayKill: o.rules.mayKill || c.Risk.Level == plan.Kills}
+	d := draining{operator: o, id: id, before: w.shortfalls(),
+		mayKill: o.Swarm.rules.mayKill || c.Risk.Level == plan.Kills}
 	d.unfinished, d.moving = map[string]bool{}, map[string]service{}
 	for _, x := range w.stranded(id) {
 		d.unfinished[x.ID], d.moving[x.ID] = w.unfinished(x), x
@@ -42,7 +43,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 		d.mustMove = w.stranded(id)
 	}
 	call := o.call("drain the node", d.next, append(askWorkload(o.api), d.own())...)
-	call.Timeout, call.Mutex = o.rules.drainTimeout, o.Swarm.Name+".drain"
+	call.Timeout, call.Mutex = o.Swarm.rules.drainTimeout, o.Swarm.Name+".drain"
 	call.Hint = "The node may take no new tasks until an apply succeeds there, or until undrain ends a drain. " +
 		"See docker service ps on a manager"
 	return call
@@ -59,7 +60,7 @@ func (x service) movesWithoutGap(tasks int) bool {
 
 // draining is a drain under way.
 type draining struct {
-	operator
+	operator   operator
 	id         string
 	before     map[string]int     // see workload.shortfalls
 	unfinished map[string]bool    // by id; an update would cost these services their rollback
@@ -68,10 +69,10 @@ type draining struct {
 	mustMove   []service
 }
 
-func (d draining) own() steps.Ask { return askTasksOn(d.api, d.id) }
+func (d draining) own() steps.Ask { return askTasksOn(d.operator.api, d.id) }
 
 func (d draining) next(f plan.Facts, _ info, all nodes) steps.Move {
-	w, err := readWorkload(f, d.api)
+	w, err := readWorkload(f, d.operator.api)
 	own, other := Read[[]task](f, d.own())
 	me, listed := all.find(func(n node) bool { return n.ID == d.id })
 	switch {
@@ -115,7 +116,7 @@ func (d draining) watch(now workload) (period time.Duration) {
 // evacuate moves the services that run only on this node, and then drains it.
 func (d draining) evacuate(f plan.Facts, w workload, me node, all nodes) steps.Move {
 	set := func(availability string) steps.Move {
-		return steps.Move{Send: d.update(me, func(spec *nodeSpec) { spec.Availability = availability })}
+		return steps.Move{Send: d.operator.update(me, func(spec *nodeSpec) { spec.Availability = availability })}
 	}
 	p := w.placeOn(all.without(d.id).inService())
 	var waiting string
@@ -163,20 +164,20 @@ func (d draining) redeploy(f plan.Facts, x service) *steps.Ask {
 		ID   string
 		Spec members
 	}
-	list, _ := Read[[]raw](f, Get(d.api, "/services")) // x is from the same answer
+	list, _ := Read[[]raw](f, Get(d.operator.api, "/services")) // x is from the same answer
 	spec := list[slices.IndexFunc(list, func(r raw) bool { return r.ID == x.ID })].Spec
 	template := members{}
 	_ = json.Unmarshal(spec["TaskTemplate"], &template)
 	template["ForceUpdate"] = fmt.Append(nil, x.Spec.TaskTemplate.ForceUpdate+1)
 	spec["TaskTemplate"], _ = json.Marshal(template)
-	q := Post(d.api, fmt.Sprintf("/services/%s/update?version=%d", x.ID, x.Version.Index), spec)
+	q := Post(d.operator.api, fmt.Sprintf("/services/%s/update?version=%d", x.ID, x.Version.Index), spec)
 	return &q
 }
 
 // engineClient is the docker.Client of a node.
 type engineClient struct{ m member }
 
-func (e engineClient) Queries() []plan.Query { return e.m.ask(e.m.Manager) }
+func (e engineClient) Queries() []plan.Query { return e.m.Swarm.ask(e.m.Manager) }
 
 func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input) {
 	if daemon.Starts(c.Ops) {
@@ -190,8 +191,8 @@ func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input) {
 func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	e.Ops, e.Started = m.aroundRestart(&e.Change, in)
 	e.Restarted = []plan.EffectFinder{attachments{m.Swarm, brief}}
-	own, _ := m.engine(m.Node.Name, in.Facts)
-	v := m.view(in.Lanes)
+	own, _ := m.Swarm.engine(m.Node.Name, in.Facts)
+	v := m.Swarm.view(in.Lanes)
 	me, listed := v.nodes.of(m.Node, own)
 	if !listed || me.Spec.Availability == m.availability() {
 		return e
@@ -208,11 +209,11 @@ func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 // aroundRestart drains the node before its engine restarts, and unlocks it afterwards. The gate
 // returns it to service.
 func (m member) aroundRestart(c *plan.Change, in plan.Input) (before, after []plan.Operation) {
-	own, _ := m.engine(m.Node.Name, in.Facts)
+	own, _ := m.Swarm.engine(m.Node.Name, in.Facts)
 	if own.state() == inactive {
 		return nil, nil
 	}
-	v := m.view(in.Lanes)
+	v := m.Swarm.view(in.Lanes)
 	o := operator{m, v.api}
 	me, _ := v.nodes.of(o.Node, own)
 	voters, reachable := v.nodes.votes()
@@ -223,7 +224,7 @@ func (m member) aroundRestart(c *plan.Change, in plan.Input) (before, after []pl
 	}
 	switch {
 	case !locks || othersTell:
-	case !o.rules.unlockKey.IsSet():
+	case !o.Swarm.rules.unlockKey.IsSet():
 		c.Refusal = plan.Unsafe("The manager would be locked after its restart, and no other manager could tell " +
 			"the key. Set unlock_key. To print the key, run on the manager: docker swarm unlock-key")
 	default:

@@ -90,7 +90,7 @@ func (o operator) weigh(c *plan.Change, w workload, id string, remaining nodes) 
 		c.Risk.Level = plan.Restart
 	}
 	if killed > 0 {
-		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.rules.mayKill
+		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: killed}, o.Swarm.rules.mayKill
 		c.Agree = "allow_kills = true in the rollout block of the swarm"
 	}
 	return endangered

@@ -14,7 +14,7 @@ import (
 // nodeChange finds what other labels, another role or another availability of a node do to tasks and their data. Swarm
 // stops the tasks whose constraints the node no longer meets (SwarmKit, manager/orchestrator/constraintenforcer).
 type nodeChange struct {
-	operator
+	operator      operator
 	before, after node // before has no id if the node joins
 }
 
@@ -28,35 +28,35 @@ func (o operator) edit(c *plan.Change, before, after node) {
 // their successors.
 func (o operator) mayEvict(c *plan.Change, in plan.Input, before, after node) {
 	o.edit(c, before, after)
-	host, answers := providers.First(o.Managers, func(host string) bool { return in.Lanes[host] != nil })
-	if _, err := o.workload(in.Lanes); err != nil && answers {
-		c.Wants = map[string][]plan.Query{host: askWorkload(o.API())}
+	host, answers := providers.First(o.Swarm.Managers, func(host string) bool { return in.Lanes[host] != nil })
+	if _, err := o.Swarm.workload(in.Lanes); err != nil && answers {
+		c.Wants = map[string][]plan.Query{host: askWorkload(o.Swarm.API())}
 	}
 }
 
 // Effects implements plan.EffectFinder.
 func (v nodeChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	w, all, listed := v.survey(q, lane)
+	w, all, listed := v.operator.survey(q, lane)
 	switch {
 	case v.before.ID == "":
 		return v.waitingData(q, w, all)
 	case !listed:
-		return v.withoutSurvey(q, lane)
+		return v.operator.withoutSurvey(q, lane)
 	}
 	evicted := v.evicted(q, lane, w)
 	effects := slices.Concat(v.excludedData(q, w, all, evicted), v.stoppedTasks(q, lane, w, all, evicted),
 		v.openedPorts(w), v.socketUsers(w), v.waitingData(q, w, all))
-	drains := v.Drained || !maps.Equal(v.before.Description.Engine.Labels, v.after.Description.Engine.Labels)
+	drains := v.operator.Drained || !maps.Equal(v.before.Description.Engine.Labels, v.after.Description.Engine.Labels)
 	if evicted == nil || drains { // a drain names the volumes itself
 		return effects
 	}
-	return append(effects, v.unnamedOf(workload{services: evicted}).Effects(q, lane)...)
+	return append(effects, v.operator.unnamedOf(workload{services: evicted}).Effects(q, lane)...)
 }
 
 // evicted returns the services and jobs whose tasks on the node stop.
 func (v nodeChange) evicted(q *plan.Inquiry, lane string, w workload) []service {
 	placed := providers.Filter(w.services, func(x service) bool { return w.placed(x, v.before.ID) })
-	return providers.Filter(append(placed, v.runningJobs(q, lane, w, v.before.ID)...), v.excludes)
+	return providers.Filter(append(placed, v.operator.runningJobs(q, lane, w, v.before.ID)...), v.excludes)
 }
 
 // excludes reports whether the node ceases to meet the constraints of a service.
@@ -69,8 +69,8 @@ func constrainFirst(x service) string { return "Change the constraints of " + x.
 // Relabelled implements docker.LabelUser.
 func (e engineClient) Relabelled(q *plan.Inquiry, labels map[string]string) []plan.Effect {
 	lane := e.m.Node.Name
-	own, _ := e.m.engine(lane, q.Known[lane])
-	view := e.m.view(q.Known)
+	own, _ := e.m.Swarm.engine(lane, q.Known[lane])
+	view := e.m.Swarm.view(q.Known)
 	me, listed := view.nodes.of(e.m.Node, own)
 	if !listed {
 		return nil
@@ -87,7 +87,7 @@ func (v nodeChange) excludedData(q *plan.Inquiry, w workload, all nodes, evicted
 	for _, x := range providers.Filter(w.services, v.excludes) {
 		runsHere := slices.ContainsFunc(evicted, func(other service) bool { return other.ID == x.ID })
 		for _, m := range x.Spec.data() {
-			if runsHere || w.idle(x, all) && v.hasFiles(q, v.Node.Name, x.Spec.Name, m) {
+			if runsHere || w.idle(x, all) && v.operator.Swarm.hasFiles(q, v.operator.Node.Name, x.Spec.Name, m) {
 				effects = append(effects, x.Spec.leftBehind(m, v.before, noLongerMeets, constrainFirst(x)))
 			}
 		}
@@ -107,7 +107,7 @@ func (v nodeChange) stoppedTasks(q *plan.Inquiry, lane string, w workload, all n
 		return nil
 	}
 	var effects []plan.Effect
-	after := v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService())
+	after := v.operator.withJobs(q, lane, w).placeOn(v.operator.Swarm.changesIn(q).madeTo(all).inService())
 	for _, x := range evicted {
 		e := tasksEvicted.On("tasks of the service "+x.Spec.Name,
 			"they are on "+v.before.name()+", and "+noLongerMeets, constrainFirst(x))
@@ -134,7 +134,7 @@ func (v nodeChange) stoppedTasks(q *plan.Inquiry, lane string, w workload, all n
 // openedPorts names the host ports of the global services that start on the node.
 func (v nodeChange) openedPorts(w workload) (effects []plan.Effect) {
 	for _, x := range w.services {
-		if x.Spec.Mode.Global != nil && !v.Drained && !x.Spec.admits(v.before) && x.Spec.admits(v.after) {
+		if x.Spec.Mode.Global != nil && !v.operator.Drained && !x.Spec.admits(v.before) && x.Spec.admits(v.after) {
 			effects = append(effects, portsOn(portMayOpen, x.Spec.fixedPorts(hostMode), v.before.name(),
 				"the global service "+x.Spec.Name+" starts there")...)
 		}
@@ -150,7 +150,7 @@ func (v nodeChange) socketUsers(w workload) (effects []plan.Effect) {
 	if v.before.Spec.Role != roleManager || v.after.Spec.Role == roleManager {
 		return nil
 	}
-	isSocket := func(m mount) bool { return path.Base(m.Source) == path.Base(v.socket.Path) }
+	isSocket := func(m mount) bool { return path.Base(m.Source) == path.Base(v.operator.Swarm.socket.Path) }
 	for _, x := range w.services {
 		if w.placed(x, v.before.ID) && x.Spec.admits(v.after) && slices.ContainsFunc(x.Spec.mounts(), isSocket) {
 			effects = append(effects, socketLosesAPI.On("the swarm's API to the service "+x.Spec.Name,
@@ -170,7 +170,7 @@ func (v nodeChange) staysDown(q *plan.Inquiry, x service, w workload, after sche
 	case w.unfinished(x) && x.Spec.Mode.Global == nil:
 		return "its update is unfinished, so Swarm replaces them with a version that may fail"
 	}
-	return v.homeless(q, after, x, v.Node.Name)
+	return v.operator.Swarm.homeless(q, after, x, v.operator.Node.Name)
 }
 
 // undeclared reports whether the service is an app that the user has removed from the configuration.

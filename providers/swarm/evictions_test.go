@@ -29,14 +29,14 @@ func TestEvictedTasksThatStayDownNeedConsent(t *testing.T) {
 		respond(f, s.local("/info"), `{"DockerRootDir": "/srv"}`)
 		respond(f, s.local("/containers/json"), `[{"Labels": {"com.docker.swarm.service.name": "db"},
 			"Mounts": [{"Name": "`+c.volume+`", "Destination": "/data"}]}]`)
-		respond(f, v.nodes(), `[{"ID": "1", "Spec": {"Labels": {"db": "yes"}},
+		respond(f, v.operator.nodes(), `[{"ID": "1", "Spec": {"Labels": {"db": "yes"}},
 			"Status": {"State": "ready", "Addr": "10.0.0.1"}}]`)
-		respond(f, Get(v.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {`+c.mode+`},
+		respond(f, Get(v.operator.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {`+c.mode+`},
 			"TaskTemplate": {`+c.template+`"Placement": {"Constraints": ["node.labels.db==yes"]}}}}]`)
-		respond(f, Get(v.api, "/tasks"+filter("node", "2")), `[{"ServiceID": "s", "DesiredState": "complete"}]`)
-		respond(f, askTasks(v.api), `[]`)
+		respond(f, Get(v.operator.api, "/tasks"+filter("node", "2")), `[{"ServiceID": "s", "DesiredState": "complete"}]`)
+		respond(f, askTasks(v.operator.api), `[]`)
 		if c.mode == replicated {
-			respond(f, askTasks(v.api), `[{"ServiceID": "s", "NodeID": "2"}]`)
+			respond(f, askTasks(v.operator.api), `[{"ServiceID": "s", "NodeID": "2"}]`)
 		}
 		if got := summary(v.Effects(inquiryWith(f), "w1")); got != c.want {
 			t.Errorf("%+v: %q", c, got)
@@ -137,14 +137,14 @@ func TestRunningJobTakesRoom(t *testing.T) {
 	v := nodeChange{operator{member: member{new(Swarm), Node{Name: "w1"}}}, before, node{ID: "2"}}
 	for state, needs := range map[string]string{"running": plan.AllowInUse, "complete": ""} {
 		f := plan.Facts{}
-		respond(f, v.nodes(), `[{"ID": "1", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready"},
+		respond(f, v.operator.nodes(), `[{"ID": "1", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready"},
 			"Description": {"Resources": {"MemoryBytes": 100}}}]`)
-		respond(f, Get(v.api, "/services"), `[{"ID": "job", "Spec": {"TaskTemplate": {`+reserves+`}}},
+		respond(f, Get(v.operator.api, "/services"), `[{"ID": "job", "Spec": {"TaskTemplate": {`+reserves+`}}},
 			{"ID": "db", "Spec": {"Mode": {"Replicated": {"Replicas": 1}},
 			"TaskTemplate": {`+reserves+`, "Placement": {"Constraints": ["node.labels.db==yes"]}}}}]`)
-		respond(f, askTasks(v.api), `[{"ServiceID": "db", "NodeID": "2"}]`)
-		respond(f, Get(v.api, "/tasks"+filter("node", "2")), `[]`)
-		respond(f, Get(v.api, "/tasks"+filter("desired-state", "complete")),
+		respond(f, askTasks(v.operator.api), `[{"ServiceID": "db", "NodeID": "2"}]`)
+		respond(f, Get(v.operator.api, "/tasks"+filter("node", "2")), `[]`)
+		respond(f, Get(v.operator.api, "/tasks"+filter("desired-state", "complete")),
 			`[{"ServiceID": "job", "NodeID": "1", "DesiredState": "complete", "Status": {"State": "`+state+`"},
 			"Spec": {`+reserves+`}}]`)
 		if got := v.Effects(inquiryWith(f), "w1"); len(got) != 1 || got[0].Needs != needs {

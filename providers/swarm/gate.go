@@ -24,7 +24,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		return plan.NoChange()
 	}
 	o := g.m.operator(in.Lanes)
-	own, _ := o.engine(o.Node.Name, in.Lanes[o.Node.Name])
+	own, _ := o.Swarm.engine(o.Node.Name, in.Lanes[o.Node.Name])
 	adjusts := slices.Contains(in.Changed, g.node)
 	if own.state() == inactive && !adjusts {
 		return plan.Change{Action: plan.None, Notes: []string{"the host isn't in the swarm; the next apply adds it"}}
@@ -32,7 +32,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 	// Only a manager that has found the leader answers for itself.
 	through := o
 	if o.Manager {
-		through.api = o.Engines(o.Node.Name)
+		through.api = o.Swarm.Engines(o.Node.Name)
 	}
 	ready := through.onNode("see the node ready", func(own info, me node) steps.Move {
 		return steps.Move{Done: isActive(own) && me.ready() && (me.reachable() || !o.Manager),
@@ -40,9 +40,9 @@ func (g gate) Diff(in plan.Input) plan.Change {
 	})
 	c := plan.Change{Action: plan.Wait, Why: []string{"the node has changed"},
 		Ops: []plan.Operation{ready, o.reopen()}}
-	w, err := o.workload(in.Lanes)
+	w, err := o.Swarm.workload(in.Lanes)
 	disturbs := err == nil // other plans don't read the tasks
-	was, listed := g.m.view(in.Lanes).nodes.of(o.Node, own)
+	was, listed := g.m.Swarm.view(in.Lanes).nodes.of(o.Node, own)
 	if listed && !adjusts && o.lacksLabels(was) {
 		c.Notes = append(c.Notes, "the node lacks declared labels, which services may need; the next apply sets them")
 	}
@@ -68,7 +68,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 	}
 	c.Ops = append(c.Ops, steps.WaitFor{What: "the services to have all their tasks", Until: complete,
 		Queries: append(askWorkload(o.api), o.nodes(), history), Settle: 2 * time.Second,
-		Timeout: o.rules.drainTimeout})
+		Timeout: o.Swarm.rules.drainTimeout})
 	return c
 }
 

@@ -48,14 +48,15 @@ var otherSwarm = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 // locate adds the id of its swarm to the change of a node. If somebody has moved the node to a swarm that
 // the configuration didn't create, managing that swarm needs consent.
 func (m member) locate(c plan.Change, in plan.Input) plan.Change {
-	have := m.plannedView(in.Lanes).cluster
-	c.Cluster = cmp.Or(m.clusterOf(m.Node.Name, in.Facts), have.ID)
+	have := m.Swarm.plannedView(in.Lanes).cluster
+	c.Cluster = cmp.Or(m.Swarm.clusterOf(m.Node.Name, in.Facts), have.ID)
 	switch {
 	case c.Refusal != nil:
 		return c
 	case plan.OtherCluster(c.Cluster, have.ID):
 		return plan.Unsafe(inOtherSwarm).Change()
-	case in.Owned == nil, !plan.OtherCluster(in.Owned.Cluster(), c.Cluster), have.Spec.Labels[OwnerLabel] == m.Owner:
+	case in.Owned == nil, !plan.OtherCluster(in.Owned.Cluster(), c.Cluster),
+		have.Spec.Labels[OwnerLabel] == m.Swarm.Owner:
 		return c
 	case !c.IsChange():
 		c.Action = plan.Update

@@ -70,7 +70,7 @@ func (v vacancy) idleData(q *plan.Inquiry, lane string, w workload, all nodes) (
 			continue
 		}
 		for _, m := range x.Spec.data() {
-			if v.hasFiles(q, lane, x.Spec.Name, m) {
+			if v.operator.Swarm.hasFiles(q, lane, x.Spec.Name, m) {
 				why, remedy := x.Spec.explain(placement.NodeLeaves, me)
 				effects = append(effects, x.Spec.leftBehind(m, me, why, remedy))
 			}
@@ -84,7 +84,7 @@ func (v nodeChange) waitingData(q *plan.Inquiry, w workload, all nodes) (effects
 	for _, x := range providers.Filter(w.services, func(x service) bool { return v.attracts(w, x) }) {
 		returns := v.before.ID != "" && x.Spec.admits(v.before)
 		for _, m := range x.Spec.data() {
-			if returns && v.hasFiles(q, v.Node.Name, x.Spec.Name, m) {
+			if returns && v.operator.Swarm.hasFiles(q, v.operator.Node.Name, x.Spec.Name, m) {
 				continue
 			}
 			for _, n := range all {
@@ -111,7 +111,7 @@ func (v nodeChange) unpinned(w workload, all nodes) (effects []plan.Effect) {
 		}
 		if x.Spec.admits(v.after) {
 			e := taskUnpinned.On("the data of the service "+x.Spec.Name+" on "+admitted[0].name(),
-				"possibly after a later crash, because "+v.Node.Name+" also meets its constraints now", "")
+				"possibly after a later crash, because "+v.operator.Node.Name+" also meets its constraints now", "")
 			e.FollowsTask = true
 			effects = append(effects, e)
 		}
@@ -128,16 +128,16 @@ func (v nodeChange) attracts(w workload, x service) bool {
 
 // awaited returns the effect on the files of a mount, if another host has them or can't be asked.
 func (v nodeChange) awaited(q *plan.Inquiry, n node, x service, m mount) []plan.Effect {
-	why := "a task that waits for a node may start without it on " + v.Node.Name
+	why := "a task that waits for a node may start without it on " + v.operator.Node.Name
 	e := x.Spec.leftBehind(m, n, why, x.Spec.pinTo(n))
-	host, declared := v.hostOf(n)
+	host, declared := v.operator.Swarm.hostOf(n)
 	switch {
-	case host == v.Node.Name: // its old node, which has the same disk
+	case host == v.operator.Node.Name: // its old node, which has the same disk
 		return nil
 	case !declared || !n.ready():
 		return []plan.Effect{e}
 	}
-	return ifFound(q, e, func() bool { return v.hasFiles(q, host, x.Spec.Name, m) })
+	return ifFound(q, e, func() bool { return v.operator.Swarm.hasFiles(q, host, x.Spec.Name, m) })
 }
 
 // ifFound returns an effect if a search on hosts finds data. Without their answer, it assumes so.

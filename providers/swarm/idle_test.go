@@ -48,11 +48,11 @@ func TestLeavingNodeHasDataOfAStoppedService(t *testing.T) {
 		"orders": "leaves behind the volume orders of the service db: data-loss", "other": "",
 	} {
 		f := plan.Facts{}
-		respond(f, d.nodes(), `[{"ID": "2"}]`)
-		respond(f, Get(d.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
+		respond(f, d.operator.nodes(), `[{"ID": "2"}]`)
+		respond(f, Get(d.operator.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
 			"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
-		respond(f, askTasks(d.api), `[]`)
-		respond(f, d.local("/volumes"), `{"Volumes": [{"Name": "`+volume+`"}]}`)
+		respond(f, askTasks(d.operator.api), `[]`)
+		respond(f, d.operator.Swarm.local("/volumes"), `{"Volumes": [{"Name": "`+volume+`"}]}`)
 		if got := summary(d.Effects(inquiryWith(f), "w1")); got != want {
 			t.Errorf("with the volume %s: %q", volume, got)
 		}
@@ -66,12 +66,12 @@ func TestRelabelledNodeHasDataOfAStoppedService(t *testing.T) {
 		"orders": "leaves behind the volume orders of the service db: data-loss", "other": "",
 	} {
 		f := plan.Facts{}
-		respond(f, v.nodes(), `[{"ID": "2"}]`)
-		respond(f, Get(v.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
+		respond(f, v.operator.nodes(), `[{"ID": "2"}]`)
+		respond(f, Get(v.operator.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {}},
 			"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]},
 			"Placement": {"Constraints": ["node.labels.db==yes"]}}}}]`)
-		respond(f, askTasks(v.api), `[]`)
-		respond(f, v.local("/volumes"), `{"Volumes": [{"Name": "`+volume+`"}]}`)
+		respond(f, askTasks(v.operator.api), `[]`)
+		respond(f, v.operator.Swarm.local("/volumes"), `{"Volumes": [{"Name": "`+volume+`"}]}`)
 		if got := summary(v.Effects(inquiryWith(f), "w1")); got != want {
 			t.Errorf("with the volume %s: %q", volume, got)
 		}
@@ -97,14 +97,14 @@ func TestWaitingTaskMayStartWithoutItsData(t *testing.T) {
 	} {
 		d := nodeChange{operator{member: member{&Swarm{}, Node{Name: "w1"}}}, c.before, c.after}
 		f := plan.Facts{}
-		respond(f, d.nodes(), `[{"ID": "1", "Description": {"Hostname": "w0"},
+		respond(f, d.operator.nodes(), `[{"ID": "1", "Description": {"Hostname": "w0"},
 			"Spec": {"Role": "worker", "Availability": "drain"}}]`)
-		respond(f, Get(d.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db",
+		respond(f, Get(d.operator.api, "/services"), `[{"ID": "s", "Spec": {"Name": "db",
 			"Mode": {"Replicated": {"Replicas": 1}},
 			"TaskTemplate": {"Placement": {"Constraints": ["node.role==worker"]},
 			"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
-		respond(f, askTasks(d.api), `[{"ServiceID": "s", "NodeID": "`+c.taskOn+`"}]`)
-		respond(f, d.local("/volumes"), `{"Volumes": [{"Name": "`+c.volume+`"}]}`)
+		respond(f, askTasks(d.operator.api), `[{"ServiceID": "s", "NodeID": "`+c.taskOn+`"}]`)
+		respond(f, d.operator.Swarm.local("/volumes"), `{"Volumes": [{"Name": "`+c.volume+`"}]}`)
 		if got := summary(d.Effects(inquiryWith(f), "w1")); got != c.want {
 			t.Errorf("%s: %q", name, got)
 		}

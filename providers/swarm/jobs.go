@@ -45,16 +45,17 @@ var jobHoldsDrain = plan.Rule{Kind: plan.WaitsFor,
 // awaitedJobs finds the jobs that hold up the drain of a node. Swarm leaves their tasks on it.
 func (v vacancy) awaitedJobs(q *plan.Inquiry, lane string, w workload) (effects []plan.Effect) {
 	var names []string
-	for _, t := range v.jobTasks(q, lane, filter("node", v.id)) {
+	for _, t := range v.operator.jobTasks(q, lane, filter("node", v.id)) {
 		if x, exists := providers.First(w.services, func(x service) bool { return x.ID == t.ServiceID }); exists {
 			names = append(names, "the job "+x.Spec.Name)
 		} else { // docker service rm doesn't stop the tasks of a job (Docker 20.10)
 			names = append(names, "the removed job with the task "+t.ID)
 		}
 	}
+	timeout := v.operator.Swarm.rules.drainTimeout
 	for _, name := range providers.SortedSet(names) {
 		effects = append(effects, jobHoldsDrain.On(name,
-			"its tasks don't move, so the drain fails unless they end within "+v.rules.drainTimeout.String(), ""))
+			"its tasks don't move, so the drain fails unless they end within "+timeout.String(), ""))
 	}
 	return effects
 }

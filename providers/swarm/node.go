@@ -21,11 +21,11 @@ const (
 
 // member is the spec of a host's node: it is in the swarm, with its labels and availability.
 type member struct {
-	*Swarm
+	Swarm *Swarm
 	Node
 }
 
-func (m member) Queries() []plan.Query { return append(m.ask(m.Manager), IPVS()) }
+func (m member) Queries() []plan.Query { return append(m.Swarm.ask(m.Manager), IPVS()) }
 
 func (m member) Digest() string { return fmt.Sprint(m.Node) }
 
@@ -38,7 +38,7 @@ func (m member) Claim() plan.Claim {
 }
 
 func (m member) claim(kind string) plan.Claim {
-	data := m.Data()
+	data := m.Swarm.Data()
 	data["host"], data["address"], data["manager"] = m.Node.Name, m.Address, fmt.Sprint(m.Manager)
 	return plan.Claim{Kind: kind, ID: "engine", Data: data}
 }
@@ -80,8 +80,8 @@ func (n Node) differences(have node, drop []string) (ds []plan.Delta) {
 func (m member) Diff(in plan.Input) plan.Change { return m.locate(m.compare(in), in) }
 
 func (m member) compare(in plan.Input) plan.Change {
-	own, err := m.engine(m.Node.Name, in.Facts)
-	declared, set := m.rules.addresses[m.Node.Name]
+	own, err := m.Swarm.engine(m.Node.Name, in.Facts)
+	declared, set := m.Swarm.rules.addresses[m.Node.Name]
 	disk, asked := joined.In(in.Facts)
 	switch {
 	case err != nil && len(in.Changed)+len(in.Earlier) == 0:
@@ -101,7 +101,7 @@ func (m member) compare(in plan.Input) plan.Change {
 		return plan.Impossiblef("The node advertises %s, and can't change that to %s. Remove the host from the "+
 			"swarm, apply, and add it again.", own.Swarm.NodeAddr, declared).Change()
 	}
-	v := m.plannedView(in.Lanes)
+	v := m.Swarm.plannedView(in.Lanes)
 	if v.nodes == nil { // settings reports a lost quorum; a verification has no other lanes
 		return plan.NoChange()
 	}
@@ -114,15 +114,16 @@ func (m member) compare(in plan.Input) plan.Change {
 
 // enter creates the swarm, or joins it.
 func (m member) enter(in plan.Input) plan.Change {
-	v := m.view(in.Lanes)
+	v := m.Swarm.view(in.Lanes)
 	o := operator{m, v.api}
 	c := plan.Change{Action: plan.Create, Deltas: append([]plan.Delta{{Field: "address", After: m.Address}},
 		m.differences(node{}, nil)...)}
 	if in.Made() {
 		c.Why = append(c.Why, "it is no longer in the swarm")
 	}
-	if len(v.members) == 0 && m.Node.Name == m.Managers[0] {
-		unread := slices.DeleteFunc(slices.Clone(m.Managers), func(host string) bool { return in.Lanes[host] != nil })
+	if len(v.members) == 0 && m.Node.Name == m.Swarm.Managers[0] {
+		wasRead := func(host string) bool { return in.Lanes[host] != nil }
+		unread := slices.DeleteFunc(slices.Clone(m.Swarm.Managers), wasRead)
 		if len(unread) > 0 && in.Lanes != nil {
 			return plan.Unsafef("This would create a new swarm, but one may exist on %s, which couldn't be read.",
 				diag.Listed(unread, 5)).Change()
@@ -147,9 +148,9 @@ func (m member) enter(in plan.Input) plan.Change {
 
 // wake brings back a node whose engine can't tell how it is.
 func (m member) wake(in plan.Input, own info) plan.Change {
-	v := m.view(in.Lanes)
+	v := m.Swarm.view(in.Lanes)
 	o := operator{m, v.api}
-	if own.state() == locked && v.nodes == nil && !m.rules.unlockKey.IsSet() {
+	if own.state() == locked && v.nodes == nil && !m.Swarm.rules.unlockKey.IsSet() {
 		return plan.Impossible("The manager is locked, and no other manager can tell the key. Set unlock_key, " +
 			"or run docker swarm unlock on the host.").Change()
 	}
@@ -214,19 +215,19 @@ func (m member) adjust(in plan.Input, own info, me node) plan.Change {
 // becomes a worker leaves the group of the managers under its rules.
 type role struct{ m member }
 
-func (r role) Queries() []plan.Query { return r.m.ask(true) }
+func (r role) Queries() []plan.Query { return r.m.Swarm.ask(true) }
 func (r role) Claim() plan.Claim     { return r.m.claim(managerClaim) }
 func (r role) Digest() string        { return roleManager }
 
 func (r role) Diff(in plan.Input) plan.Change {
 	c := r.compare(in)
-	c.Cluster = r.m.clusterOf(r.m.Node.Name, in.Facts)
+	c.Cluster = r.m.Swarm.clusterOf(r.m.Node.Name, in.Facts)
 	return c
 }
 
 func (r role) compare(in plan.Input) plan.Change {
-	own, _ := r.m.engine(r.m.Node.Name, in.Facts)
-	v := r.m.plannedView(in.Lanes)
+	own, _ := r.m.Swarm.engine(r.m.Node.Name, in.Facts)
+	v := r.m.Swarm.plannedView(in.Lanes)
 	me, listed := v.nodes.of(r.m.Node, own)
 	switch {
 	case own.state() == inactive:

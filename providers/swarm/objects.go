@@ -216,11 +216,11 @@ func (s *Swarm) deletion(f plan.Facts, choose selector, planned bool) plan.Chang
 }
 
 // unused deletes old values of secrets and configs, and objects that are no longer declared.
-type unused struct{ *Swarm }
+type unused struct{ Swarm *Swarm }
 
 func (u unused) Queries() []plan.Query {
-	qs := u.askObjects()
-	for _, s := range u.others {
+	qs := u.Swarm.askObjects()
+	for _, s := range u.Swarm.others {
 		if len(s.objects) > 0 {
 			qs = append(qs, s.AskID())
 		}
@@ -231,13 +231,13 @@ func (u unused) Queries() []plan.Query {
 func (unused) Claim() plan.Claim { return plan.Claim{} }
 
 func (u unused) Diff(in plan.Input) plan.Change {
-	declared := slices.Clone(u.objects)
-	for _, s := range u.others {
-		if !plan.OtherCluster(s.ID(in.Facts), u.ID(in.Facts)) {
+	declared := slices.Clone(u.Swarm.objects)
+	for _, s := range u.Swarm.others {
+		if !plan.OtherCluster(s.ID(in.Facts), u.Swarm.ID(in.Facts)) {
 			declared = append(declared, s.objects...)
 		}
 	}
-	c := u.deletion(in.Facts, func(kind Kind, x stored, list []stored) bool {
+	c := u.Swarm.deletion(in.Facts, func(kind Kind, x stored, list []stored) bool {
 		return !slices.ContainsFunc(declared, func(o object) bool {
 			return o.kind == kind && (o.owns(x) || o.name == x.Name) && o.present(list).ID == x.ID
 		})

@@ -45,8 +45,9 @@ func TestDrainWaitsForUnscheduledService(t *testing.T) {
 	d := draining{operator: operator{member: member{Swarm: new(Swarm)}}, id: "1"}
 	f := plan.Facts{}
 	respond(f, d.own(), `[]`)
-	respond(f, Get(d.api, "/services"), `[{"ID": "db", "Spec": {"Mode": {"Replicated": {"Replicas": 1}}}}]`)
-	respond(f, askTasks(d.api), `[{"ServiceID": "db", "Status": {"State": "pending", "Err": "no suitable node"}}]`)
+	respond(f, Get(d.operator.api, "/services"), `[{"ID": "db", "Spec": {"Mode": {"Replicated": {"Replicas": 1}}}}]`)
+	respond(f, askTasks(d.operator.api),
+		`[{"ServiceID": "db", "Status": {"State": "pending", "Err": "no suitable node"}}]`)
 	for want, services := range map[string][]service{"": nil, "db: no suitable node": {x}} {
 		d.mustMove = services
 		if m := d.next(f, info{}, nodes{{ID: "1", Spec: nodeSpec{Availability: drained}}}); m.State != want {

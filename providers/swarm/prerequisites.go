@@ -26,18 +26,18 @@ var taskCannotStart = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // checking that the node can get its image, or has the sources of its bind mounts and the settings of its networks.
 // It also stops the old task without checking that its host ports are free elsewhere.
 func (v vacancy) prerequisites(q *plan.Inquiry, lane string, w workload, all nodes) (effects []plan.Effect) {
-	after := v.withJobs(q, lane, w).placeOn(v.changesIn(q).madeTo(all).inService().without(v.id))
+	after := v.operator.withJobs(q, lane, w).placeOn(v.operator.Swarm.changesIn(q).madeTo(all).inService().without(v.id))
 	for _, x := range w.services {
 		if !w.placed(x, v.id) {
 			continue
 		}
 		if x.Spec.Mode.Global == nil {
-			effects = append(effects, v.otherImages(q, x.Spec, lane, after.takers(x))...)
+			effects = append(effects, v.operator.Swarm.otherImages(q, x.Spec, lane, after.takers(x))...)
 		}
 		if here, _ := w.serving(x, v.id); here == 0 || x.isJob() || slices.Contains(v.endangered, x.Spec.Name) {
 			continue
 		}
-		if reason := v.homeless(q, after, x, lane); reason != "" {
+		if reason := v.operator.Swarm.homeless(q, after, x, lane); reason != "" {
 			effects = append(effects, taskCannotStart.On("the service "+x.Spec.Name,
 				reason+"; either the drain fails, or the service stops",
 				"First correct that on another node, or give the service a constraint that only this node meets."))

@@ -16,13 +16,13 @@ var lastNodeReplaced = plan.Rule{Kind: plan.Drops, Needs: plan.AllowInUse,
 // rejoin finds the labels and services that a host loses with its old node. The new node doesn't inherit labels,
 // because they may describe data that a reinstalled host no longer has.
 type rejoin struct {
-	operator
-	old node
+	operator operator
+	old      node
 }
 
 // Effects implements plan.EffectFinder.
 func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	next := r.applied(node{})
+	next := r.operator.applied(node{})
 	next.Description = r.old.Description
 	for _, name := range slices.Sorted(maps.Keys(r.old.Spec.Labels)) {
 		if _, stays := next.Spec.Labels[name]; !stays {
@@ -30,8 +30,8 @@ func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 				"only the old node has it", ""))
 		}
 	}
-	w, all, _ := r.survey(q, lane)
-	remaining := append(r.changesIn(q).madeTo(all).inService().without(r.old.ID), next)
+	w, all, _ := r.operator.survey(q, lane)
+	remaining := append(r.operator.Swarm.changesIn(q).madeTo(all).inService().without(r.old.ID), next)
 	for _, x := range w.services {
 		if x.Spec.admits(r.old) && !slices.ContainsFunc(remaining, x.Spec.admits) && !x.Spec.undeclared(q) {
 			effects = append(effects, lastNodeReplaced.On("the last node of the service "+x.Spec.Name,

@@ -127,21 +127,21 @@ func settle(all []*plan.Resource) diag.List {
 		if !ok {
 			continue
 		}
-		u.others = slices.Clone(earlier)
+		u.Swarm.others = slices.Clone(earlier)
 		for _, s := range earlier {
 			s.others = append(s.others, u.Swarm)
 		}
 		earlier = append(earlier, u.Swarm)
-		names := append(slices.Clone(r.In), u.Ready)
+		names := append(slices.Clone(r.In), u.Swarm.Ready)
 		ofBlock := func(name string) bool { return slices.Contains(names, name) }
 		r.In = nil
 		for _, other := range all {
 			if other != r && slices.ContainsFunc(other.Needs, ofBlock) {
 				// The key of a resource changes with the lane that reaches its API.
-				other.In = append(slices.Clone(other.In), u.Name+".users")
+				other.In = append(slices.Clone(other.In), u.Swarm.Name+".users")
 			}
 		}
-		r.Follows = append(r.Follows, u.Name+".users")
+		r.Follows = append(r.Follows, u.Swarm.Name+".users")
 	}
 	return nil
 }

@@ -62,8 +62,9 @@ type comparison struct {
 
 func (r restoration) compare(q *plan.Inquiry, lane string) comparison {
 	c := comparison{restoration: r, q: q, lane: lane, backup: r.then.Workloads[r.Swarm.Name]}
-	c.facts, _ = q.Facts(lane, append(r.askObjectLists(), r.local("/networks"), r.local("/info"), r.local("/swarm"))...)
-	c.now, c.nodes, c.listed = surveyAt(q, lane, r.localAPI())
+	s := r.Swarm
+	c.facts, _ = q.Facts(lane, append(s.askObjectLists(), s.local("/networks"), s.local("/info"), s.local("/swarm"))...)
+	c.now, c.nodes, c.listed = surveyAt(q, lane, s.localAPI())
 	c.restored = c.nodes.revertedTo(r.then.NodeStates)
 	return c
 }
@@ -93,10 +94,10 @@ var newerObjectEnds = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 // newerObjects finds the networks, secrets and configs of others that a backup lacks. No apply brings these back.
 func (c comparison) newerObjects() (effects []plan.Effect) {
 	for _, kind := range kinds {
-		list, _ := readObjects(c.facts, c.askObjectList(kind))
+		list, _ := readObjects(c.facts, c.Swarm.askObjectList(kind))
 		slices.SortFunc(list, func(a, b stored) int { return strings.Compare(a.Name, b.Name) })
 		for _, x := range list {
-			own := x.Labels[OwnerLabel] == c.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
+			own := x.Labels[OwnerLabel] == c.Swarm.Owner || x.Labels[VersionLabel] != "" || x.Name == DrainNetwork
 			if !own && !slices.Contains(c.then.Objects, x.ID) {
 				effects = append(effects, newerObjectEnds.On("the "+string(kind)+" "+x.Name,
 					"it is newer than the backup", "Make sure that their owners can create these again."))
@@ -124,10 +125,10 @@ func (c comparison) newerTasks() (effects []plan.Effect) {
 	}
 	for _, x := range w.services {
 		if _, restored := constraints[x.Spec.Name]; !restored {
-			effects = append(effects, c.orphanedData(c.q, w, x, all)...)
+			effects = append(effects, c.Swarm.orphanedData(c.q, w, x, all)...)
 		}
 	}
-	present, possible := c.declaredChanges(nil).around(all), slices.Concat(all, c.restored)
+	present, possible := c.Swarm.declaredChanges(nil).around(all), slices.Concat(all, c.restored)
 	for _, on := range all.where(node.ready) {
 		stops := on.address() == c.Address
 		ends := func(t task) bool { return t.NodeID == on.ID && (stops || !spared[t.ID]) }
@@ -144,12 +145,12 @@ func (c comparison) newerTasks() (effects []plan.Effect) {
 				replaced.services = append(replaced.services, x)
 			}
 		}
-		for _, e := range c.partings(replaced, possible, on.ID, brief) {
+		for _, e := range c.Swarm.partings(replaced, possible, on.ID, brief) {
 			e.Remedy = pinAfterRestore
 			effects = append(effects, e)
 		}
-		effects = append(effects, c.vacatedPorts(replaced, possible, on.ID, brief)...)
-		if host, declared := c.hostOf(on); declared && !stops {
+		effects = append(effects, c.Swarm.vacatedPorts(replaced, possible, on.ID, brief)...)
+		if host, declared := c.Swarm.hostOf(on); declared && !stops {
 			unnamed := c.unnamedOf(w)
 			unnamed.host, unnamed.spared = host, spared
 			effects = append(effects, unnamed.Effects(c.q, host)...)
@@ -316,7 +317,7 @@ var tokenReturns = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
 
 // revokedTokens finds the join tokens that were rotated after a backup. A restore makes them valid again.
 func (c comparison) revokedTokens() (effects []plan.Effect) {
-	now := c.tokenDigests(c.facts)
+	now := c.Swarm.tokenDigests(c.facts)
 	for _, key := range slices.Sorted(maps.Keys(now)) {
 		if then, known := c.then.Tokens[key]; known && then != now[key] {
 			role := path.Base(key)
@@ -333,7 +334,7 @@ var managersKeepData = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // otherManagers finds the managers that still run. The restored one would join them, and take their data.
 func (c comparison) otherManagers() []plan.Effect {
-	own, _ := c.engine(c.lane, c.facts)
+	own, _ := c.Swarm.engine(c.lane, c.facts)
 	others := c.nodes.where(func(n node) bool { return n.reachable() && n.ID != own.Swarm.NodeID })
 	if len(others) == 0 {
 		return nil
@@ -349,7 +350,7 @@ var restoreUnlocks = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 
 // lostAutolock finds that a restore switches autolock off. Only a backup without autolock can be restored.
 func (c comparison) lostAutolock() []plan.Effect {
-	if now, _ := Read[cluster](c.facts, c.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
+	if now, _ := Read[cluster](c.facts, c.Swarm.local("/swarm")); !now.Spec.EncryptionConfig.AutoLockManagers {
 		return nil
 	}
 	return []plan.Effect{restoreUnlocks.On("the keys of the managers",

@@ -104,7 +104,7 @@ func (c comparison) revertedMounts() (effects []plan.Effect) {
 func (c comparison) missed(u Update, holder node) (effects []plan.Effect) {
 	start := Update{From: *u.To, To: u.To, Tasks: u.Tasks}
 	volumes := Deployment{swarm: c.Swarm, update: start}
-	_, declared := c.hostOf(holder)
+	_, declared := c.Swarm.hostOf(holder)
 	for _, m := range u.To.data() {
 		inUse := slices.Contains(u.Nodes, holder.ID) && slices.ContainsFunc(u.From.mounts(), m.same)
 		why, _ := start.parts(m, holder, c.restored)
@@ -124,7 +124,7 @@ func (c comparison) missed(u Update, holder node) (effects []plan.Effect) {
 // shared returns the data on a node that a restored task may write beside a container. Other services don't count,
 // because they go back to the backup too.
 func (c comparison) shared(u Update, before, after node) (effects []plan.Effect) {
-	host, declared := c.hostOf(before)
+	host, declared := c.Swarm.hostOf(before)
 	if !declared || after.Spec.Availability != active {
 		return nil
 	}

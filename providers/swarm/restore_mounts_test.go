@@ -10,14 +10,14 @@ import (
 
 func TestRestoreChecksMounts(t *testing.T) {
 	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
-	f, api := plan.Facts{}, m.localAPI()
+	f, api := plan.Facts{}, m.Swarm.localAPI()
 	const tasks = `[{"ID": "t", "ServiceID": "s", "NodeID": "2", "DesiredState": "running"}]`
-	respond(f, m.local("/tasks"), tasks)
+	respond(f, m.Swarm.local("/tasks"), tasks)
 	respond(f, askTasks(api), tasks)
-	respond(f, m.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
+	respond(f, m.Swarm.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
 		{"ID": "2", "Spec": {"Availability": "active"}, "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
-	respond(f, m.local("/volumes"), `{"Volumes": [{"Name": "old"}, {"Name": "cache"}, {"Name": "busy"}]}`)
-	respond(f, m.local("/containers/json"), `[{"Mounts": [{"Type": "volume", "Name": "busy", "RW": true}]}]`)
+	respond(f, m.Swarm.local("/volumes"), `{"Volumes": [{"Name": "old"}, {"Name": "cache"}, {"Name": "busy"}]}`)
+	respond(f, m.Swarm.local("/containers/json"), `[{"Mounts": [{"Type": "volume", "Name": "busy", "RW": true}]}]`)
 	db := func(volume, constraint string) string {
 		return fmt.Sprintf(`[{"ID": "s", "Spec": {"Name": "db", "Mode": {"Replicated": {"Replicas": 1}},
 			"Labels": {"clusterform.movable": "cache", "disk": "a", "login": "secret"},
@@ -50,7 +50,7 @@ func TestRestoreChecksMounts(t *testing.T) {
 		"a port leaves a node":     {public(pinned), public(free), ""},
 		"no quorum":                {db("old", free), "unreadable", ""},
 	} {
-		respond(f, m.local("/services"), c.then)
+		respond(f, m.Swarm.local("/services"), c.then)
 		backup, err := m.census(f)
 		if err != nil || strings.Contains(string(backup[0].Storage), "secret") {
 			t.Fatalf("%s: %v, %v", name, backup, err)

@@ -16,13 +16,13 @@ var networkLeft = plan.Rule{Kind: plan.Closes,
 
 // revertedNetworks finds the networks that services join or leave in a restore.
 func (c comparison) revertedNetworks() (effects []plan.Effect) {
-	all, _ := cached[networkList](c.Swarm, "", c.facts, c.local("/networks"))
+	all, _ := cached[networkList](c.Swarm, "", c.facts, c.Swarm.local("/networks"))
 	for _, then := range c.backup {
 		x, exists := providers.First(c.now.services, func(x service) bool { return x.Spec.Name == then.Name })
 		if !exists || then.Networks == nil {
 			continue
 		}
-		now := c.networksOf(c.facts, x.Spec)
+		now := c.Swarm.networksOf(c.facts, x.Spec)
 		for _, name := range then.Networks {
 			if !slices.Contains(now, name) {
 				effects = append(effects, rejoins(then.Name, name))

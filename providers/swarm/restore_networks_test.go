@@ -12,11 +12,11 @@ import (
 
 func TestRestoreChecksNetworks(t *testing.T) {
 	m, f := member{Swarm: new(Swarm)}, plan.Facts{}
-	respond(f, m.local("/nodes"), `[]`)
-	respond(f, m.local("/tasks"), `[]`)
-	respond(f, m.local("/networks"), `[{"Id": "1", "Name": "public"}, {"Id": "2", "Name": "back"}]`)
+	respond(f, m.Swarm.local("/nodes"), `[]`)
+	respond(f, m.Swarm.local("/tasks"), `[]`)
+	respond(f, m.Swarm.local("/networks"), `[{"Id": "1", "Name": "public"}, {"Id": "2", "Name": "back"}]`)
 	const on = `[{"Spec": {"Name": "admin", "TaskTemplate": {"Networks": [{"Target": %q}]}}}]`
-	respond(f, m.local("/services"), fmt.Sprintf(on, "1"))
+	respond(f, m.Swarm.local("/services"), fmt.Sprintf(on, "1"))
 	backup, err := m.census(f)
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func TestRestoreChecksNetworks(t *testing.T) {
 	const swapped = "opens the service admin to the network public(access) " +
 		"closes the service admin to the network back() "
 	for id, want := range map[string]string{"1": "", "2": swapped} {
-		respond(f, m.local("/services"), fmt.Sprintf(on, id))
+		respond(f, m.Swarm.local("/services"), fmt.Sprintf(on, id))
 		got, then := "", backupOf(m, nil, backup)
 		then.Objects = []string{"1", "2"}
 		for _, e := range compared(m, then, f).revertedNetworks() {
@@ -57,8 +57,8 @@ func TestRestoreKnowsNetworksByTheirIDs(t *testing.T) {
 func TestRestoreBesideOtherManagers(t *testing.T) {
 	for reachability, want := range map[string]int{"reachable": 1, "unreachable": 0} {
 		m, f := member{Swarm: new(Swarm)}, plan.Facts{}
-		respond(f, m.local("/info"), `{"Swarm": {"NodeID": "1"}}`)
-		respond(f, m.local("/nodes"), fmt.Sprintf(`[{"ID": "1", "ManagerStatus": {"Reachability": "reachable"}},
+		respond(f, m.Swarm.local("/info"), `{"Swarm": {"NodeID": "1"}}`)
+		respond(f, m.Swarm.local("/nodes"), fmt.Sprintf(`[{"ID": "1", "ManagerStatus": {"Reachability": "reachable"}},
 			{"ID": "2", "ManagerStatus": {"Reachability": %q}}]`, reachability))
 		got := compared(m, backupfile.Entry{}, f).otherManagers()
 		if len(got) != want {

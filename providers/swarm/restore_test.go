@@ -23,19 +23,19 @@ func compared(m member, then backupfile.Entry, f plan.Facts) comparison {
 
 func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
 	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
-	api := m.localAPI()
+	api := m.Swarm.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
 	f := plan.Facts{files.Key(): steps.SearchFact{Files: []string{files.Dir + "/table"}}}
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
-	answers(m.local("/info"), `{"DockerRootDir": "/srv"}`)
-	answers(m.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
+	answers(m.Swarm.local("/info"), `{"DockerRootDir": "/srv"}`)
+	answers(m.Swarm.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
 		{"ID": "2", "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
 	answers(askTasks(api), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
 	answers(Get(api, "/services"), `[{"ID": "s", "Spec": {"Name": "db",
 		"TaskTemplate": {"Placement": {"Constraints": ["node.id==2"]},
 		"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
-	answers(m.local("/containers/json"), `[{"Mounts": [{"Name": "`+volume+`", "Destination": "/data"}],
+	answers(m.Swarm.local("/containers/json"), `[{"Mounts": [{"Name": "`+volume+`", "Destination": "/data"}],
 		"Labels": {"com.docker.swarm.service.name": "db", "com.docker.swarm.task.id": "new"}}]`)
 	for _, c := range []struct {
 		service, task string
@@ -57,7 +57,7 @@ func TestRestoreNamesRevokedTokens(t *testing.T) {
 	m := member{Swarm: new(Swarm)}
 	facts := func(id, token string) plan.Facts {
 		body := `{"ID": "` + id + `", "JoinTokens": {"Worker": "w", "Manager": "` + token + `"}}`
-		return plan.Facts{m.local("/swarm").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
+		return plan.Facts{m.Swarm.local("/swarm").Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
 	}
 	then := backupfile.Entry{Tokens: m.replica(facts("a", "old")).Tokens}
 	for _, c := range []struct {
@@ -73,10 +73,10 @@ func TestRestoreNamesRevokedTokens(t *testing.T) {
 
 func TestRestoreNamesRevertedNodes(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
-	f, api := plan.Facts{}, m.localAPI()
+	f, api := plan.Facts{}, m.Swarm.localAPI()
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
 	setNode := func(availability, disk string) {
-		answers(m.local("/nodes"), `[{"ID": "1", "Status": {"State": "ready"}, "Spec": {"Availability": "active"}},
+		answers(m.Swarm.local("/nodes"), `[{"ID": "1", "Status": {"State": "ready"}, "Spec": {"Availability": "active"}},
 			{"ID": "2", "Status": {"State": "ready"},
 			"Spec": {"Availability": "`+availability+`", "Labels": {"disk": "`+disk+`"}}}]`)
 	}
@@ -113,7 +113,7 @@ func TestRestoreNamesDemotedManagers(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
 	f := plan.Facts{}
 	setRole := func(role string) {
-		respond(f, m.local("/nodes"), `[{"ID": "2", "Status": {"State": "ready"}, "Spec": {"Role": "`+role+`"}}]`)
+		respond(f, m.Swarm.local("/nodes"), `[{"ID": "2", "Status": {"State": "ready"}, "Spec": {"Role": "`+role+`"}}]`)
 	}
 	for _, c := range []struct{ then, now, needs string }{
 		{roleManager, roleWorker, plan.AllowAccess}, {roleManager, roleManager, ""}, {"", roleWorker, ""},
@@ -134,7 +134,7 @@ func TestRestoreNamesDemotedManagers(t *testing.T) {
 func TestRestoreNamesDemotedManagersThatAreDown(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
 	f := plan.Facts{}
-	respond(f, m.local("/nodes"), `[{"ID": "2", "Status": {"State": "down"}, "Spec": {"Role": "worker"}}]`)
+	respond(f, m.Swarm.local("/nodes"), `[{"ID": "2", "Status": {"State": "down"}, "Spec": {"Role": "worker"}}]`)
 	states := map[string]census.Node{"2": {Role: roleManager}}
 	effects := compared(m, backupOf(m, states, nil), f).revertedNodes()
 	if len(effects) != 1 || effects[0].Kind != plan.Exposes || effects[0].Needs != "" {
@@ -145,7 +145,7 @@ func TestRestoreNamesDemotedManagersThatAreDown(t *testing.T) {
 func TestRestoreNamesRemovedNodes(t *testing.T) {
 	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
 	f := plan.Facts{}
-	respond(f, m.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Description": {"Hostname": "guest"}},
+	respond(f, m.Swarm.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Description": {"Hostname": "guest"}},
 		{"ID": "3", "Spec": {"Labels": {"clusterform.host": "w3"}}, "Description": {"Hostname": "w3"}}]`)
 	then := backupOf(m, m.replica(f).NodeStates, nil)
 	for now, want := range map[string]string{
@@ -154,7 +154,7 @@ func TestRestoreNamesRemovedNodes(t *testing.T) {
 		`[{"ID": "9"}]`: "", // a new swarm
 		"no quorum":     "",
 	} {
-		respond(f, m.local("/nodes"), now)
+		respond(f, m.Swarm.local("/nodes"), now)
 		var got []string
 		for _, e := range compared(m, then, f).revertedNodes() {
 			got = append(got, e.Name()+"("+e.Needs+")")
@@ -168,11 +168,11 @@ func TestRestoreNamesRemovedNodes(t *testing.T) {
 func TestRestoreNamesNewerAttachments(t *testing.T) {
 	m, f := member{Swarm: &Swarm{Nodes: []Node{{Name: "m1"}, {Name: "w1"}}}}, plan.Facts{}
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
-	answers(m.local("/info"), `{"Swarm": {"NodeID": "2"}}`)
-	answers(m.local("/nodes"), `[{"ID": "2"}]`)
-	answers(m.local("/networks"), `[{"Name": "back", "Scope": "swarm", "Driver": "overlay"},
+	answers(m.Swarm.local("/info"), `{"Swarm": {"NodeID": "2"}}`)
+	answers(m.Swarm.local("/nodes"), `[{"ID": "2"}]`)
+	answers(m.Swarm.local("/networks"), `[{"Name": "back", "Scope": "swarm", "Driver": "overlay"},
 		{"Name": "lan", "Scope": "swarm", "Driver": "macvlan"}]`)
-	answers(m.local("/containers/json"), `[{"Id": "c", "Names": ["/tool"],
+	answers(m.Swarm.local("/containers/json"), `[{"Id": "c", "Names": ["/tool"],
 		"NetworkSettings": {"Networks": {"back": {"IPAddress": "10.0.1.5"}, "lan": {"IPAddress": "10.9.0.2"}}}}]`)
 	reserves := func(id, address string) string {
 		return `[{"NodeID": "2", "Spec": {"NetworkAttachmentSpec": {"ContainerID": "` + id + `"}},
@@ -182,7 +182,7 @@ func TestRestoreNamesNewerAttachments(t *testing.T) {
 		"[]": 1, "unreadable": 0,
 		reserves("c", "10.0.1.5"): 0, reserves("c", "10.0.1.50"): 1, reserves("other", "10.0.1.5"): 1,
 	} {
-		answers(m.askAttachments(), tasks)
+		answers(m.Swarm.askAttachments(), tasks)
 		got := compared(m, backupOf(m, m.replica(f).NodeStates, nil), f).newerAttachments()
 		if len(got) != want || want > 0 && got[0].Needs != plan.AllowInUse {
 			t.Errorf("%s: %+v", tasks, got)
@@ -246,10 +246,10 @@ func TestRestoredLabelMovesATaskFromItsData(t *testing.T) {
 	backup := []census.Workload{{Name: "db", Constraints: []string{"node.labels.db==yes"}}}
 	for _, manager := range []string{"10.0.0.1", "10.0.0.2"} {
 		m, f := member{new(Swarm), Node{Name: "w1", Address: manager}}, plan.Facts{}
-		respond(f, m.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
+		respond(f, m.Swarm.local("/nodes"), `[{"ID": "1", "Spec": {"Availability": "active"}},
 			{"ID": "2", "Spec": {"Labels": {"db": "yes"}}, "Status": {"State": "ready", "Addr": "10.0.0.2"}}]`)
-		respond(f, askTasks(m.localAPI()), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
-		respond(f, Get(m.localAPI(), "/services"), `[{"ID": "s", "Spec": {"Name": "db",
+		respond(f, askTasks(m.Swarm.localAPI()), `[{"ID": "new", "ServiceID": "s", "NodeID": "2"}]`)
+		respond(f, Get(m.Swarm.localAPI(), "/services"), `[{"ID": "s", "Spec": {"Name": "db",
 			"TaskTemplate": {"Placement": {"Constraints": ["node.labels.db==yes"]},
 			"ContainerSpec": {"Mounts": [{"Type": "volume", "Source": "orders"}]}}}}]`)
 		for id, want := range map[string]string{"1": leavesOrders + ": data-loss", "2": ""} {

@@ -12,26 +12,28 @@ import (
 )
 
 // settings is the spec of the swarm as a whole. The managers' own resources read its facts.
-type settings struct{ *Swarm }
+type settings struct{ Swarm *Swarm }
 
 func (settings) Queries() []plan.Query { return nil }
 
 // Claim implements plan.Spec. Nothing is removed; the ledger only tells drift from a change.
 func (s settings) Claim() plan.Claim {
-	return plan.Claim{Kind: "swarm-settings", ID: s.Name, Shared: true}
+	return plan.Claim{Kind: "swarm-settings", ID: s.Swarm.Name, Shared: true}
 }
 
-func (s settings) Digest() string { return fmt.Sprint(s.rules.autolock.Set, s.rules.autolock.V) }
+func (s settings) Digest() string {
+	return fmt.Sprint(s.Swarm.rules.autolock.Set, s.Swarm.rules.autolock.V)
+}
 
 var autolockEnds = plan.Rule{Kind: plan.Exposes,
 	When: "`autolock` is switched off, so the managers store their keys unencrypted."}
 
 func (s settings) Diff(in plan.Input) plan.Change {
-	v, r := s.view(in.Lanes), s.rules
+	v, r := s.Swarm.view(in.Lanes), s.Swarm.rules
 	have, size := v.cluster, cmp.Or(r.subnetSize, 24)
 	locks := have.Spec.EncryptionConfig.AutoLockManagers
 	switch {
-	case s.lost(v):
+	case s.Swarm.lost(v):
 		return plan.Unsafef("The swarm has lost its quorum: its tasks keep running, but nothing can change, and tasks "+
 			"that end aren't replaced. %s", wayBack(v)).Change()
 	case have.ID != "" && len(r.pool) > 0 && (!slices.Equal(r.pool, have.DefaultAddrPool) || size != have.SubnetSize):
@@ -77,13 +79,13 @@ func setAutolock(api steps.API, on bool) steps.Call {
 }
 
 // recovery makes the one declared manager the only one, if the quorum is lost.
-type recovery struct{ *Swarm }
+type recovery struct{ Swarm *Swarm }
 
-func (r recovery) Queries() []plan.Query { return append(r.ask(true), encrypted) }
+func (r recovery) Queries() []plan.Query { return append(r.Swarm.ask(true), encrypted) }
 func (recovery) Claim() plan.Claim       { return plan.Claim{} }
 
 func (r recovery) Diff(in plan.Input) plan.Change {
-	if !r.recovers(r.view(in.Lanes)) {
+	if !r.Swarm.recovers(r.Swarm.view(in.Lanes)) {
 		return plan.NoChange()
 	}
 	// The engine would start the node again without its key, and fail (Docker 20.10).
@@ -91,11 +93,11 @@ func (r recovery) Diff(in plan.Input) plan.Change {
 		return plan.Unsafe("Docker can't force a new cluster on a manager with autolock, and the attempt would stop " +
 			"this manager too. Bring the other managers back.").Change()
 	}
-	o := operator{member{r.Swarm, r.Nodes[0]}, r.API()}
-	own, _ := r.engine(o.Node.Name, in.Facts)
+	o := operator{member{r.Swarm, r.Swarm.Nodes[0]}, r.Swarm.API()}
+	own, _ := r.Swarm.engine(o.Node.Name, in.Facts)
 	o.Address = cmp.Or(own.Swarm.NodeAddr, o.Address)
 	return plan.Change{Action: plan.Replace, Risk: plan.Risk{Level: plan.Irreversible},
-		Cluster: r.clusterOf(o.Node.Name, in.Facts),
+		Cluster: r.Swarm.clusterOf(o.Node.Name, in.Facts),
 		Why:     []string{"the quorum is lost, and force_new_cluster is set"},
 		Deltas:  []plan.Delta{{Field: "managers", Before: "no quorum", After: o.Node.Name}},
 		Notes: []string{"services, secrets and running tasks stay. Changes that " + o.Node.Name + " hasn't received " +

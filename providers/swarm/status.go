@@ -52,8 +52,8 @@ func (m member) certificates(f plan.Facts) (out []plan.Report) {
 
 // Status reports one node, as its engine and the managers see it.
 func (m member) Status(in plan.Input) []plan.Report {
-	own, err := m.engine(m.Node.Name, in.Facts)
-	v := m.plannedView(in.Lanes)
+	own, err := m.Swarm.engine(m.Node.Name, in.Facts)
+	v := m.Swarm.plannedView(in.Lanes)
 	me, listed := v.nodes.of(m.Node, own)
 	state, role := own.state(), me.Spec.Role
 	if listed && isActive(own) {
@@ -99,9 +99,9 @@ func (s settings) StatusQueries() []plan.Query { return []plan.Query{joined} }
 
 // Status reports the quorum, and the nodes that no host of the block is.
 func (s settings) Status(in plan.Input) []plan.Report {
-	v := s.view(in.Lanes)
+	v := s.Swarm.view(in.Lanes)
 	voters, reachable := v.nodes.votes()
-	r := plan.Report{Kind: "swarm", Name: s.Name}
+	r := plan.Report{Kind: "swarm", Name: s.Swarm.Name}
 	found := func(remedy, format string, args ...any) {
 		r.Findings = append(r.Findings, plan.Finding{Problem: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
@@ -117,8 +117,8 @@ func (s settings) Status(in plan.Input) []plan.Report {
 			reachable, voters, rolling.Quorum(voters))
 	}
 	declared := map[string]bool{}
-	for _, n := range s.Nodes {
-		own, _ := s.engine(n.Name, in.Lanes[n.Name])
+	for _, n := range s.Swarm.Nodes {
+		own, _ := s.Swarm.engine(n.Name, in.Lanes[n.Name])
 		me, _ := v.nodes.of(n, own)
 		declared[me.ID] = true
 	}
@@ -148,7 +148,7 @@ func (s settings) Status(in plan.Input) []plan.Report {
 // testing every pair would take as many connections.
 func (m member) ports() reach.Ports {
 	var p reach.Ports
-	for _, n := range m.Nodes {
+	for _, n := range m.Swarm.Nodes {
 		for port, what := range map[string]string{managerPort: "swarm manager", gossipPort: "swarm gossip"} {
 			address := net.JoinHostPort(n.Address, port)
 			switch {

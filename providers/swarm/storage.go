@@ -84,12 +84,13 @@ func (s *Swarm) emptyCopies(q *plan.Inquiry, host string, m mount) (hosts []stri
 func (v vacancy) hiddenPartings(q *plan.Inquiry, lane string, w workload, all nodes) (effects []plan.Effect) {
 	for _, x := range providers.Filter(w.services, func(x service) bool { return w.placed(x, v.id) }) {
 		for _, m := range x.Spec.mounts() {
-			actual, why := v.hiddenData(q, lane, m)
+			actual, why := v.operator.Swarm.hiddenData(q, lane, m)
 			if why == "" {
 				continue
 			}
 			x.Spec.TaskTemplate.ContainerSpec.Mounts = []mount{actual}
-			for _, e := range v.partings(workload{services: []service{x}, tasks: w.tasks}, all, v.id, v.away) {
+			alone := workload{services: []service{x}, tasks: w.tasks}
+			for _, e := range v.operator.Swarm.partings(alone, all, v.id, v.away) {
 				e.Detail += why
 				effects = append(effects, e)
 			}

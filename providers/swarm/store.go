@@ -60,10 +60,10 @@ func (m member) store(e *docker.Engine) daemon.Store {
 	s := daemon.Store{
 		Name: m.Swarm.Name, Dirs: storeDirs(e.DataRoot),
 		Read: m.replica, Copy: copyRaft, Prepare: unlocked, Address: m.Address,
-		Flush:   []plan.Operation{operator{m, m.Engines(m.Node.Name)}.commitLast()},
-		Started: []plan.Operation{operator{m, m.API()}.force()},
-		Queries: []plan.Query{m.local("/nodes"), m.local("/info"), m.local("/services"), m.local("/swarm"),
-			m.askAttachments(), writtenRoot, authority},
+		Flush:   []plan.Operation{operator{m, m.Swarm.Engines(m.Node.Name)}.commitLast()},
+		Started: []plan.Operation{operator{m, m.Swarm.API()}.force()},
+		Queries: []plan.Query{m.Swarm.local("/nodes"), m.Swarm.local("/info"), m.Swarm.local("/services"),
+			m.Swarm.local("/swarm"), m.Swarm.askAttachments(), writtenRoot, authority},
 		Repair: "Don't restart these managers: they may have the data only in memory.",
 		Loses: "Services, networks, secrets, configs and nodes go back to the backup, and the swarm ends the tasks " +
 			"that started since then. Containers on the manager stop. If you have rotated a join token since, " +
@@ -72,9 +72,9 @@ func (m member) store(e *docker.Engine) daemon.Store {
 			"minute after the restore, tasks on workers may not reach those on the manager through overlay networks.",
 	}
 	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
-	s.Queries = append(s.Queries, m.askObjectLists()...)
+	s.Queries = append(s.Queries, m.Swarm.askObjectLists()...)
 	s.Reverts = m.reverts
-	if m.rules.autolock.V {
+	if m.Swarm.rules.autolock.V {
 		s.Caveat = withAutolock
 	}
 	return s
@@ -85,14 +85,14 @@ type interruption struct{ m member }
 
 func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	m := i.m
-	f, _ := q.Facts(lane, m.local("/info"))
-	own, _ := Read[info](f, m.local("/info"))
-	w, all, listed := surveyAt(q, lane, m.localAPI())
+	f, _ := q.Facts(lane, m.Swarm.local("/info"))
+	own, _ := Read[info](f, m.Swarm.local("/info"))
+	w, all, listed := surveyAt(q, lane, m.Swarm.localAPI())
 	if !listed { // the plan notes that the swarm doesn't answer
 		return nil
 	}
-	return slices.Concat(m.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane),
-		m.vacatedPorts(w, all, own.Swarm.NodeID, brief), w.mayComplete(own.Swarm.NodeID),
+	return slices.Concat(m.Swarm.partings(w, all, own.Swarm.NodeID, brief), m.unnamedOf(w).Effects(q, lane),
+		m.Swarm.vacatedPorts(w, all, own.Swarm.NodeID, brief), w.mayComplete(own.Swarm.NodeID),
 		w.cutShort(own.Swarm.NodeID))
 }
 
@@ -147,9 +147,9 @@ var workerCutOff = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
 func (c comparison) disconnection() (effects []plan.Effect) {
-	for _, n := range c.Nodes {
-		f, _ := c.q.FactsBeyond(n.Name, c.local("/info"), authority)
-		own, _ := c.engine(n.Name, f)
+	for _, n := range c.Swarm.Nodes {
+		f, _ := c.q.FactsBeyond(n.Name, c.Swarm.local("/info"), authority)
+		own, _ := c.Swarm.engine(n.Name, f)
 		then, known := c.then.Nodes[own.Swarm.NodeID]
 		var why string
 		switch now := authorityOf(f); {
@@ -178,22 +178,22 @@ func storeDirs(dataRoot string) map[string]string {
 }
 
 func (m member) replica(f plan.Facts) daemon.Replica {
-	engine, _ := Read[struct{ DockerRootDir, ServerVersion string }](f, m.local("/info"))
+	engine, _ := Read[struct{ DockerRootDir, ServerVersion string }](f, m.Swarm.local("/info"))
 	written, _ := writtenRoot.In(f)
 	r := daemon.Replica{InUse: storeDirs(engine.DockerRootDir), AtStart: storeDirs(written.String()),
-		Version: engine.ServerVersion, Tokens: m.tokenDigests(f), Objects: m.objectIDs(f)}
+		Version: engine.ServerVersion, Tokens: m.Swarm.tokenDigests(f), Objects: m.Swarm.objectIDs(f)}
 	for _, list := range []string{"/nodes", "/services"} {
-		objects, _ := Read[[]struct{ Version version }](f, m.local(list))
+		objects, _ := Read[[]struct{ Version version }](f, m.Swarm.local(list))
 		for _, o := range objects {
 			r.Last = max(r.Last, o.Version.Index) // that of the entry which wrote it
 		}
 	}
-	all, err := Read[nodes](f, m.local("/nodes"))
+	all, err := Read[nodes](f, m.Swarm.local("/nodes"))
 	r.Nodes, r.NodeStates = map[string]string{}, map[string]census.Node{}
 	for _, n := range all {
 		r.Nodes[n.ID] = authorityOf(f)
 		r.NodeStates[n.ID] = census.Node{Availability: n.Spec.Availability, Labels: n.Spec.Labels,
-			Name: n.name(), Role: n.Spec.Role, Attachments: m.reservedAddresses(f, n.ID)}
+			Name: n.name(), Role: n.Spec.Role, Attachments: m.Swarm.reservedAddresses(f, n.ID)}
 	}
 	me, _ := all.find(func(n node) bool { return n.address() == m.Address && n.reachable() })
 	switch {

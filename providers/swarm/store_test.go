@@ -29,7 +29,7 @@ func TestCopyFollowsAnotherEntry(t *testing.T) {
 func TestRestoreNamesDisconnectedWorkers(t *testing.T) {
 	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1"}}}}
 	facts := func(path, body, root string) plan.Facts {
-		return plan.Facts{m.local(path).Key(): steps.HTTPFact{Status: 200, Body: []byte(body)},
+		return plan.Facts{m.Swarm.local(path).Key(): steps.HTTPFact{Status: 200, Body: []byte(body)},
 			authority.Key(): steps.OutputFact{Stdout: []byte(root)}}
 	}
 	store := m.store(new(docker.Engine))

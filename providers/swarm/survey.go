@@ -7,8 +7,8 @@ import (
 
 // survey returns the tasks and nodes of the swarm. It asks through a lane only if the plan hasn't read them.
 func (o operator) survey(q *plan.Inquiry, lane string) (w workload, all nodes, listed bool) {
-	w, err := o.workload(q.Known)
-	if all := o.plannedView(q.Known).nodes; err == nil && all != nil {
+	w, err := o.Swarm.workload(q.Known)
+	if all := o.Swarm.plannedView(q.Known).nodes; err == nil && all != nil {
 		return w, all, true
 	}
 	return surveyAt(q, lane, o.api)
@@ -31,7 +31,7 @@ var unknownVolumes = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLos
 // withoutSurvey returns the effect of ending tasks on the node while no manager lists them.
 func (o operator) withoutSurvey(q *plan.Inquiry, lane string) []plan.Effect {
 	f := q.Known[lane]
-	if own, _ := o.engine(lane, f); own.ContainersRunning == 0 {
+	if own, _ := o.Swarm.engine(lane, f); own.ContainersRunning == 0 {
 		return nil
 	}
 	e := unknownVolumes.On("the volumes on "+o.Node.Name, "no manager tells which tasks use them",

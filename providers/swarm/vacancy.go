@@ -8,10 +8,10 @@ import (
 
 // vacancy finds what the drain of a node does to its tasks, and to the data that they leave.
 type vacancy struct {
-	operator
-	id   string
-	away absence
-	busy bool // the node runs containers
+	operator operator
+	id       string
+	away     absence
+	busy     bool // the node runs containers
 	// named says that the diff has found dataAndPorts. It does so if it can, because only a diff is repeated when its
 	// step begins, and tasks may have moved to the node by then.
 	named bool
@@ -21,15 +21,15 @@ type vacancy struct {
 
 // Effects implements plan.EffectFinder.
 func (v vacancy) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	w, all, listed := v.survey(q, lane)
+	w, all, listed := v.operator.survey(q, lane)
 	if !listed {
-		return v.withoutSurvey(q, lane)
+		return v.operator.withoutSurvey(q, lane)
 	}
 	if !v.named {
 		effects = v.dataAndPorts(w, all)
 	}
 	if v.busy {
-		effects = slices.Concat(effects, v.unnamedOf(w).Effects(q, lane), v.hiddenPartings(q, lane, w, all),
+		effects = slices.Concat(effects, v.operator.unnamedOf(w).Effects(q, lane), v.hiddenPartings(q, lane, w, all),
 			v.prerequisites(q, lane, w, all), v.awaitedJobs(q, lane, w))
 	}
 	if v.away == permanent {
@@ -40,5 +40,6 @@ func (v vacancy) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 
 // dataAndPorts returns the effects that follow from the specs of the services alone.
 func (v vacancy) dataAndPorts(w workload, all nodes) []plan.Effect {
-	return append(v.partings(w, all, v.id, v.away), v.vacatedPorts(w, all, v.id, v.away)...)
+	s := v.operator.Swarm
+	return append(s.partings(w, all, v.id, v.away), s.vacatedPorts(w, all, v.id, v.away)...)
 }

@@ -100,7 +100,7 @@ func (a App) patching(s app.State, spec func(steps.Turn, object) object) next {
 
 // change is a deployment with the state that it was planned from.
 type change struct {
-	App
+	App  App
 	goal app.Goal
 	app.State
 }
@@ -119,9 +119,9 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 		return m
 	}
 	if v.settled(v.wantMain) && scaled {
-		m := c.rolledOut(f, live)
+		m := c.App.rolledOut(f, live)
 		if m.Done {
-			m = c.completing(v, true)
+			m = c.App.completing(v, true)
 		}
 		if m.Done {
 			m = kubernetes.Admission(t, v.parts...)
@@ -129,7 +129,7 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 		return m
 	}
 	healthy := lastHealthy(live, c.Interrupted)
-	if q := c.recording(f, v, healthy); q != nil {
+	if q := c.App.recording(f, v, healthy); q != nil {
 		return steps.Move{Send: q}
 	}
 	if c.goal == app.GoBack {
@@ -147,7 +147,7 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 
 // replicas returns the number of pods to apply. A failed change keeps its new pods if their claims would go with them.
 func (c change) replicas(live object) int {
-	if c.goal == app.GoBack && live != nil && kubernetes.CostsClaims(live, c.completed(live, c.Wanted)) {
+	if c.goal == app.GoBack && live != nil && kubernetes.CostsClaims(live, c.App.completed(live, c.Wanted)) {
 		return live.Int("spec.replicas")
 	}
 	return c.Wanted

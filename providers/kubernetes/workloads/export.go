@@ -68,13 +68,14 @@ func export(p app.Platform, in *providers.Instance, spec any) (app.Exported, dia
 	var text strings.Builder
 	for i, o := range w.out.Objects {
 		if text.WriteString("---\n"); i == 0 && w.out.Secret != nil {
-			fmt.Fprintf(&text, "# Create the Secret %s with these keys: %s\n", w.secretName(),
+			fmt.Fprintf(&text, "# Create the Secret %s with these keys: %s\n", w.workload.secretName(),
 				strings.Join(slices.Sorted(maps.Keys(w.out.Secret)), ", "))
 		}
-		if w.namespace == "" {
+		if w.workload.namespace == "" {
 			delete(o.Part("metadata"), "namespace")
 		}
 		text.WriteString(app.YAML(o))
 	}
-	return app.Exported{Name: w.namespace + "/" + w.name, Text: text.String(), Definition: w.workload}, w.ds
+	name := w.workload.namespace + "/" + w.workload.name
+	return app.Exported{Name: name, Text: text.String(), Definition: w.workload}, w.ds
 }

@@ -27,7 +27,7 @@ func writtenDirs(pod object) (dirs []string) {
 // secondWriter finds the pods that write to directories which an app begins to use. The removal of a predecessor names
 // its data itself.
 type secondWriter struct {
-	workload
+	workload     workload
 	dirs         []string
 	next         object // the template of the new pods
 	predecessors []plan.Orphan
@@ -46,7 +46,7 @@ func (w workload) secondWriters(in plan.Input, present, next object) []plan.Effe
 
 // Effects implements plan.EffectFinder. Many logins can't list the pods of other namespaces.
 func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	near := kube.List{Kind: podKind, Namespace: h.namespace, Optional: true}
+	near := kube.List{Kind: podKind, Namespace: h.workload.namespace, Optional: true}
 	f, _ := q.Facts(lane, near, allPods, allNodes)
 	nodes, _ := allNodes.In(f)
 	here, _ := near.In(f)
@@ -64,8 +64,8 @@ func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 				writers = append(writers, pod.Title())
 			}
 		}
-		if writers != nil && !app.Portable(q, lane, h.shown, dir) {
-			effects = append(effects, app.SecondWriter("the directory "+dir, "the app "+h.shown, writers))
+		if writers != nil && !app.Portable(q, lane, h.workload.shown, dir) {
+			effects = append(effects, app.SecondWriter("the directory "+dir, "the app "+h.workload.shown, writers))
 		}
 	}
 	return effects
@@ -75,6 +75,7 @@ func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 func (h secondWriter) rivals(pod object) bool {
 	name, namespace := pod.Label(kube.NameLabel), pod.Ref().Namespace
 	isPredecessor := func(c plan.Orphan) bool { return c.Data[nameKey] == name && c.Data[namespaceKey] == namespace }
-	own := name == h.name && namespace == h.namespace || slices.ContainsFunc(h.predecessors, isPredecessor)
+	own := name == h.workload.name && namespace == h.workload.namespace ||
+		slices.ContainsFunc(h.predecessors, isPredecessor)
 	return pod.Text("status.phase") == "Running" && !own
 }

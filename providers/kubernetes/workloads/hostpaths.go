@@ -69,7 +69,7 @@ func (w workload) needsPaths() bool { return len(w.expected)+len(w.fetched) > 0 
 // missingPaths finds the paths of a new workload that its nodes lack. For a volume, the container runtime makes an
 // empty directory there, and the pod starts. Without a fetched file, the pod waits forever.
 type missingPaths struct {
-	workload
+	workload workload
 	pod      object
 	replaces bool // another workload, which has the files
 }
@@ -81,17 +81,17 @@ var pathIsMissing = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // Effects implements plan.EffectFinder. It reads only the nodes that are declared hosts.
 func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	hosts := m.hostsFor(q, lane, m.pod)
-	for _, source := range slices.Concat(m.expected, m.fetched) {
+	hosts := m.workload.hostsFor(q, lane, m.pod)
+	for _, source := range slices.Concat(m.workload.expected, m.workload.fetched) {
 		lacking := providers.Filter(hosts, func(host string) bool { return lacks(q, host, source) })
 		e := pathIsMissing.On("the mount of "+source,
 			"the path is missing on "+diag.Listed(lacking, 5)+", where a pod gets an empty directory",
 			"First put the files on these nodes, or add constraints that exclude them.")
-		if slices.Contains(m.fetched, source) {
+		if slices.Contains(m.workload.fetched, source) {
 			e.Object = "the fetch of " + source
 			e.Detail = "the file is missing on " + diag.Listed(lacking, 5) + ", where no pod can start"
 		}
-		if !m.replaces && !app.IsSecondSide(q, m.claim) {
+		if !m.replaces && !app.IsSecondSide(q, m.workload.claim) {
 			e = e.Waived()
 		}
 		if len(lacking) > 0 {

@@ -40,7 +40,7 @@ func parsePorts(names []string) (ports []daemon.Port) {
 
 // hiddenListeners returns the programs on declared nodes that have one of the new host ports of a pod.
 func (n newHostPorts) hiddenListeners(q *plan.Inquiry, lane string, added []string) (effects []plan.Effect) {
-	for _, host := range n.hostsFor(q, lane, n.next) {
+	for _, host := range n.workload.hostsFor(q, lane, n.next) {
 		taken := daemon.TakenPorts(q, host, parsePorts(added), "a pod there may take its connections")
 		effects = append(effects, taken...)
 	}

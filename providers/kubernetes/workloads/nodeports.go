@@ -48,7 +48,7 @@ func (w workload) hiddenPorts(services kube.Objects, hostPorts []string) (effect
 
 // newHostPorts finds the Services that hide the host ports which an app gets, and the programs that these hide.
 type newHostPorts struct {
-	workload
+	workload      workload
 	present, next object // the templates of its pods
 }
 
@@ -60,19 +60,19 @@ func (n newHostPorts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if len(added) == 0 {
 		return nil
 	}
-	near := kube.List{Kind: service, Namespace: n.namespace, Optional: true}
+	near := kube.List{Kind: service, Namespace: n.workload.namespace, Optional: true}
 	f, _ := q.Facts(lane, near, allServices)
 	services, _ := allServices.In(f)
 	if services.Unread {
 		services, _ = near.In(f)
 	}
-	return append(n.hiddenPorts(services, added), n.hiddenListeners(q, lane, added)...)
+	return append(n.workload.hiddenPorts(services, added), n.hiddenListeners(q, lane, added)...)
 }
 
 // avoidingHostPorts returns the move that gives up a new node port which is a declared host port. The Service of a new
 // app has no clients yet, so it is made again.
 func (c change) avoidingHostPorts(v view) (_ steps.Move, ok bool) {
-	live := v.found[service].ByName[c.name]
+	live := v.found[service].ByName[c.App.name]
 	isNew := v.main == nil && !kubernetes.Foreign(live)
 	opens := slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool {
 		return d.Field == "Service.type" && d.Before == "ClusterIP"
@@ -80,7 +80,7 @@ func (c change) avoidingHostPorts(v view) (_ steps.Move, ok bool) {
 	if live == nil || c.goal == app.GoBack || !isNew && !opens {
 		return steps.Move{}, false
 	}
-	switch name := hiddenPort(live, c.cluster.HostPorts()); {
+	switch name := hiddenPort(live, c.App.cluster.HostPorts()); {
 	case name == "":
 		return steps.Move{}, false
 	case !isNew:

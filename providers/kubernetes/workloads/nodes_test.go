@@ -44,7 +44,7 @@ func TestNewNodePortAvoidsDeclaredHostPorts(t *testing.T) {
 	db := kube.Ref{Kind: deployment, Name: "db"}.New()
 	db.Set("spec.template", podWithHostPort(31500))
 	c := change{App: App{workload: workload{name: "web"}, cluster: new(kubernetes.Cluster)}}
-	c.cluster.Declare(&providers.Instance{}, db, "")
+	c.App.cluster.Declare(&providers.Instance{}, db, "")
 	move := func(nodePort int, main object) steps.Move {
 		live := kubernetes.WithOrigin(serviceWithNodePort(nodePort, "TCP"), nil)
 		m, _ := c.avoidingHostPorts(view{main: main, found: map[kube.Kind]kube.Objects{service: listOf(live)}})

@@ -25,14 +25,14 @@ var (
 
 // openShiftRoute adds the Route for a port's route with this index. Source: route/v1 of OpenShift's API.
 func (w *writer) openShiftRoute(b *Block, p port, index int) {
-	r, name := p.Routes[index], w.name+"."+p.inPod
+	r, name := p.Routes[index], w.workload.name+"."+p.inPod
 	if index > 0 {
 		name += "." + strconv.Itoa(index+1)
 	}
 	if strings.HasPrefix(r.Host.V, "*") {
 		w.errorf(r.Host.At, "Wildcard in a Route", "A Route needs one host name. Write a route block for each.")
 	}
-	spec := object{"host": strings.ToLower(r.Host.V), "to": object{"kind": service.Name, "name": w.name},
+	spec := object{"host": strings.ToLower(r.Host.V), "to": object{"kind": service.Name, "name": w.workload.name},
 		"port": object{"targetPort": p.inPod}}
 	put(spec, "path", r.Path.V)
 	if b.IngressTLS.Set || r.HTTPSOnly.V {
@@ -85,12 +85,12 @@ func (w *writer) grant() {
 		w.errorf(scc.At, "Invalid name of an SCC", "Set scc to the name of one SCC, such as \"anyuid\".")
 	case w.b.ServiceAccount.Set:
 		w.errorf(scc.At, "SCC for a shared account", "With scc, the %s gets its own service account, so that no other "+
-			"pod gets that right. Remove service_account.", w.kind)
+			"pod gets that right. Remove service_account.", w.workload.kind)
 	}
 	w.add(account, nil, nil)
 	w.add(role, nil, nil)["rules"] = []object{{"apiGroups": []string{"security.openshift.io"},
 		"resources": []string{"securitycontextconstraints"}, "resourceNames": []string{scc.V}, "verbs": []string{"use"}}}
 	binding := w.add(roleBinding, nil, nil)
-	binding["roleRef"] = object{"apiGroup": rbac, "kind": role.Name, "name": w.name}
-	binding["subjects"] = []object{{"kind": account.Name, "name": w.name}}
+	binding["roleRef"] = object{"apiGroup": rbac, "kind": role.Name, "name": w.workload.name}
+	binding["subjects"] = []object{{"kind": account.Name, "name": w.workload.name}}
 }

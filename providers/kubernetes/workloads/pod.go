@@ -45,7 +45,7 @@ func shell(line string) []string { return []string{"/bin/sh", "-c", escaped(line
 func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 	all, declared := s.Containers, slices.Clone(s.Ports)
 	if len(all) == 0 {
-		all = []app.Container{{Name: w.name, Range: w.in.Range, Program: s.Program}}
+		all = []app.Container{{Name: w.workload.name, Range: w.in.Range, Program: s.Program}}
 	} else if s.Image.Set || s.Command.Set || s.CPUs.Set || s.Memory.Set || s.Disk.Set || s.Health != nil ||
 		len(s.Ports) > 0 {
 		w.errorf(all[0].Range, "Program outside the containers", "In an app with container blocks, move image, "+
@@ -53,7 +53,7 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 		return 0
 	}
 	for _, c := range s.Containers {
-		declared, w.containers = append(declared, c.Ports...), append(w.containers, c.Name)
+		declared, w.workload.containers = append(declared, c.Ports...), append(w.workload.containers, c.Name)
 	}
 	for i, n := range app.PortNumbers(declared) {
 		p := port{Port: declared[i], number: n, inPod: dashed(declared[i].Name)}
@@ -139,7 +139,7 @@ func (w *writer) implicit(s *app.Spec, c app.Container, own []port) map[string]o
 		} else if value != "" {
 			env[name] = object{"value": value}
 		}
-		w.implied = append(w.implied, name)
+		w.workload.implied = append(w.workload.implied, name)
 	}
 	return env
 }
@@ -155,13 +155,13 @@ func (w *writer) variables(env map[string]object, t *app.Task, b providers.Body,
 			w.errorf(t.Env.Item(name), "Invalid name of a variable", "Kubernetes doesn't accept %q. Use letters, "+
 				"digits, dots, dashes and underscores, and no digit first.", name)
 		}
-		w.implied = slices.DeleteFunc(w.implied, func(other string) bool { return other == name })
+		w.workload.implied = slices.DeleteFunc(w.workload.implied, func(other string) bool { return other == name })
 		if env[name] = (object{"value": escaped(t.Env.V.Values[name])}); hidden[name].IsSet() {
 			if w.out.Secret == nil {
 				w.out.Secret = map[string][]byte{}
 			}
 			w.out.Secret[prefix+name] = []byte(hidden[name].Reveal())
-			env[name] = object{"valueFrom": object{"secretKeyRef": object{"name": w.secretName(),
+			env[name] = object{"valueFrom": object{"secretKeyRef": object{"name": w.workload.secretName(),
 				"key": prefix + name}}}
 		}
 	}
@@ -173,7 +173,7 @@ func (w *writer) container(name string, at diag.Range, t *app.Task, env map[stri
 	c, b := object{"name": name, "image": t.Image.V.Ref}, w.b
 	if !t.Image.Set {
 		w.errorf(at, "Kubernetes needs an image", "Kubernetes runs only containers, so the %s can't use the programs "+
-			"of its host. Set image, or base_image in the block of the cluster.", w.kind)
+			"of its host. Set image, or base_image in the block of the cluster.", w.workload.kind)
 	}
 	put(c, "command", providers.Map(b.Entrypoint.V, escaped))
 	put(c, "args", providers.Map(t.Command.V.Args, escaped))
@@ -320,7 +320,7 @@ func (w *writer) place(unique, spread []string) {
 		w.pod.Add("affinity.nodeAffinity."+required+".nodeSelectorTerms", term)
 	}
 	peers := func(label string) object {
-		return object{"topologyKey": label, "labelSelector": object{"matchLabels": w.selector()},
+		return object{"topologyKey": label, "labelSelector": object{"matchLabels": w.workload.selector()},
 			"matchLabelKeys": []string{"pod-template-hash"}}
 	}
 	for _, label := range unique {
@@ -344,8 +344,8 @@ func (w *writer) fetch(sandbox string) {
 		w.errorf(w.b.Fetch.At, "Invalid URL", "%s", why)
 	}
 	mounts := []object{{"name": sandbox, "mountPath": app.Sandbox}}
-	w.fetched = files.OnHost()
-	for i, source := range w.fetched {
+	w.workload.fetched = files.OnHost()
+	for i, source := range w.workload.fetched {
 		name := fmt.Sprint("fetched-", i)
 		w.pod.Add("volumes", object{"name": name, "hostPath": object{"path": source, "type": "File"}})
 		mounts = append(mounts, object{"name": name, "mountPath": fetch.HostFiles + source, "readOnly": true})
@@ -358,7 +358,7 @@ func (w *writer) fetch(sandbox string) {
 func (w *writer) needsSandbox() bool {
 	if len(w.b.Fetch.V) > 0 || w.b.Directory.V == app.Sandbox {
 		return true
-	} else if w.kind == app.Apps {
+	} else if w.workload.kind == app.Apps {
 		return w.b.Variables.Or(true)
 	}
 	namesIt := func(v object) bool { return v["name"] == app.SandboxVariable && v["value"] == app.Sandbox }
@@ -410,18 +410,18 @@ func (w *writer) template(drain time.Duration) object {
 		w.restrict(pod)
 	}
 	if b.SCC.Set {
-		pod["serviceAccountName"] = w.name
+		pod["serviceAccountName"] = w.workload.name
 	}
 	pod = pod.Clone()
 	w.override(b.ContainerSpec, pod.Items("containers")...)
 	w.override(b.PodSpec, pod)
 	out := object{"spec": pod}
 	for name, value := range b.PodLabels.V {
-		if out.Make("metadata.labels")[name] = value; w.selector()[name] != nil {
+		if out.Make("metadata.labels")[name] = value; w.workload.selector()[name] != nil {
 			w.errorf(b.PodLabels.Item(name), "Reserved label", "clusterform finds the pods by %s. Remove it.", name)
 		}
 	}
-	maps.Copy(out.Make("metadata.labels"), w.selector())
+	maps.Copy(out.Make("metadata.labels"), w.workload.selector())
 	put(out, "metadata.annotations", annotations(b.PodAnnotations.V))
 	return out
 }

@@ -23,14 +23,14 @@ import (
 
 // writer puts the definition of a workload together.
 type writer struct {
-	workload
-	in    *providers.Instance
-	id    string // the name as declared
-	b     Pod
-	pod   object // the spec of the pod
-	ports []port
-	out   definition
-	ds    diag.List
+	workload workload
+	in       *providers.Instance
+	id       string // the name as declared
+	b        Pod
+	pod      object // the spec of the pod
+	ports    []port
+	out      definition
+	ds       diag.List
 }
 
 // port is a declared port with its number and its name in the pod.
@@ -54,20 +54,21 @@ func begin(in *providers.Instance, own any, pod *Pod, name word, c *kubernetes.C
 			w.ds = providers.Decode(b.Body, own)
 		}
 	}
-	w.b, w.kind, w.namespace, w.timeout = *pod, in.Type, pod.Namespace.Or(c.Namespace), app.Deadline
-	w.hosts = in.World.Hosts
+	w.b = *pod
+	w.workload.kind, w.workload.namespace, w.workload.timeout = in.Type, pod.Namespace.Or(c.Namespace), app.Deadline
+	w.workload.hosts = in.World.Hosts
 	w.b.FetchImage.V = pod.FetchImage.Or(c.FetchImage)
 	w.ds = append(w.ds, kubernetes.CheckNamespace(pod.Namespace)...)
-	if w.name = dashed(w.id); w.name != "" && unicode.IsDigit(rune(w.name[0])) {
-		w.name = w.kind + "-" + w.name // the name of a Service starts with a letter
+	if w.workload.name = dashed(w.id); w.workload.name != "" && unicode.IsDigit(rune(w.workload.name[0])) {
+		w.workload.name = w.workload.kind + "-" + w.workload.name // the name of a Service starts with a letter
 	}
 	// Controllers append up to 11 characters, and the result must fit into a label.
-	if w.name = app.Shortened(w.name, 52); !kubernetes.DNSLabel.MatchString(w.name) {
+	if w.workload.name = app.Shortened(w.workload.name, 52); !kubernetes.DNSLabel.MatchString(w.workload.name) {
 		w.errorf(name.Place(in.Range), "Invalid name on Kubernetes", "Kubernetes doesn't accept the name %q. Set name "+
-			"to letters and digits, with dashes between them.", w.name)
+			"to letters and digits, with dashes between them.", w.workload.name)
 	}
-	if w.shown = w.name; w.namespace != c.Namespace {
-		w.shown = w.namespace + "/" + w.name
+	if w.workload.shown = w.workload.name; w.workload.namespace != c.Namespace {
+		w.workload.shown = w.workload.namespace + "/" + w.workload.name
 	}
 	return w
 }
@@ -78,8 +79,8 @@ func dashed(name string) string {
 
 // add adds an object to the definition, and returns it.
 func (w *writer) add(kind kube.Kind, notes map[string]string, spec object) object {
-	o := w.ref(kind).New()
-	o.Set("metadata.labels", w.selector())
+	o := w.workload.ref(kind).New()
+	o.Set("metadata.labels", w.workload.selector())
 	put(o, "metadata.annotations", annotations(notes))
 	put(o, "spec", spec)
 	w.out.Objects = append(w.out.Objects, o)
@@ -112,18 +113,19 @@ func annotations(labels map[string]string) map[string]string {
 
 // finish places the workload on a cluster.
 func (w *writer) finish(p Platform) {
-	w.clusters, w.owner, w.claim = p.clusters, p.cluster.Owner, p.cluster.Lane+":"+w.shown
+	w.workload.clusters, w.workload.owner = p.clusters, p.cluster.Owner
+	w.workload.claim = p.cluster.Lane + ":" + w.workload.shown
 	w.encode()
 	for _, o := range w.out.Objects {
 		if !w.ds.HasErrors() {
-			w.ds = append(w.ds, p.cluster.Declare(w.in, o, w.claim)...)
+			w.ds = append(w.ds, p.cluster.Declare(w.in, o, w.workload.claim)...)
 		}
 	}
 }
 
 func (w *writer) encode() {
 	text, _ := json.Marshal(w.out) // it has only values of JSON
-	w.text = secret.New(string(text))
+	w.workload.text = secret.New(string(text))
 }
 
 // Accept implements app.AppPlatform.
@@ -157,10 +159,10 @@ func writeApp(in *providers.Instance, s *app.Spec, cluster *kubernetes.Cluster) 
 	drain := w.programs(s, b)
 	w.place(b.Unique.V, b.Spread.V)
 	w.pin(s.Node(), b)
-	spec, kind := object{"selector": object{"matchLabels": w.selector()}}, deployment
+	spec, kind := object{"selector": object{"matchLabels": w.workload.selector()}}, deployment
 	for _, v := range s.Volumes {
 		if v.Host.Set && v.Movable() {
-			w.movable = append(w.movable, v.Host.V)
+			w.workload.movable = append(w.workload.movable, v.Host.V)
 		}
 		if name := w.mount(v); v.Size.Set {
 			claim := w.claimOf(v, b.StorageClass)
@@ -176,7 +178,7 @@ func writeApp(in *providers.Instance, s *app.Spec, cluster *kubernetes.Cluster) 
 		w.strategy(spec, b, s.Overlap.Or(s.Node() == ""))
 	} else {
 		// With the default policy, a pod that never becomes ready would also block the rollback.
-		spec["serviceName"], spec["podManagementPolicy"] = w.name, "Parallel"
+		spec["serviceName"], spec["podManagementPolicy"] = w.workload.name, "Parallel"
 		if b.MaxSurge.Set || b.MaxUnavailable.Set {
 			w.errorf(b.MaxSurge.Place(b.MaxUnavailable.At), "Setting doesn't apply to persistent volumes",
 				"A StatefulSet replaces one pod at a time. Remove max_surge and max_unavailable.")
@@ -186,7 +188,7 @@ func writeApp(in *providers.Instance, s *app.Spec, cluster *kubernetes.Cluster) 
 	w.grant()
 	w.service(b, cluster.NodePorts)
 	w.add(budget, nil, object{"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow",
-		"selector": object{"matchLabels": w.selector()}})
+		"selector": object{"matchLabels": w.workload.selector()}})
 	if b.Ingress.V {
 		w.routes(b)
 		w.ds = append(w.ds, s.RefuseRestricted("An Ingress")...)
@@ -226,7 +228,7 @@ func (w *writer) strategy(spec object, b *Block, overlap bool) {
 }
 
 func (w *writer) service(b *Block, nodePorts bool) {
-	spec, spare := object{"selector": w.selector()}, app.FirstPort
+	spec, spare := object{"selector": w.workload.selector()}, app.FirstPort
 	for _, p := range w.ports {
 		if nodePorts && len(p.Routes) > 0 && !b.Ingress.V {
 			spec["type"] = "NodePort"
@@ -276,7 +278,7 @@ func (w *writer) routes(b *Block) {
 				continue
 			}
 			path := object{"path": r.Path.Or("/"), "pathType": "Prefix"}
-			path.Set("backend.service", object{"name": w.name, "port": object{"name": p.inPod}})
+			path.Set("backend.service", object{"name": w.workload.name, "port": object{"name": p.inPod}})
 			hosts = append(hosts, strings.ToLower(r.Host.V))
 			spec.Add("rules", object{"host": strings.ToLower(r.Host.V), "http": object{"paths": []object{path}}})
 		}
@@ -306,20 +308,20 @@ const keptRuns = 5
 func writeJob(in *providers.Instance, s *app.JobSpec, cluster *kubernetes.Cluster) *writer {
 	b := new(JobBlock)
 	w := begin(in, b, &b.Pod, s.Name, cluster)
-	w.container(w.name, in.Range, &s.Task, w.variables(nil, &s.Task, in.Body, ""))
+	w.container(w.workload.name, in.Range, &s.Task, w.variables(nil, &s.Task, in.Body, ""))
 	w.place(nil, nil)
 	volumes := providers.Map(s.Volumes, app.JobVolume.AsVolume)
 	for _, v := range volumes {
 		w.mount(v)
 	}
-	w.expected = expectedPaths(volumes)
+	w.workload.expected = expectedPaths(volumes)
 	w.pod["restartPolicy"] = "Never"
 	run := object{"backoffLimit": b.Retries.V, "template": w.template(0)}
 	put(run, "activeDeadlineSeconds", seconds(b.Deadline.V.Duration))
 	// A CronJob needs a schedule, so a job without one is suspended.
 	spec := object{"schedule": "0 0 1 1 *", "suspend": true, "successfulJobsHistoryLimit": keptRuns,
 		"failedJobsHistoryLimit": keptRuns,
-		"jobTemplate":            object{"metadata": object{"labels": w.selector()}, "spec": run}}
+		"jobTemplate":            object{"metadata": object{"labels": w.workload.selector()}, "spec": run}}
 	if c := s.Schedule; c != nil {
 		parts := strings.Fields(c.Cron.V)
 		every := func(i int) bool { return parts[i] == "*" || parts[i] == "?" }

@@ -49,7 +49,7 @@ func (w *writer) claimOf(v app.Volume, class word) object {
 	claim.Set("resources.requests.storage", quantity(v.Size.V))
 	put(claim, "storageClassName", class.V)
 	if v.Node.Set {
-		claim["storageClassName"], claim["volumeName"] = "", w.localName(v)
+		claim["storageClassName"], claim["volumeName"] = "", w.workload.localName(v)
 	}
 	if v.Node.Set && class.Set {
 		w.errorf(class.At, "Storage class of a local volume", "A volume with node is a directory of that node, and "+
@@ -65,7 +65,7 @@ func (w *writer) pin(node string, b *Block) {
 	}
 	w.pod.Make("nodeSelector")[hostnameLabel] = node
 	w.pod.Add("affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution",
-		object{"topologyKey": hostnameLabel, "labelSelector": object{"matchLabels": w.selector()}})
+		object{"topologyKey": hostnameLabel, "labelSelector": object{"matchLabels": w.workload.selector()}})
 	if b.MaxSurge.Set || b.MaxUnavailable.Set {
 		w.errorf(b.MaxSurge.Place(b.MaxUnavailable.At), "App must not run twice",
 			"Only one pod may have the volume on %s. Remove max_surge and max_unavailable.", node)

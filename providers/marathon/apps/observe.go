@@ -195,7 +195,7 @@ func (s shown) starting(state string) app.Reason {
 }
 
 // bystanders finds the undeclared apps for status. Its App has no name, and is the model for them.
-type bystanders struct{ App }
+type bystanders struct{ App App }
 
 func (p Platform) reporters(in *providers.Instance) []*plan.Resource {
 	if len(p.Hosts) == 0 || p.Version == nil || !minimum.ReadApps.Met(p.Version) {
@@ -203,22 +203,29 @@ func (p Platform) reporters(in *providers.Instance) []*plan.Resource {
 	}
 	b := bystanders{App{Platform: p}}
 	if p.Mesos != nil {
-		b.agents = p.Mesos.Agents()
+		b.App.agents = p.Mesos.Agents()
 	}
 	return []*plan.Resource{{Addr: in.Addr, Lane: p.Hosts[0], Via: p.Hosts[1:], Spec: b}}
 }
 
+// A status run looks for these methods at run time.
+var _ interface {
+	StatusQueries() []plan.Query
+	Undeclared(plan.Facts) []app.App
+} = bystanders{}
+
+func (b bystanders) Queries() []plan.Query     { return b.App.Queries() }
 func (bystanders) Claim() plan.Claim           { return plan.Claim{} }
 func (bystanders) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 func (b bystanders) StatusQueries() []plan.Query {
-	return append(app.Resource{App: b.App}.StatusQueries(), b.deployments())
+	return append(app.Resource{App: b.App}.StatusQueries(), b.App.deployments())
 }
 
 func (b bystanders) Undeclared(f plan.Facts) (out []app.App) {
-	all := b.overview(f, b.all())
+	all := b.App.overview(f, b.App.all())
 	for _, id := range slices.Concat(slices.Sorted(maps.Keys(all.apps)), slices.Sorted(maps.Keys(all.pods))) {
-		if b.seen.app(b.Platform, id).def != nil {
+		if b.App.seen.app(b.App.Platform, id).def != nil {
 			continue
 		}
 		a := b.App

@@ -13,8 +13,8 @@ import (
 
 // testInstance is a copy of an app with one task on a changed agent.
 type testInstance struct {
-	App
-	of string // id of the original
+	app App
+	of  string // id of the original
 }
 
 const (
@@ -29,17 +29,17 @@ func canBeCopied(def object) bool { return !isPod(def) && !hasPersistent(def) &&
 // testInstance copies the running definition. Without labels and service ports, no proxy sends it requests.
 func (a App) testInstance(running object, hostname string) testInstance {
 	t := testInstance{App{Platform: a.Platform, id: a.id + "-clusterform-test", timeout: a.timeout}, a.id}
-	_ = json.Unmarshal(definition.Encoded(running), &t.def) // it was JSON
+	_ = json.Unmarshal(definition.Encoded(running), &t.app.def) // it was JSON
 	for _, name := range slices.Concat(readOnly, []string{"labels", "dependencies", "ports"}) {
-		delete(t.def, name)
+		delete(t.app.def, name)
 	}
-	t.def["id"], t.def["instances"] = t.id, 1.0
-	t.def["constraints"] = []any{[]any{"hostname", "CLUSTER", hostname}}
-	_, ports := portsOf(t.def)
+	t.app.def["id"], t.app.def["instances"] = t.app.id, 1.0
+	t.app.def["constraints"] = []any{[]any{"hostname", "CLUSTER", hostname}}
+	_, ports := portsOf(t.app.def)
 	for _, p := range ports {
 		delete(p, "labels")
 		delete(p, "servicePort")
-		if p["port"] != nil && t.def["requirePorts"] != true {
+		if p["port"] != nil && t.app.def["requirePorts"] != true {
 			p["port"] = 0.0
 		}
 	}
@@ -49,31 +49,31 @@ func (a App) testInstance(running object, hostname string) testInstance {
 // calls begin with a removal, because a killed run may have left the copy. excused tells by its message whether the
 // failure of a task says nothing against the agent.
 func (t testInstance) calls(excused func(message string) bool) []steps.Call {
-	watch := []plan.Query{t.one()}
+	watch := []plan.Query{t.app.one()}
 	remove := steps.Call{What: "remove the test instance of " + t.of, Watch: watch, Next: t.discard}
 	start := steps.Call{What: "start a test instance of " + t.of + " on the first changed agent", Watch: watch,
-		Timeout: t.timeout, Hint: "If the test doesn't suit this app, remove test_instance from its block.",
+		Timeout: t.app.timeout, Hint: "If the test doesn't suit this app, remove test_instance from its block.",
 		Next: func(f plan.Facts, turn steps.Turn) steps.Move { return t.try(f, turn, excused) }}
 	return []steps.Call{remove, start, remove}
 }
 
 func (t testInstance) deletion() *steps.Ask {
-	return new(t.request(http.MethodDelete, t.path()+"?force=true", nil))
+	return new(t.app.request(http.MethodDelete, t.app.path()+"?force=true", nil))
 }
 
 func (t testInstance) discard(f plan.Facts, _ steps.Turn) steps.Move {
-	answer, _ := t.one().In(f)
+	answer, _ := t.app.one().In(f)
 	return steps.Move{Done: answer.Status == http.StatusNotFound, State: "Marathon still has it", Try: t.deletion()}
 }
 
 func (t testInstance) try(f plan.Facts, turn steps.Turn, excused func(string) bool) steps.Move {
 	var got struct{ App shown }
-	answer, _ := t.one().In(f)
+	answer, _ := t.app.one().In(f)
 	switch {
 	case turn.Expired:
 		return steps.Move{Try: t.deletion()}
 	case answer.Status == http.StatusNotFound && turn.Sent == 0:
-		return steps.Move{Send: new(t.request(http.MethodPost, list, t.def))}
+		return steps.Move{Send: new(t.app.request(http.MethodPost, list, t.app.def))}
 	case problem(answer) != "" || json.Unmarshal(answer.Body, &got) != nil:
 		return steps.Move{State: problem(answer)}
 	}

@@ -20,7 +20,7 @@ func TestTestInstance(t *testing.T) {
 	move := func(status int, fields string) steps.Move {
 		answer := steps.HTTPFact{Status: status,
 			Body: []byte(`{"app":{"version":"2","healthChecks":[{}],` + fields + `}}`)}
-		return x.try(plan.Facts{x.one().Key(): answer}, steps.Turn{}, workload.PullFailed)
+		return x.try(plan.Facts{x.app.one().Key(): answer}, steps.Turn{}, workload.PullFailed)
 	}
 	const want = `{"cmd":"serve","constraints":[["hostname","CLUSTER","a1"]],"id":"/web-clusterform-test",` +
 		`"instances":1,"portDefinitions":[{"port":0}]}`

@@ -64,7 +64,7 @@ func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exporte
 	if w.ds.HasErrors() {
 		return app.Exported{}, w.ds
 	}
-	w.text = secret.New(encoded(w.out))
+	w.service.text = secret.New(encoded(w.out))
 	from, out := as[object](w.out), object{}
 	delete(made(from, "Labels"), swarm.OwnerLabel)
 	delete(made(from, container+"Labels"), relay.PortsLabel)
@@ -86,14 +86,14 @@ func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exporte
 	w.composePrograms(from, out)
 	// Compose replaces $NAME everywhere. That is wanted for sensitive variables alone.
 	_ = json.Unmarshal([]byte(strings.ReplaceAll(encoded(out), "$", "$$")), &out) // it was just written
-	for _, name := range w.sensitive {
-		made(out, "environment")[name] = "${" + app.VariableName(w.name+"_"+name) + ":?}"
+	for _, name := range w.service.sensitive {
+		made(out, "environment")[name] = "${" + app.VariableName(w.service.name+"_"+name) + ":?}"
 	}
 	var text strings.Builder
-	for line := range strings.Lines(app.YAML(object{w.name: out})) {
+	for line := range strings.Lines(app.YAML(object{w.service.name: out})) {
 		text.WriteString("  " + line)
 	}
-	exported := app.Exported{Name: w.name, Text: text.String(), Definition: w.App}
+	exported := app.Exported{Name: w.service.name, Text: text.String(), Definition: w.service}
 	for _, name := range b.Networks.V {
 		exported.Shared = append(exported.Shared, fmt.Sprintf("  %q:\n    external: true\n", name))
 	}
@@ -119,7 +119,7 @@ func (w *writer) hasOtherSpec() bool {
 // composeLists writes the fields that have another shape in a stack file.
 func (w *writer) composeLists(from, out object) {
 	for _, pair := range as[[]string](get(from, variables)) {
-		if name, value, _ := strings.Cut(pair, "="); !slices.Contains(w.sensitive, name) {
+		if name, value, _ := strings.Cut(pair, "="); !slices.Contains(w.service.sensitive, name) {
 			made(out, "environment")[name] = value
 		}
 	}

@@ -105,8 +105,8 @@ func (v view) stops(t task) bool {
 
 // change is a deployment with the state that it was planned from.
 type change struct {
-	App
-	goal app.Goal
+	service App
+	goal    app.Goal
 	app.State
 }
 
@@ -118,7 +118,7 @@ func (c change) finished(v view) steps.Move {
 		return steps.Move{Done: true}
 	}
 	if v.hasDoubles() {
-		return steps.Move{State: "Swarm has started too many tasks", Try: c.update(v, as[object](v.Spec))}
+		return steps.Move{State: "Swarm has started too many tasks", Try: c.service.update(v, as[object](v.Spec))}
 	}
 	return v.converged()
 }
@@ -142,7 +142,7 @@ func (v view) restartsAlways() bool {
 // deploy creates what the service needs, sends its spec, and waits. The requests before the spec are
 // tries, so Turn.Sent says whether the spec was accepted.
 func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
-	want, missing := c.resolved(f, v)
+	want, missing := c.service.resolved(f, v)
 	scales := c.Exists && !c.Replaces && !slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool {
 		return d.Field != "instances"
 	})
@@ -160,13 +160,13 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	switch owner := v.label(swarm.OwnerLabel); {
 	case v.ID != "" && len(paths) == 0 && get(want, replicas) == get(v.Spec, replicas):
 		// Somebody else may replace this version before the next run stores it.
-		if m, ok := c.kept(f, v, keptVersions); !ok && v.label(deployedLabel) == v.version() {
+		if m, ok := c.service.kept(f, v, keptVersions); !ok && v.label(deployedLabel) == v.version() {
 			return m
 		}
 		return c.finished(v)
 	case t.Sent > 0:
 		return v.undone(paths)
-	case owner != "" && owner != c.swarm.Owner:
+	case owner != "" && owner != c.service.swarm.Owner:
 		return steps.Move{Fail: fmt.Sprintf("the service belongs to the configuration %q", owner)}
 	case c.Unread != "" && v.ID != "":
 		return steps.Move{Fail: "the service differs from its block, and the plan couldn't check that change because " +
@@ -177,18 +177,18 @@ func (c change) deploy(f plan.Facts, t steps.Turn, v view) steps.Move {
 	case missing != "":
 		return steps.Move{Fail: "the swarm has no " + missing}
 	}
-	if m, missing := c.createNetwork(f, want); missing {
+	if m, missing := c.service.createNetwork(f, want); missing {
 		return m
 	}
 	if v.ID == "" {
 		delete(made(want, "Labels"), healthyLabel)
 		delete(made(want, "Labels"), deployedLabel)
-		return steps.Move{Send: c.submit("/services/create", want)}
+		return steps.Move{Send: c.service.submit("/services/create", want)}
 	}
-	if m, ok := c.kept(f, v, keptVersions); !ok && len(paths) > 0 {
+	if m, ok := c.service.kept(f, v, keptVersions); !ok && len(paths) > 0 {
 		return m
 	}
-	return steps.Move{Send: c.update(v, c.successor(v, want, paths))}
+	return steps.Move{Send: c.service.update(v, c.successor(v, want, paths))}
 }
 
 // successor completes the spec that replaces the present one, from which it differs at some paths.
@@ -197,7 +197,7 @@ func (c change) successor(v view, want object, paths []string) object {
 	if architectures == nil && !slices.Contains(paths, container+"Image") {
 		architectures = get(v.Spec, platforms)
 	}
-	if c.restores == "" {
+	if c.service.restores == "" {
 		want = patched(v.Spec, want, paths)
 	} else { // a stored version is exact
 		want = patched(v.Spec, want, topLevel(paths))
@@ -208,12 +208,12 @@ func (c change) successor(v view, want object, paths []string) object {
 		set(want, platforms, architectures)
 	}
 	labels, healthy := made(want, "Labels"), v.lastHealthy(c.Interrupted)
-	switch labels[swarm.OwnerLabel], labels[healthyLabel] = c.swarm.Owner, healthy; {
+	switch labels[swarm.OwnerLabel], labels[healthyLabel] = c.service.swarm.Owner, healthy; {
 	case c.goal == app.GoBack:
-		labels[healthyLabel] = c.restores
+		labels[healthyLabel] = c.service.restores
 	case len(paths) == 0:
 		labels[previousLabel] = v.label(previousLabel)
-	case c.restores == "": // a copy keeps its own, so that each rollback goes further back
+	case c.service.restores == "": // a copy keeps its own, so that each rollback goes further back
 		labels[previousLabel] = healthy
 	}
 	labels[deployedLabel] = view{service: service{ID: v.ID, Spec: want}}.version()
@@ -296,7 +296,7 @@ func (c change) restart(_ plan.Facts, t steps.Turn, v view) steps.Move {
 	spec := as[object](v.Spec)
 	set(spec, forceUpdate, amount(spec, forceUpdate)+1)
 	made(spec, "Labels")[healthyLabel] = v.lastHealthy(c.Interrupted)
-	return steps.Move{Send: c.update(v, spec)}
+	return steps.Move{Send: c.service.update(v, spec)}
 }
 
 // remove keeps the last version for a rollback, deletes the service, and waits for the end of its tasks.

@@ -57,18 +57,18 @@ var workRepeats = plan.Rule{Kind: plan.Starts, Needs: plan.AllowDataLoss,
 		"`\"on-failure\"`, such as a one-time import."}
 
 // rerun finds that an update repeats the work of tasks that have completed.
-type rerun struct{ App }
+type rerun struct{ service App }
 
 // Effects implements plan.EffectFinder.
 func (r rerun) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, r.queries(r.alone())...)
-	v, err := r.view(f, r.alone())
+	f, _ := q.Facts(lane, r.service.queries(r.service.alone())...)
+	v, err := r.service.view(f, r.service.alone())
 	if err == nil && v.count(isComplete) == 0 {
 		return nil
 	}
-	e := workRepeats.On("the service "+r.name+" again", "it has completed, and an update repeats its work",
+	e := workRepeats.On("the service "+r.service.name+" again", "it has completed, and an update repeats its work",
 		"If it must not run again, set instances = 0 or remove the service.")
-	return []plan.Effect{swarm.IfSilent(e, f, r.alone().services, r.alone().tasks)}
+	return []plan.Effect{swarm.IfSilent(e, f, r.service.alone().services, r.service.alone().tasks)}
 }
 
 // adopted reports whether an apply has found this service as it was declared.
@@ -217,20 +217,20 @@ func imageOf(spec object) string { return app.ImageName(text(spec, container+"Im
 func programOf(spec object) string { return imageOf(spec) + " " + encoded(get(spec, container+"Args")) }
 
 // keptData finds the data that stays with an adopted service, while a new one takes its place.
-type keptData struct{ App }
+type keptData struct{ service App }
 
 // Effects implements plan.EffectFinder. It is enough that one of several successors gets the data.
 func (k keptData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f := q.Known[lane]
-	v, err := k.view(f, k.everything())
+	v, err := k.service.view(f, k.service.everything())
 	if err != nil || v.ID == "" {
 		return nil
 	}
 	for _, next := range successors(q, v.Spec, programOf) {
-		if !next.reaches(k.swarm.ID(f), q.Known) {
+		if !next.reaches(k.service.swarm.ID(f), q.Known) {
 			continue
 		}
-		if effects = k.swarm.LeftBehind(f, v.replacement(next)); effects == nil {
+		if effects = k.service.swarm.LeftBehind(f, v.replacement(next)); effects == nil {
 			break
 		}
 	}

@@ -398,7 +398,7 @@ func TestUpdateKeepsTheArchitecturesOfTheImage(t *testing.T) {
 		var v view
 		v.Spec = a.spec()
 		set(v.Spec, platforms, []any{object{"Architecture": "arm64"}})
-		next := change{App: a}.successor(v, a.spec(), []string{container + changed})
+		next := change{service: a}.successor(v, a.spec(), []string{container + changed})
 		if got := get(next, platforms); (got != nil) != kept {
 			t.Errorf("after a change of %s: %v", changed, got)
 		}
@@ -412,7 +412,7 @@ func TestUpdateKeepsInitSwitchedOff(t *testing.T) {
 		v.Spec = a.spec()
 		set(v.Spec, container+"Init", before)
 		add(v.Spec, variables, "OLD=1")
-		next := change{App: a}.successor(v, a.spec(), different(normal(v.Spec), normal(a.spec())))
+		next := change{service: a}.successor(v, a.spec(), different(normal(v.Spec), normal(a.spec())))
 		if got := get(next, container+"Init"); got != after {
 			t.Errorf("%v becomes %v", before, got)
 		}

@@ -37,7 +37,7 @@ func (w *writer) defaultNetworks() {
 	if w.proxied() && len(items(w.out, networks))+len(items(w.out, oldNetworks)) == 0 {
 		add(w.out, networks, object{"Target": bridgeNetwork})
 		add(w.out, networks, object{"Target": swarm.DrainNetwork})
-		w.implied = append(w.implied, networks)
+		w.service.implied = append(w.service.implied, networks)
 	}
 }
 

@@ -65,7 +65,7 @@ func (w *writer) awaitFiles() {
 	set(w.out, health+"Test", fetchedTest)
 	set(w.out, health+"Interval", 10*time.Second)
 	set(w.out, health+"Retries", math.MaxInt32)
-	w.implied = append(w.implied, health+"Interval", health+"Retries")
+	w.service.implied = append(w.service.implied, health+"Interval", health+"Retries")
 }
 
 // onlyAwaitsFiles reports whether the health check of a spec is that of awaitFiles.

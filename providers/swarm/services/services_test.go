@@ -429,7 +429,7 @@ func TestUpdateEndsWithoutDoubledTasks(t *testing.T) {
 	v.tasks = append(v.tasks, task{DesiredState: "ready"})
 	for state, reminds := range map[string]bool{"completed": true, "updating": false, "paused": false} {
 		v.UpdateStatus.State = state
-		if m := (change{App: a}).finished(v); (m.Try != nil) != reminds || reminds && m.Done {
+		if m := (change{service: a}).finished(v); (m.Try != nil) != reminds || reminds && m.Done {
 			t.Errorf("%s: %+v", state, m)
 		}
 	}

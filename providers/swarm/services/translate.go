@@ -31,14 +31,14 @@ func escaped(s string) string { return strings.ReplaceAll(s, "{{", `{{"{{"}}`) }
 
 // writer puts the spec of a service together.
 type writer struct {
-	App
-	in    *providers.Instance
-	s     *app.Spec
-	b     Block
-	id    string // the app's name as declared
-	ports []relay.Port
-	out   object
-	ds    diag.List
+	service App
+	in      *providers.Instance
+	s       *app.Spec
+	b       Block
+	id      string // the app's name as declared
+	ports   []relay.Port
+	out     object
+	ds      diag.List
 }
 
 func (w *writer) errorf(at diag.Range, summary, detail string, args ...any) {
@@ -47,7 +47,7 @@ func (w *writer) errorf(at diag.Range, summary, detail string, args ...any) {
 
 // translate writes the spec of an app.
 func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
-	w := &writer{App: App{Platform: p}, in: in, s: s, out: object{}}
+	w := &writer{service: App{Platform: p}, in: in, s: s, out: object{}}
 	for _, b := range in.Body.Blocks {
 		if b.Type == "swarm" {
 			w.ds, w.b.Range = providers.Decode(b.Body, &w.b), b.Body.Range
@@ -68,7 +68,7 @@ func translate(p Platform, in *providers.Instance, s *app.Spec) *writer {
 // check implements app.Kind.Check.
 func check(in *providers.Instance, spec any) (string, diag.List) {
 	w := translate(Platform{swarm: &swarm.Swarm{}}, in, spec.(*app.Spec))
-	return w.name, w.ds
+	return w.service.name, w.ds
 }
 
 // Accept implements app.AppPlatform.
@@ -77,40 +77,41 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if w.ds.HasErrors() {
 		return nil, w.ds
 	}
-	w.text, w.timeout = secret.New(encoded(w.out)), s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
-	w.statesOverlap, w.exclusive = s.Overlap.Set, !s.Overlap.Or(s.Node() == "")
-	w.disposable = s.DisposablePaths()
+	w.service.text = secret.New(encoded(w.out))
+	w.service.timeout = s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
+	w.service.statesOverlap, w.service.exclusive = s.Overlap.Set, !s.Overlap.Or(s.Node() == "")
+	w.service.disposable = s.DisposablePaths()
 	for _, v := range w.b.Volumes {
 		if v.Data.V == "disposable" {
-			w.disposable = append(w.disposable, path.Clean(v.Path))
+			w.service.disposable = append(w.service.disposable, path.Clean(v.Path))
 		}
 		if !v.Data.Set && !v.ReadOnly.V {
-			w.stores = append(w.stores, v.Name.V)
+			w.service.stores = append(w.service.stores, v.Name.V)
 		}
 	}
 	for _, m := range items(w.out, mounts) {
 		if m["Type"] == "bind" && m["ReadOnly"] != true {
-			w.stores = append(w.stores, text(m, "Source"))
+			w.service.stores = append(w.service.stores, text(m, "Source"))
 		}
 	}
-	w.native = !w.b.Variables.Or(true)
-	p.shared.declared.Store(declaration{p.swarm.Name, w.name}, p)
+	w.service.native = !w.b.Variables.Or(true)
+	p.shared.declared.Store(declaration{p.swarm.Name, w.service.name}, p)
 	if has(w.out, mounts, "Source", probePath) {
 		p.shared.probed.Store(p.swarm.Name, true)
 	}
-	return w.App, w.ds
+	return w.service, w.ds
 }
 
 func (w *writer) identity() {
 	w.id = w.s.Name.Or(app.DefaultName(w.in))
-	w.name = app.Shortened(strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(w.id, "/")), 63)
-	if !serviceName.MatchString(w.name) {
+	w.service.name = app.Shortened(strings.NewReplacer("/", "-", ".", "-").Replace(strings.Trim(w.id, "/")), 63)
+	if !serviceName.MatchString(w.service.name) {
 		w.errorf(w.s.Name.Place(w.in.Range), "Invalid name of a service", "Swarm doesn't accept the name %q. "+
-			"Set name to letters and digits, with dashes or underscores between them.", w.name)
+			"Set name to letters and digits, with dashes or underscores between them.", w.service.name)
 	}
-	set(w.out, "Name", w.name)
+	set(w.out, "Name", w.service.name)
 	set(w.out, "Labels", w.s.Labels.V)
-	made(w.out, "Labels")[swarm.OwnerLabel] = w.swarm.Owner
+	made(w.out, "Labels")[swarm.OwnerLabel] = w.service.swarm.Owner
 }
 
 func (w *writer) program() {
@@ -123,7 +124,7 @@ func (w *writer) program() {
 	if line := w.s.Command.V.Line; line != "" {
 		set(w.out, container+"Command", []string{"/bin/sh", "-c"})
 		set(w.out, container+"Args", []string{line})
-		w.implied = append(w.implied, container+"Command")
+		w.service.implied = append(w.service.implied, container+"Command")
 		if w.b.Entrypoint.Set {
 			w.errorf(w.b.Entrypoint.At, "Entrypoint with a command line",
 				"A command line runs in /bin/sh instead of the entrypoint. Write command as a list of arguments.")
@@ -131,7 +132,7 @@ func (w *writer) program() {
 	}
 	if l := w.b.Login; l != nil {
 		account := encoded(object{"username": l.Username.V, "password": l.Password.V.Reveal()})
-		w.login = secret.New(base64.URLEncoding.EncodeToString([]byte(account)))
+		w.service.login = secret.New(base64.URLEncoding.EncodeToString([]byte(account)))
 	}
 }
 
@@ -140,7 +141,7 @@ func (w *writer) resources() {
 	set(w.out, reserved+"MemoryBytes", w.s.Memory.V)
 	set(w.out, template+"Resources.Limits.MemoryBytes", w.s.Memory.V)
 	if !w.b.MemoryLimit.Set {
-		w.implied = append(w.implied, template+"Resources.Limits.MemoryBytes")
+		w.service.implied = append(w.service.implied, template+"Resources.Limits.MemoryBytes")
 	}
 	for _, m := range []size{w.s.Memory, w.b.MemoryLimit} {
 		if m.V > 0 && m.V < leastMemory {
@@ -180,7 +181,7 @@ func (w *writer) publish() {
 			"Swarm publishes ingress ports only with a virtual IP. Remove endpoint_mode or publish_mode.")
 	}
 	if !w.b.EndpointMode.Set {
-		w.implied = append(w.implied, "EndpointSpec.Mode")
+		w.service.implied = append(w.service.implied, "EndpointSpec.Mode")
 	}
 }
 
@@ -193,7 +194,7 @@ func (w *writer) proxied() bool {
 // host returns the value of HOST. Tasks may be unable to resolve the name of a node, and Swarm has no template for its
 // address. An IPv6 address wouldn't fit into $HOST:$PORT.
 func (w *writer) host() string {
-	for _, n := range w.swarm.Nodes {
+	for _, n := range w.service.swarm.Nodes {
 		if n.Name == w.s.Node() && !strings.Contains(n.Address, ":") {
 			return n.Address
 		}
@@ -212,11 +213,11 @@ func (w *writer) environment() {
 	}
 	for name := range env {
 		if _, declared := w.s.Env.V.Values[name]; !declared {
-			w.implied = append(w.implied, variables+"."+name)
+			w.service.implied = append(w.service.implied, variables+"."+name)
 		}
 	}
 	maps.Copy(env, w.b.Env.V)
-	_, w.ownPort = w.b.Env.V["PORT"]
+	_, w.service.ownPort = w.b.Env.V["PORT"]
 	for name, value := range w.s.Env.V.Values {
 		if _, twice := w.b.Env.V[name]; twice {
 			w.errorf(w.b.Env.Item(name), "Variable in two places", "%s is also in env of the app. Remove one.", name)
@@ -229,9 +230,9 @@ func (w *writer) environment() {
 			w.errorf(w.s.Env.Item(name), "Invalid name of a variable", "Use a name without \"=\" instead of %q.", name)
 		}
 		if add(w.out, variables, name+"="+env[name]); hidden[name].IsSet() {
-			w.sensitive = append(w.sensitive, name)
+			w.service.sensitive = append(w.service.sensitive, name)
 		} else {
-			w.public = append(w.public, name)
+			w.service.public = append(w.service.public, name)
 		}
 	}
 }
@@ -333,7 +334,7 @@ func (w *writer) volumes() {
 		}
 	}
 	if len(w.s.Volumes)+len(w.b.Volumes) == 0 {
-		w.implied = append(w.implied, mounts)
+		w.service.implied = append(w.service.implied, mounts)
 	}
 	w.sandbox()
 }
@@ -404,7 +405,7 @@ func (w *writer) placement() {
 		w.ds = append(w.ds, diag.Warnf(w.b.UpdateOrder.At, "App runs twice in updates", "update_order overrides "+
 			"overlap = false. To stop the old task first, remove update_order.")...)
 	}
-	w.acceptsGaps = exclusive || w.b.UpdateOrder.Set
+	w.service.acceptsGaps = exclusive || w.b.UpdateOrder.Set
 }
 
 // arguments writes the arguments that are one field each, and then spec.
@@ -423,7 +424,7 @@ func (w *writer) arguments() {
 	}
 	if w.proxied() {
 		made(w.out, container+"Labels")[relay.PortsLabel] = encoded(w.ports)
-		w.implied = append(w.implied, container+"Labels."+relay.PortsLabel)
+		w.service.implied = append(w.service.implied, container+"Labels."+relay.PortsLabel)
 	}
 	if w.b.Spec.Set {
 		more, _, ds := providers.JSONObject(w.b.Spec)
@@ -433,7 +434,8 @@ func (w *writer) arguments() {
 				"spec. Remove one of them.")
 		}
 		providers.MergeJSON(w.out, more)
-		w.implied = slices.DeleteFunc(w.implied, func(path string) bool { return get(more, path) != nil })
+		stated := func(path string) bool { return get(more, path) != nil }
+		w.service.implied = slices.DeleteFunc(w.service.implied, stated)
 	}
 	if get(w.out, "RollbackConfig") != nil && get(w.out, "RollbackConfig.Parallelism") == nil {
 		set(w.out, "RollbackConfig.Parallelism", 1)

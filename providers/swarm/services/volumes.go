@@ -25,7 +25,7 @@ func (a App) volumeName(v app.Volume) string {
 
 // persistent mounts a persistent volume.
 func (w *writer) persistent(v app.Volume) {
-	name := w.volumeName(v)
+	name := w.service.volumeName(v)
 	if !v.Data.Set && !v.Node.Set {
 		w.errorf(v.Range, "Persistent volume needs a node", "Swarm doesn't keep a task with its data: on another "+
 			`node, it would start empty. Set node in the block volume %q, and data = "copy" if the app moves.`, v.Path)
