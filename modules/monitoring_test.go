@@ -19,6 +19,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers/all"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
@@ -109,6 +110,7 @@ func TestTextfile(t *testing.T) {
 	if f := m.Files["/etc/mesos-metrics/curlrc"]; f.Mode != 0o600 || f.Content != "user = \"ops:sesame-open\"\n" {
 		t.Errorf("the credential is 0%o %q", f.Mode, f.Content)
 	}
+	sample.Need(t, "curl")
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if u, p, _ := r.BasicAuth(); u != "ops" || p != "sesame-open" {
 			w.WriteHeader(401)
@@ -123,31 +125,22 @@ func TestTextfile(t *testing.T) {
 		"daemons/master": web.URL + "/metrics/snapshot\n",
 		"script":         m.Files["/usr/local/libexec/mesos-metrics"].Content,
 	})
-	for _, shell := range []string{"sh", "bash", "busybox"} {
-		bin, err := exec.LookPath(shell)
-		if err != nil {
-			t.Fatalf("%s is needed: %v", shell, err)
-		}
-		args := []string{filepath.Join(conf, "script"), conf, out}
-		if shell == "busybox" {
-			args = append([]string{"sh"}, args...)
-		}
-		if text, err := exec.Command(bin, args...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v %s", shell, err, text)
-		}
-		got, err := os.ReadFile(filepath.Join(out, "mesos_master.prom"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		const want = `mesos_up{daemon="master"} 1
+	const want = `mesos_up{daemon="master"} 1
 mesos_master_elected{daemon="master"} 1.0
 mesos_master_frameworks_a_b_tasks{daemon="master"} 2
 mesos_registrar_registry_size_bytes{daemon="master"} 1e+06
 mesos_system_load_1min{daemon="master"} 0.25
 `
-		if string(got) != want {
-			t.Errorf("%s writes\n%s\nwant\n%s", shell, got, want)
-		}
+	for _, shell := range [][]string{{"sh"}, {"bash"}, {"busybox", "sh"}} {
+		t.Run(shell[0], func(t *testing.T) {
+			args := append(shell[1:], filepath.Join(conf, "script"), conf, out)
+			if text, err := exec.Command(sample.Need(t, shell[0]), args...).CombinedOutput(); err != nil {
+				t.Fatalf("%v %s", err, text)
+			}
+			if got, err := os.ReadFile(filepath.Join(out, "mesos_master.prom")); string(got) != want {
+				t.Errorf("it writes\n%s\nwant\n%s\n%v", got, want, err)
+			}
+		})
 	}
 	web.Close()
 	if text, err := exec.Command("sh", filepath.Join(conf, "script"), conf, out).CombinedOutput(); err == nil {
@@ -213,6 +206,7 @@ module "graphite" {
 	if !strings.Contains(unit, "/mesos-carbon /etc/mesos-carbon graphite.example.com 2003 servers\n") {
 		t.Errorf("the unit is\n%s", unit)
 	}
+	sample.Need(t, "curl")
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/master" {
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/providers/all"
 )
 
@@ -28,6 +29,7 @@ module "sysdig" {
 
 // TestSysdigWrapper runs the wrapper with a sysdig that prints its setting and its arguments.
 func TestSysdigWrapper(t *testing.T) {
+	sample.Need(t, "curl")
 	const secret = `sesame$HOME&'(;:`
 	server := func(user string, status int, body string) *httptest.Server {
 		s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -11,9 +11,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/plan/sample"
 )
 
 func TestFetchAndUnpack(t *testing.T) {
+	sample.Need(t, "curl")
 	eachShell(t, func(t *testing.T, sh []string) {
 		dir := t.TempDir()
 		src := filepath.Join(dir, "src")

@@ -4,8 +4,13 @@ import (
 	"bytes"
 	"debug/elf"
 	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"testing"
 
 	"debug/buildinfo"
@@ -21,8 +26,29 @@ var machines = map[string]elf.Machine{
 	"linux/ppc64le": elf.EM_PPC64, "linux/riscv64": elf.EM_RISCV, "linux/s390x": elf.EM_S390,
 }
 
+// plainBuild compiles the program with the flags of the tests, so that Go reuses its own compiled packages.
+var plainBuild = sync.OnceValues(func() ([]byte, error) {
+	dir, err := os.MkdirTemp("", "entrypoint-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", dir, "./program").CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%w: %s", err, out)
+	}
+	return os.ReadFile(filepath.Join(dir, "program"))
+})
+
+// bytesFor returns the locked program. The sample of the tests takes a plain build instead.
 func bytesFor(t testing.TB, platform string) []byte {
 	t.Helper()
+	if platform == own() && !sample.All() {
+		program, err := plainBuild()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return program
+	}
 	program, err := entrypoint.For(entrypoint.Renderer, platform).Bytes(t.Context(), func(text string) { t.Log(text) })
 	if errors.Is(err, programs.ErrToolchain) {
 		t.Skip(programs.ErrToolchain)
@@ -40,8 +66,8 @@ func TestBinaries(t *testing.T) {
 		if size := entrypoint.For(entrypoint.Renderer, platform).Size; size > entrypoint.MaxSize {
 			t.Errorf("%s: %d bytes, more than %d", platform, size, entrypoint.MaxSize)
 		}
-		if platform != own() && !sample.Long() {
-			continue // each platform compiles Go's own packages again
+		if !sample.All() || platform != own() && !sample.Long() {
+			continue // each locked build compiles Go's own packages again
 		}
 		program := bytesFor(t, platform)
 		file, err := elf.NewFile(bytes.NewReader(program))

@@ -160,10 +160,8 @@ func TestAnotherUser(t *testing.T) {
 // TestReadOnly renders in a root that is mounted read-only, in a mount namespace
 // of its own so that nothing is left behind.
 func TestReadOnly(t *testing.T) {
-	unshare, err := exec.LookPath("unshare")
-	if err != nil {
-		t.Skip("unshare is missing (package util-linux)")
-	}
+	unshare := sample.Need(t, "unshare")
+	sample.Need(t, "mount")
 	spec := entrypoint.Spec{Templates: []entrypoint.Template{{Name: "one", Source: "/in", Target: "/etc/out"}}}
 	dir := root(t, spec, map[string]string{"/in": "text", "/etc/other": ""})
 	// Debian gives ordinary users no sbin in their PATH.

@@ -1,10 +1,11 @@
-// Package sample chooses the cases of slow tests, so that go test ./... stays quick. Only tests import it, and it
-// imports nothing of the project.
+// Package sample chooses the cases that tests run, so that go test ./... stays quick and needs only Go. Only tests
+// import it, and it imports nothing of the project.
 package sample
 
 import (
 	"flag"
 	"os"
+	"os/exec"
 	"testing"
 )
 
@@ -49,4 +50,14 @@ func Omit(t testing.TB) {
 	if !All() {
 		t.Skipf("it is slow, so it runs with -run or %s=1", variable)
 	}
+}
+
+// Need returns the path of a program, and skips the test if it is missing. CI installs it, and rejects the skip.
+func Need(t testing.TB, program string) string {
+	t.Helper()
+	path, err := exec.LookPath(program)
+	if err != nil {
+		t.Skipf("%s is not installed", program)
+	}
+	return path
 }

@@ -134,10 +134,11 @@ func TestScript(t *testing.T) {
 				t.Error("it was not restarted")
 			}
 			eventually("two starts in the log", logged("started as master\nstarted as master\n"))
-			if err := exec.Command("kill", "-9", second).Run(); err != nil {
+			kill := func(signal string) error { return exec.Command("sh", "-c", "kill "+signal+" "+second).Run() }
+			if err := kill("-9"); err != nil {
 				t.Fatal(err)
 			}
-			eventually("gone", func() bool { return exec.Command("kill", "-0", second).Run() != nil })
+			eventually("gone", func() bool { return kill("-0") != nil })
 			do("status", 1)
 			do("stop", 0)
 			do("status", 3)

@@ -16,7 +16,8 @@ import (
 )
 
 // The same files are given to OpenSSH ("ssh -G") and to Resolve; what is
-// compared are the words of the files that were chosen.
+// compared are the words of the files that were chosen. OpenSSH 8.4 to 10.5
+// agree on these; other cases are in TestWhereOpenSSHVersionsDiffer.
 var files = map[string]string{
 	"plain": `
 Host web
@@ -35,9 +36,9 @@ Host *
 	"negation first":            "Host !web *\n User no\n",
 	"wildcards":                 "Host *.example.com\n User a\nHost web*\n User b\n",
 	"upper host":                "Host WEB\n User upper\nHost *\n User lower\n",
-	"quotes":                    "Host \"web\"\n User 'a b'\n IdentityFile \"/with space/id\" \n",
-	"comment at end":            "Host web # not a pattern\n Port 23 # why\n User x#y\n",
-	"backslash":                 "Host web\n IdentityFile /a\\ b\\\\c\n",
+	"quotes":                    "Host \"web\"\n User \"a b\"\n IdentityFile \"/with space/id\" \n",
+	"old names":                 "DSAAuthentication no\nIdentityFile2 /a\nIdentityFile /b\n",
+	"hash in a word":            "User x#y\n",
 	"tokens in HostName":        "Host web\n HostName %h.example.com\n",
 	"match host":                "Host web\n HostName real.example.com\nMatch host *.EXAMPLE.com\n User matched\nMatch host web\n Port 99\n",
 	"match originalhost":        "Host web\n HostName real\nMatch originalhost web\n User o\nMatch !originalhost web\n Port 9\n",
@@ -66,20 +67,16 @@ Host *
 	"identity none":             "IdentityFile none\nIdentitiesOnly yes\nIdentityAgent ~/.agent.sock\nCertificateFile ~/c-cert.pub\n",
 	"times":                     "ConnectTimeout 1m30\nServerAliveInterval 5\nServerAliveCountMax 7\n",
 	"methods":                   "PubkeyAuthentication no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\n",
-	"old names":                 "ChallengeResponseAuthentication yes\nKbdInteractiveAuthentication no\nDSAAuthentication no\nIdentityFile2 /a\nIdentityFile /b\n",
 	"old names last":            "KbdInteractiveAuthentication yes\nSKeyAuthentication no\nPubkeyAuthentication yes\nDSAAuthentication no\n",
 	"crlf":                      "Host web\r\n Port 9\r\n",
 	"empty words":               "\n\n   \n#c\n  # d\nHost web\n\n Port   9   \n",
 	"host in final pass":        "Host real\n User renamed\nHost web\n HostName real\nMatch final all\n Port 8\n",
 	"host in final pass 2":      "CanonicalizeHostname yes\nHost real.example.com\n User renamed\nHost web\n HostName real.example.com\n",
 	"final host pattern":        "Host web\n HostName web.int\nMatch final host *.int\n User u\n ProxyJump j\n",
-	"match host equals":         "Match host=web user=\"root\"\n Port 9\n",
-	"match host equals 2":       "Match host = web\n Port 9\n",
 	"match list neg":            "Match host *,!other\n Port 9\n",
 	"host comma":                "Host web,other\n Port 9\n",
 	"host quoted neg":           "Host * \"!web\"\n Port 9\n",
 	"command none then jump":    "ProxyCommand none\nProxyJump j\n",
-	"jump none then command":    "ProxyJump none\nProxyCommand nc %h %p\n",
 	"jump v6":                   "ProxyJump a@[::1]:2200,[fe80::2]\n",
 	"match exec user":           "Match exec \"test %r = root && test %u = root && test %p = 22 && test %n = web\"\n Port 9\n",
 	"match exec after hostname": "Host web\n HostName real\nMatch exec \"test %h = real\"\n Port 9\n",
@@ -168,7 +165,8 @@ func TestSameAsOpenSSH(t *testing.T) {
 				}
 				check(t, host, "stricthostkeychecking", []string{strictWord(s.StrictHostKey)}, want["stricthostkeychecking"])
 				check(t, host, "identitiesonly", []string{yesNo(s.IdentitiesOnly)}, want["identitiesonly"])
-				check(t, host, "pubkeyauthentication", []string{trueFalse(!s.NoPubkey)}, want["pubkeyauthentication"])
+				pubkey := switches.Replace(want["pubkeyauthentication"][0])
+				check(t, host, "pubkeyauthentication", []string{yesNo(!s.NoPubkey)}, []string{pubkey})
 				check(t, host, "passwordauthentication", []string{yesNo(!s.NoPassword)}, want["passwordauthentication"])
 				check(t, host, "kbdinteractiveauthentication", []string{yesNo(!s.NoKbdInteractive)}, want["kbdinteractiveauthentication"])
 				check(t, host, "serveraliveinterval", []string{itoa(int(s.ServerAlive / time.Second))}, want["serveraliveinterval"])
@@ -178,6 +176,31 @@ func TestSameAsOpenSSH(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestWhereOpenSSHVersionsDiffer(t *testing.T) {
+	for _, c := range []struct{ text, key, want, dissent string }{
+		{"User 'a b'\n", "user", "a b", "8.4"},
+		{"Host web # not a pattern\n Port 23 # why\n", "port", "23", "8.4"},
+		{"IdentityFile /a\\ b\\\\c\n", "identityfile", `/a b\c`, "8.4"},
+		{"ChallengeResponseAuthentication yes\nKbdInteractiveAuthentication no\n",
+			"kbdinteractiveauthentication", "yes", "8.4"},
+		{"User ann\nMatch host=web user=\"ann\"\n Port 9\n", "port", "9", "9.9"},
+		{"Match host = web\n Port 9\n", "port", "9", "9.9 to 10.5"},
+		{"ProxyJump none\nProxyCommand nc %h %p\n", "proxycommand", "nc %h %p", "8.7 to 10.2, unless Debian patched it"},
+	} {
+		conf := filepath.Join(t.TempDir(), "config")
+		if err := os.WriteFile(conf, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s, err := Resolve(t.Context(), Query{Host: "web", File: conf})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.raw[c.key]; !slices.Equal(got, []string{c.want}) {
+			t.Errorf("%q: %s is %q, want %q as in OpenSSH other than %s", c.text, c.key, got, c.want, c.dissent)
+		}
 	}
 }
 
@@ -204,12 +227,8 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-func trueFalse(b bool) string {
-	if b {
-		return "true"
-	}
-	return "false"
-}
+// switches turns the words that OpenSSH prints since 8.9 into the earlier ones.
+var switches = strings.NewReplacer("true", "yes", "false", "no")
 
 func strictWord(s string) string {
 	return map[string]string{"yes": "true", "no": "false"}[s] + map[string]string{"ask": "ask", "accept-new": "accept-new"}[s]
