@@ -1,5 +1,5 @@
-# Runs the unit checks, all suites of acceptance/suites.txt in shards, the comparison of embedded programs
-# and govulncheck, each in its own job.
+# Runs the README's test command on a bare machine, the unit checks, all suites of acceptance/suites.txt in shards,
+# the comparison of embedded programs and govulncheck, each in its own job.
 name: test
 on:
   push:
@@ -11,6 +11,18 @@ on:
 permissions:
   contents: read
 jobs:
+  bare:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: sudo env "PATH=$PATH" .ci/bare go test ./...
+
   quick:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -103,7 +103,7 @@ func due(table shards.Table, base string) (shards.Table, error) {
 	} else {
 		fmt.Printf("Files changed since %.12s: %d\n", base, len(change.Changed))
 	}
-	chosen, leftOut := table.Due(change)
+	chosen, leftOut := table.Due(change, shards.Budget)
 	if len(leftOut) > 0 {
 		fmt.Println("These suites cover the change too, but CI has no time for them:")
 		show(leftOut)

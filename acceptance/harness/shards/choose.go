@@ -12,7 +12,7 @@ const (
 	// Limit is the time of a shard, and so the most that one suite may take.
 	Limit = 12 * time.Minute
 	// Budget is the time for the suites in a run of CI.
-	Budget = 7 * time.Minute
+	Budget = 9 * time.Minute
 )
 
 // overlap is how many parallel suites finish in the time of one: they mostly wait.
@@ -79,17 +79,17 @@ type Change struct {
 	Turn int
 }
 
-// Due fills the Budget. First come the suites that always run, then those that cover the change, and then the others
+// Due fills a budget. First come the suites that always run, then those that cover the change, and then the others
 // in turn. The one that covers it best runs even if it takes longer. leftOut are those that cover it, and don't fit.
-func (t Table) Due(c Change) (chosen, leftOut Table) {
+func (t Table) Due(c Change, budget time.Duration) (chosen, leftOut Table) {
 	chosen = t.Where(func(s Suite) bool { return s.Always })
-	covering, budget := t.covering(c), Budget
+	covering, extended := t.covering(c), budget
 	if len(covering) > 0 {
 		// The minute is for short suites that share a long setup with it.
-		budget = max(Budget, slices.Concat(chosen, covering[:1]).Estimate()+time.Minute)
+		extended = max(budget, slices.Concat(chosen, covering[:1]).Estimate()+time.Minute)
 	}
 	for _, s := range covering {
-		if chosen.fits(s, budget) {
+		if chosen.fits(s, extended) {
 			chosen = append(chosen, s)
 		} else {
 			leftOut = append(leftOut, s)
@@ -98,7 +98,7 @@ func (t Table) Due(c Change) (chosen, leftOut Table) {
 	shards := t.Shards()
 	first := c.Turn % len(shards)
 	for _, s := range slices.Concat(slices.Concat(shards[first:], shards[:first])...) {
-		if !chosen.Has(s) && chosen.fits(s, Budget) {
+		if !chosen.Has(s) && chosen.fits(s, budget) {
 			chosen = append(chosen, s)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -32,6 +33,9 @@ in images 2
 	return table
 }
 
+// budget is the one for which the small tables of these tests are made.
+const budget = 7 * time.Minute
+
 func TestDue(t *testing.T) {
 	all := []string{"plan/make.go", "plan/store.go", "apps/a.go", "hosts/apps_test.go", "images/a.go"}
 	for _, c := range []struct {
@@ -46,7 +50,7 @@ func TestDue(t *testing.T) {
 		{"plan/make_test.go planner/make.go", 1, "Start Store Jobs", ""},
 		{"README.md", 2, "Start Build Push", ""},
 	} {
-		chosen, leftOut := sample(t).Due(Change{strings.Fields(c.changed), all, c.turn})
+		chosen, leftOut := sample(t).Due(Change{strings.Fields(c.changed), all, c.turn}, budget)
 		if strings.Join(chosen.Names(), " ") != c.chosen || strings.Join(leftOut.Names(), " ") != c.leftOut {
 			t.Errorf("%+v: %v run, and %v are left out", c, chosen.Names(), leftOut.Names())
 		}
@@ -60,7 +64,7 @@ func TestChangeOfTheBackupRunsItsSuite(t *testing.T) {
 	}
 	const store = "providers/zookeeper/store.go"
 	for turn := range table.Shards() {
-		chosen, _ := table.Due(Change{[]string{store}, []string{store, "providers/zookeeper/expand.go"}, turn})
+		chosen, _ := table.Due(Change{[]string{store}, []string{store, "providers/zookeeper/expand.go"}, turn}, Budget)
 		if !slices.Contains(chosen.Names(), "TestAcceptanceBackup") {
 			t.Fatalf("in turn %d, CI runs %v", turn, chosen.Names())
 		}
@@ -73,7 +77,7 @@ func TestShortSuitesShareALongSetup(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := []string{"images/a.go"}
-	if chosen, _ := table.Due(Change{files, files, 0}); strings.Join(chosen.Names(), " ") != "Build Push" {
+	if chosen, _ := table.Due(Change{files, files, 0}, budget); strings.Join(chosen.Names(), " ") != "Build Push" {
 		t.Errorf("CI runs %v", chosen.Names())
 	}
 }
@@ -84,9 +88,10 @@ func TestTurnDoesNotChooseAmongCoveringSuites(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := []string{"plan/plan.go"}
-	_, want := table.Due(Change{files, files, 0})
+	_, want := table.Due(Change{files, files, 0}, Budget)
 	for turn := range table.Shards() {
-		if _, got := table.Due(Change{files, files, turn}); len(got) == 0 || !slices.Equal(got.Names(), want.Names()) {
+		_, got := table.Due(Change{files, files, turn}, Budget)
+		if len(got) == 0 || !slices.Equal(got.Names(), want.Names()) {
 			t.Fatalf("turn %d leaves out %v, and turn 0 %v", turn, got.Names(), want.Names())
 		}
 	}
