@@ -58,6 +58,11 @@ func ParseVars(src []byte, name string) (*Vars, diag.List) {
 
 func hclVars(src []byte, name string) (out []*Attr, ds diag.List) {
 	body, ds := parse(src, name)
+	for i, d := range ds {
+		if d.Summary == "Invalid JSON keyword" { // the detail has the word, which may be a password
+			ds[i].Detail = "Only true, false and null can stand without quotes. Put text in double quotes."
+		}
+	}
 	if ds.HasErrors() {
 		return nil, ds
 	}

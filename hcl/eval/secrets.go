@@ -203,7 +203,11 @@ func assembles(e hcl.Expression) bool {
 	case *hclsyntax.TemplateExpr, *hclsyntax.TemplateJoinExpr:
 		return true
 	}
-	return slices.Contains([]string{"templatefile", "templatestring", "yamlencode", "join"}, called(e))
+	return rendersTemplate(e) || called(e) == "yamlencode" || called(e) == "join"
+}
+
+func rendersTemplate(e hcl.Expression) bool {
+	return called(e) == "templatefile" || called(e) == "templatestring"
 }
 
 // collect hides the sensitive strings and whole numbers of a value, and publishes the others.
@@ -280,6 +284,7 @@ func (r *round) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	for _, name := range r.of.sensitive {
 		inner.Variables[name] = ctx.Variables[name].Mark(r.mark)
 	}
+	inner.Variables[secretKey(r.of.loop.KeyVar)] = cty.True
 	v, ds := r.Expression.Value(inner)
 	v, _ = v.WrangleMarksDeep(func(mark any, _ cty.Path) (ctymarks.WrangleAction, error) { // never fails
 		if mark == r.of {
@@ -289,6 +294,10 @@ func (r *round) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	})
 	return v, ds
 }
+
+// secretKey names a variable that exists while a loop's variable has a key of a sensitive collection. Keys have no
+// mark, because output would hide whatever is made of them.
+func secretKey(variable string) string { return "secret key " + variable }
 
 // conceal removes the reason from errors about sensitive arguments and keys: the reason may quote them, and redaction
 // finds neither short values nor pieces.
@@ -301,11 +310,17 @@ func conceal(ds hcl.Diagnostics) {
 		d.Expression = nil // the expressions around it needn't look again
 		sensitive := func(e hclsyntax.Expression) bool {
 			v, _ := e.Value(d.EvalContext)
-			return isSensitive(v)
+			return isSensitive(v) || slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool {
+				_, is := lookup(d.EvalContext, secretKey(t.RootName()))
+				return is
+			})
 		}
 		args := []hclsyntax.Expression{about}
 		if f, is := about.(*hclsyntax.FunctionCallExpr); is {
 			args = f.Args
+			if rendersTemplate(f) && len(args) > 0 { // its expressions conceal their own errors
+				args = args[:1]
+			}
 		}
 		call, inCall := hcl.DiagnosticExtra[hclsyntax.FunctionCallDiagExtra](d)
 		switch r, inLoop := about.(*round); {

@@ -149,6 +149,10 @@ func TestErrorsOmitKeysOfSecrets(t *testing.T) {
 		{"", `true ? jsondecode(var.doc) : { other = "x" }`},
 		{"", `[for k, _ in jsondecode(var.doc) : file(k)]`},
 		{"", `[for k, _ in jsondecode(var.doc) : tobool(k)]`},
+		{"", `[for k, _ in jsondecode(var.doc) : file("${k}s")]`},
+		{"", `templatestring("$${walrs}", jsondecode(var.doc))`},
+		{"", `templatestring("$${true ? d : { other = 1 }}", { d = jsondecode(var.doc) })`},
+		{"", `tobool(type(jsondecode(var.doc)))`},
 		{"type = map(list(string))", `var.doc.other`},
 		{"type = any", `var.doc.other`},
 		{"type = map(string)", `var.doc`},
@@ -164,6 +168,34 @@ func TestErrorsOmitKeysOfSecrets(t *testing.T) {
 				t.Errorf("%s %s, sensitive = %t: %s", c.attributes, c.expression, sensitive, said)
 			}
 		}
+	}
+}
+
+func TestErrorsOmitShortAndChangedKeys(t *testing.T) {
+	for _, c := range []struct{ attributes, expression string }{
+		{"type = map(number)", `var.doc`},
+		{"", `[for k, _ in var.doc : file(upper(k))]`},
+	} {
+		text := fmt.Sprintf("variable \"doc\" {\nsensitive = true\n%s\n}\nlocals { x = %s }\n",
+			c.attributes, c.expression)
+		_, ds := withFile(t, text, `{"q7z": "text"}`, true)
+		if said := strings.ToLower(fmt.Sprint(ds)); !ds.HasErrors() || strings.Contains(said, "q7z") {
+			t.Errorf("%s %s: %s", c.attributes, c.expression, said)
+		}
+	}
+}
+
+func TestErrorsOmitSecretsWithoutQuotes(t *testing.T) {
+	_, ds := withFile(t, `variable "doc" { sensitive = true }`, `{"key": sesame}`, true)
+	if said := fmt.Sprint(ds); !ds.HasErrors() || strings.Contains(said, "sesame") {
+		t.Error(said)
+	}
+}
+
+func TestTemplateWithSecretNamesItsMistake(t *testing.T) {
+	_, ds := withDocument(t, t.TempDir(), `templatefile("key.tpl", { docs = var.doc })`, true, false)
+	if said := fmt.Sprint(ds); !strings.Contains(said, `uses the variable "doc" in line 2`) {
+		t.Error(said)
 	}
 }
 

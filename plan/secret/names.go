@@ -21,6 +21,9 @@ const longestName = 255
 var (
 	// nameForm matches the names of hosts, blocks, users and images, addresses with their ports, and paths.
 	nameForm = lazy.Compile(`^[\pL\pN._/:-]+$`)
+	// beforeQuotedPassword matches the words with which programs and SQL quote a password.
+	beforeQuotedPassword = lazy.Compile(
+		`(?i)(^|\s)(pass(word|phrase|wd)|secret|token|identified( with \w+)? by)( is)?:? [\\"'` + "`" + `]*$`)
 	// lastFields matches as much of a line's end as a setting with its value needs: password = VALUE.
 	lastFields = lazy.Compile(`(\S+\s+){0,2}\S*$`)
 )
@@ -127,5 +130,6 @@ func inLogin(text string, from, to int) bool {
 	if end := strings.IndexFunc(after, unicode.IsSpace); end >= 0 {
 		after = after[:end]
 	}
-	return beforePassword.MatchString(before) || guess.Text(lastFields.FindString(before)+text[from:to]+after)
+	return beforePassword.MatchString(before) || beforeQuotedPassword.MatchString(before) ||
+		guess.Text(lastFields.FindString(before)+text[from:to]+after)
 }

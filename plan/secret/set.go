@@ -65,7 +65,7 @@ func (s *Set) Publish(text string) { s.note(text, published, derived) }
 
 // note gives a text a standing, unless it has a higher one than overrides.
 func (s *Set) note(text string, next, overrides standing) {
-	if s == nil || len(text) < shortest {
+	if s == nil || text == "" || len(text) < shortest && next != key {
 		return
 	}
 	s.mu.Lock()
@@ -165,8 +165,8 @@ func (s *Set) redact(text string, wordsAlone bool) string {
 	return find.redactWords(text, wordsAlone)
 }
 
-// RedactKeys hides the keys of sensitive maps in a message, except those that are public. It hides a common word only
-// in quotes.
+// RedactKeys hides the keys of sensitive maps in a message, except those that are public. It hides short keys and
+// common words only in quotes.
 func (s *Set) RedactKeys(text string, public func(key string) bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,7 +176,7 @@ func (s *Set) RedactKeys(text string, public func(key string) bool) string {
 			continue
 		}
 		form := strconv.Quote(k)
-		if strings.Contains(text, k) && !commonWord.MatchString(k) {
+		if len(k) >= shortestDerived && strings.Contains(text, k) && !commonWord.MatchString(k) {
 			form = k
 		}
 		if strings.Contains(text, form) && !s.names[k] && !public(k) {

@@ -86,7 +86,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 		o.Lock = &by
 	}
 	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
-	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
+	p, ds := s.makePlan(ctx, s.config.Desired, o)
 	defer p.Release()
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
 	told := last.told(p)
@@ -213,7 +213,7 @@ func (s *Session) Plan(ctx context.Context, o plan.Options, vo view.PlanOptions)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
-	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
+	p, ds := s.makePlan(ctx, s.config.Desired, o)
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
 	s.show(p, ds, vo)
 	return p, ds
@@ -232,7 +232,7 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o.Events, o.Allow = s.view.Event, plan.Dangers() // nothing is carried out
-	p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
+	p, ds := s.makePlan(ctx, s.config.Desired, o)
 	ds = Ended(ctx, ds)
 	drift, intended := overview.Drift(p)
 	if len(p.Items) > 0 || !ds.HasErrors() {

@@ -9,7 +9,6 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/app/translate"
 	"github.com/clusterform/clusterform/steps"
@@ -92,7 +91,7 @@ func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o
 	one.Spec, one.Needs, one.Triggers, one.Refuse = spec, nil, nil, nil
 	desired.Resources, desired.Groups, desired.Sequences = []*plan.Resource{&one}, nil, nil
 	o.Targets, o.Events = []string{string(r.Addr)}, s.view.Event
-	p, ds := planner.Make(ctx, &desired, s.lanes, o)
+	p, ds := s.makePlan(ctx, &desired, o)
 	defer p.Release()
 	if err := p.Read.Errs[r.Lane]; err != nil { // no flag can do without the platform
 		ds = Ended(ctx, diag.List{HostProblem(r.Lane, err)})

@@ -32,7 +32,7 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 		rs = append(rs, withChecks(r))
 	}
 	desired.Resources = rs
-	p, ds := planner.Make(ctx, &desired, s.lanes, plan.Options{AllowUnreachable: true, Events: s.view.Event})
+	p, ds := s.makePlan(ctx, &desired, plan.Options{AllowUnreachable: true, Events: s.view.Event})
 	if ctx.Err() != nil {
 		return nil, Ended(ctx, ds)
 	}

@@ -41,6 +41,12 @@ func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun,
 				runs[r.Run] = &view.PastRun{}
 			}
 			runs[r.Run].Add(host, r)
+			for _, c := range r.Changes {
+				addLabels(s.config.Secrets, c.Addr)
+			}
+			for _, removed := range r.Removed {
+				s.config.Secrets.AddName(removed)
+			}
 		}
 	}
 	return slices.SortedFunc(maps.Values(runs), func(a, b *view.PastRun) int {

@@ -285,7 +285,7 @@ func (s *Session) build(ctx context.Context, po plan.Options, all bool, how How)
 		}
 		o := po
 		o.Targets, o.Limit = first, nil
-		p, ds := planner.Make(ctx, s.config.Desired, s.lanes, o)
+		p, ds := s.makePlan(ctx, s.config.Desired, o)
 		if ds = Ended(ctx, ds); ds.HasErrors() {
 			s.view.Diagnostics(ds)
 		} else {

@@ -11,7 +11,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
-	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/maintenance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -55,7 +54,7 @@ func (s *Session) maintain(ctx context.Context, m Maintenance, o plan.Options, h
 	d, resumed := m.Desired(declared), false
 	for again := how.Approved; ; {
 		o.Limit = m.Hosts // also keeps the plan away from hosts that have left the configuration
-		p, ds := planner.Make(ctx, d, s.lanes, o)
+		p, ds := s.makePlan(ctx, d, o)
 		if m.Operation == maintenance.Undrain && !m.Reinstalled && p.Read.Reinstalled(m.Hosts[0]) {
 			m.Reinstalled = true
 			return s.maintain(ctx, m, o, how)

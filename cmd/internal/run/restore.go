@@ -116,7 +116,7 @@ func (s *Session) planRestore(ctx context.Context, f *backupfile.File, r backup.
 	how How) (*planner.Plan, diag.List) {
 	desired, _ := r.Desired(s.config.Desired)
 	o.EvenIfDrained = r.Concerned(s.config.Desired)
-	p, ds := planner.Make(ctx, desired, s.lanes, o)
+	p, ds := s.makePlan(ctx, desired, o)
 	if foreign := backup.Foreign(f, p.Read.Ledgers); foreign != nil {
 		s.view.Diagnostics(foreign)
 		return p, foreign

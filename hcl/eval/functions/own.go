@@ -152,7 +152,11 @@ var typeFunc = function.New(&function.Spec{
 	Params: []function.Parameter{{Name: "value", Type: cty.DynamicPseudoType, AllowDynamicType: true, AllowUnknown: true, AllowNull: true, AllowMarked: true}},
 	Type:   function.StaticReturnType(cty.String),
 	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		return cty.StringVal(typeexpr.TypeString(args[0].Type())), nil
+		name := typeexpr.TypeString(args[0].Type())
+		if strings.Contains(name, "object({") && args[0].ContainsMarked() {
+			name = args[0].Type().FriendlyName() // without the secret's keys
+		}
+		return cty.StringVal(name), nil
 	},
 })
 

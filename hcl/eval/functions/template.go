@@ -40,10 +40,14 @@ func templateFunc(all map[string]function.Function, first string, parse func(str
 			for name, v := range vars.AsValueMap() {
 				ctx.Variables[name] = v.WithMarks(ofAll)
 			}
+			var known []string
+			if len(ofAll) == 0 { // the keys of a sensitive document aren't shown
+				known = slices.Sorted(maps.Keys(ctx.Variables))
+			}
 			for _, tr := range expr.Variables() {
 				if _, ok := ctx.Variables[tr.RootName()]; !ok {
 					hint := ""
-					if s := diag.Suggest(tr.RootName(), slices.Sorted(maps.Keys(ctx.Variables))); s != "" {
+					if s := diag.Suggest(tr.RootName(), known); s != "" {
 						hint = fmt.Sprintf(" (did you mean %q?)", s)
 					}
 					r := tr.SourceRange()
