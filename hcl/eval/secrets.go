@@ -284,7 +284,9 @@ func (r *round) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	for _, name := range r.of.sensitive {
 		inner.Variables[name] = ctx.Variables[name].Mark(r.mark)
 	}
-	inner.Variables[secretKey(r.of.loop.KeyVar)] = cty.True
+	if key := r.of.loop.KeyVar; key != "" && key != "_" {
+		inner.Variables[hasSecretKey] = cty.True
+	}
 	v, ds := r.Expression.Value(inner)
 	v, _ = v.WrangleMarksDeep(func(mark any, _ cty.Path) (ctymarks.WrangleAction, error) { // never fails
 		if mark == r.of {
@@ -295,9 +297,9 @@ func (r *round) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	return v, ds
 }
 
-// secretKey names a variable that exists while a loop's variable has a key of a sensitive collection. Keys have no
-// mark, because output would hide whatever is made of them.
-func secretKey(variable string) string { return "secret key " + variable }
+// hasSecretKey is a variable that exists while a loop has named a key of a sensitive collection. Keys have no mark,
+// because output would hide whatever is made of them.
+const hasSecretKey = "has a secret key"
 
 // conceal removes the reason from errors about sensitive arguments and keys: the reason may quote them, and redaction
 // finds neither short values nor pieces.
@@ -308,12 +310,10 @@ func conceal(ds hcl.Diagnostics) {
 			continue
 		}
 		d.Expression = nil // the expressions around it needn't look again
+		_, withKey := lookup(d.EvalContext, hasSecretKey)
 		sensitive := func(e hclsyntax.Expression) bool {
 			v, _ := e.Value(d.EvalContext)
-			return isSensitive(v) || slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool {
-				_, is := lookup(d.EvalContext, secretKey(t.RootName()))
-				return is
-			})
+			return withKey || isSensitive(v)
 		}
 		args := []hclsyntax.Expression{about}
 		if f, is := about.(*hclsyntax.FunctionCallExpr); is {

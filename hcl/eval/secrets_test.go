@@ -175,6 +175,8 @@ func TestErrorsOmitShortAndChangedKeys(t *testing.T) {
 	for _, c := range []struct{ attributes, expression string }{
 		{"type = map(number)", `var.doc`},
 		{"", `[for k, _ in var.doc : file(upper(k))]`},
+		{"", `[for k, _ in var.doc : [for part in split("-", k) : file("${part}.pub")]]`},
+		{"", `[for k, v in var.doc : templatestring("$${file(upper(k))}", { k = k, v = v })]`},
 	} {
 		text := fmt.Sprintf("variable \"doc\" {\nsensitive = true\n%s\n}\nlocals { x = %s }\n",
 			c.attributes, c.expression)

@@ -41,3 +41,17 @@ func TestNames(t *testing.T) {
 		}
 	}
 }
+
+func TestRedactKeys(t *testing.T) {
+	var s Set
+	for _, key := range []string{"TOKEN_77", "bob", "value", "port", "web-1"} {
+		s.AddKey(key)
+	}
+	s.AddName("web-1")
+	got := s.RedactKeys(`the value of "value", "bob", "token_77", /TOKEN_77.pub, "port" and "web-1"`,
+		func(key string) bool { return key == "port" })
+	const want = `the value of (sensitive), (sensitive), (sensitive), /(sensitive).pub, "port" and "web-1"`
+	if got != want {
+		t.Errorf("got %s", got)
+	}
+}

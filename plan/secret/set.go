@@ -172,21 +172,29 @@ func (s *Set) RedactKeys(text string, public func(key string) bool) string {
 	defer s.mu.Unlock()
 	found := map[string]bool{}
 	for k, is := range s.texts {
-		if is != key {
+		if is != key || s.names[k] {
 			continue
 		}
-		form := strconv.Quote(k)
-		if len(k) >= shortestDerived && strings.Contains(text, k) && !commonWord.MatchString(k) {
-			form = k
-		}
-		if strings.Contains(text, form) && !s.names[k] && !public(k) {
-			found[form] = true
+		for _, form := range keyForms(k) {
+			if strings.Contains(text, form) && !public(k) {
+				found[form] = true
+			}
 		}
 	}
 	for _, form := range longestFirst(found) {
 		text = strings.ReplaceAll(text, form, Redacted)
 	}
 	return text
+}
+
+// keyForms returns the ways in which a message may quote a key. The names of flags are quoted in lower case.
+func keyForms(key string) []string {
+	lower := strings.ToLower(key)
+	forms := []string{strconv.Quote(key), strconv.Quote(lower)}
+	if len(key) >= shortestDerived && !commonWord.MatchString(key) {
+		forms = append(forms, key, lower)
+	}
+	return forms
 }
 
 // unescapeHTML turns the JSON of json.Marshal into that of most other encoders.

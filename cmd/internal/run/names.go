@@ -20,6 +20,7 @@ func (s *Session) makePlan(ctx context.Context, d *plan.Desired, o plan.Options)
 	for _, it := range p.Items {
 		if it.Removal {
 			s.config.Secrets.AddName(it.Lane)
+			s.config.Secrets.AddName(it.Entry.ID) // such as a path
 			addLabels(s.config.Secrets, it.Addr)
 		}
 	}
