@@ -307,7 +307,8 @@ func (r *run) finish() diag.List {
 	return r.ds
 }
 
-// report adds diagnostics, each only once. Errors lose the keys of sensitive values, which HCL, cty and providers quote.
+// report adds diagnostics, each only once. It hides the keys of sensitive values in errors, because HCL, cty and
+// providers quote them.
 func (r *run) report(ds diag.List) {
 	for _, d := range ds {
 		if d.Severity == diag.Error {

@@ -30,7 +30,7 @@ var (
 
 // AddName makes output show a name even if it equals or contains a secret. Texts in other forms are ignored.
 func (s *Set) AddName(name string) {
-	if s == nil || len(name) < shortest || len(name) > longestName {
+	if s == nil || name == "" || len(name) > longestName {
 		return
 	}
 	s.mu.Lock()
