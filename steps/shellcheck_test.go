@@ -23,7 +23,9 @@ func shellcheck(t *testing.T, scripts map[string]string, options ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "shellcheck", append([]string{"--shell=sh"}, options...)...)
+	// Versions disagree on these: 0.7.1 reports the first two, and 0.11 the tests -G and -O, which all our shells have.
+	options = append(options, "--shell=sh", "--exclude=SC1004,SC2039,SC3066,SC3067")
+	cmd := exec.CommandContext(t.Context(), "shellcheck", options...)
 	cmd.Dir = t.TempDir()
 	for name := range scripts {
 		cmd.Args = append(cmd.Args, name)
@@ -46,7 +48,7 @@ func TestShellcheckLibrary(t *testing.T) {
 		t.Fatalf("the library has the files %v: %v", files, err)
 	}
 	// Messages set the first variables and read the last one.
-	script := "export cf_backup cf_direct cf_into cf_root cf_stage cf_state cf_x cf_late\n"
+	script := "export cf_backup cf_direct cf_into cf_known cf_methods cf_root cf_stage cf_state cf_via cf_x cf_late\n"
 	for _, file := range files {
 		if file, err = filepath.Abs(file); err != nil {
 			t.Fatal(err)

@@ -30,8 +30,10 @@ func served(t *testing.T, dir string) func(fetch.Source) (fetch.Tree, diag.List)
 		for _, e := range []string{
 			"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@b", "GIT_AUTHOR_DATE=2020-01-01T00:00:00Z",
 			"GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@b", "GIT_COMMITTER_DATE=2020-01-01T00:00:00Z",
-			"GIT_CONFIG_GLOBAL=" + os.DevNull, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_COUNT=1",
-			"GIT_CONFIG_KEY_0=url.file://" + filepath.ToSlash(dir) + "/served/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/",
+			"GIT_CONFIG_GLOBAL=" + os.DevNull, "GIT_CONFIG_NOSYSTEM=1",
+			// This is how git -c passes its settings. GIT_CONFIG_COUNT would need git 2.31.
+			"GIT_CONFIG_PARAMETERS='url.file://" + filepath.ToSlash(dir) +
+				"/served/.insteadOf=https://git.example.com/'",
 		} {
 			name, value, _ := strings.Cut(e, "=")
 			t.Setenv(name, value)

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,12 +24,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-version"
+
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/onhost/program/internal/haproxy"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 const haproxyPath = "/usr/sbin/haproxy"
+
+var haproxyIsSupported = sync.OnceValue(func() bool {
+	said, _ := exec.Command(haproxyPath, "-v").Output() // tests show what is wrong with a broken one
+	v, err := version.NewVersion(regexp.MustCompile(`\d+\.\d+`).FindString(string(said)))
+	return err != nil || minimum.Proxy.Met(v)
+})
 
 // rig is a real HAProxy on loopback, with its files below root.
 type rig struct {
@@ -44,6 +54,9 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	if _, err := os.Stat(haproxyPath); err != nil {
 		t.Skip("haproxy is not installed")
+	}
+	if !haproxyIsSupported() {
+		t.Skipf("this HAProxy is older than %s", minimum.Proxy.From)
 	}
 	root, err := os.MkdirTemp("", "proxy") // t.TempDir is too long for a socket
 	if err != nil {
