@@ -4,10 +4,11 @@ import "testing"
 
 func TestNames(t *testing.T) {
 	var s Set
-	for _, text := range []string{"dbhost1", "orders_db", "postgres", "dbhost1-Xy77", "sql://ann@dbhost1/shop"} {
+	for _, text := range []string{"dbhost1", "orders_db", "postgres", "dbhost1-Xy77", "sql://ann@dbhost1/shop",
+		"orders_db.2"} {
 		s.Add(New(text))
 	}
-	for _, name := range []string{"dbhost1", "/var/lib/orders_db", "postgres", "echo dbhost1-Xy77"} {
+	for _, name := range []string{"dbhost1", "/var/lib/orders_db", "postgres", "echo dbhost1-Xy77", "orders_db.2.log"} {
 		s.AddName(name)
 	}
 	for text, want := range map[string]string{
@@ -20,6 +21,7 @@ func TestNames(t *testing.T) {
 		"postgres":                        "",
 		"dbhost1: it needs DB_PW=aBc4711": "",
 
+		"/var/lib/orders_db.2":           "/var/lib/(sensitive)",
 		"dbhost12":                       "(sensitive)2",
 		"ädbhost1":                       "ä(sensitive)",
 		"the database orders_db":         "the database (sensitive)",

@@ -121,12 +121,14 @@ func newSearch(texts map[string]standing, names names) *search {
 		}
 	}
 	var patterns, pairs []string
-	for _, f := range names.parts(longestFirst(others)) {
+	for _, f := range names.parts(slices.Sorted(maps.Keys(others))) {
 		patterns = append(patterns, regexp.QuoteMeta(f))
 		delete(others, f)
 	}
 	if patterns != nil {
+		// Sorted alternatives share their beginnings, which keeps the search fast for thousands.
 		out.inNames = regexp.MustCompile(strings.Join(patterns, "|"))
+		out.inNames.Longest()
 	}
 	for _, f := range longestFirst(others) {
 		pairs = append(pairs, f, Redacted)
