@@ -29,7 +29,7 @@ type From struct {
 	Environment providers.Attr[map[string]string]    `cf:"env" was:"environment" doc:"further environment variables of the program"`
 	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long the program may run; default: 2m"`
 
-	// Sensitive says that the variable is. It is known only when the variables files have been read.
+	// Sensitive is that of the variable. The evaluation sets it, because an encrypted variables file also decides it.
 	Sensitive bool
 }
 

@@ -192,9 +192,11 @@ func explainAttribute(d *hcl.Diagnostic, what string, v cty.Value, name string) 
 	if !ok || slices.Contains(names, name) {
 		return
 	}
-	d.Summary, d.Detail = "Unknown attribute", unknownAttribute(what, name, names)
+	d.Summary = "Unknown attribute"
 	if v.IsMarked() {
 		d.Detail = fmt.Sprintf("%s has no attribute %q. It is sensitive, so its keys are not shown.", what, name)
+	} else {
+		d.Detail = unknownAttribute(what, name, names)
 	}
 }
 

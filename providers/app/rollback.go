@@ -72,7 +72,8 @@ func (r returned) revision(ask Ask) (App, error) {
 func (r returned) target(in plan.Input) (Resource, plan.Input, error) {
 	old, err := r.revision((&Replay{Facts: in.Facts}).Ask)
 	r.Resource.reached = nil // they check the declared ports, which that version may lack
-	if r.Resource.App, r.Resource.gone = old, false; r.noted[notedFree] != "" {
+	r.Resource.App, r.Resource.gone = old, false
+	if r.noted[notedFree] != "" {
 		in.Ignored = []string{"instances"}
 	}
 	return r.Resource, in, err

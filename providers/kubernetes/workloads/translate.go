@@ -59,15 +59,18 @@ func begin(in *providers.Instance, own any, pod *Pod, name word, c *kubernetes.C
 	w.workload.hosts = in.World.Hosts
 	w.b.FetchImage.V = pod.FetchImage.Or(c.FetchImage)
 	w.ds = append(w.ds, kubernetes.CheckNamespace(pod.Namespace)...)
-	if w.workload.name = dashed(w.id); w.workload.name != "" && unicode.IsDigit(rune(w.workload.name[0])) {
+	w.workload.name = dashed(w.id)
+	if w.workload.name != "" && unicode.IsDigit(rune(w.workload.name[0])) {
 		w.workload.name = w.workload.kind + "-" + w.workload.name // the name of a Service starts with a letter
 	}
 	// Controllers append up to 11 characters, and the result must fit into a label.
-	if w.workload.name = app.Shortened(w.workload.name, 52); !kubernetes.DNSLabel.MatchString(w.workload.name) {
+	w.workload.name = app.Shortened(w.workload.name, 52)
+	if !kubernetes.DNSLabel.MatchString(w.workload.name) {
 		w.errorf(name.Place(in.Range), "Invalid name on Kubernetes", "Kubernetes doesn't accept the name %q. Set name "+
 			"to letters and digits, with dashes between them.", w.workload.name)
 	}
-	if w.workload.shown = w.workload.name; w.workload.namespace != c.Namespace {
+	w.workload.shown = w.workload.name
+	if w.workload.namespace != c.Namespace {
 		w.workload.shown = w.workload.namespace + "/" + w.workload.name
 	}
 	return w
