@@ -253,7 +253,7 @@ type task struct {
 
 func (r *rig) task(name string) *task {
 	t := &task{held: make(chan chan struct{})}
-	t.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	t.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		switch {
 		case t.sick.Load():
 			w.WriteHeader(http.StatusInternalServerError)
@@ -279,8 +279,23 @@ func (r *rig) task(name string) *task {
 		}
 		io.WriteString(w, name)
 	}))
+	// No other test gets this port after the task's end.
+	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", r.freePort()))
+	r.must(err)
+	t.Listener.Close()
+	t.Listener = listener
+	t.Start()
 	r.Cleanup(t.Close)
 	return t
+}
+
+// Close ends the task, whose port then refuses connections. Closing the socket isn't enough for that: a program that
+// another test starts has a copy of it for a moment.
+func (t *task) Close() {
+	if socket, err := t.Listener.(*net.TCPListener).SyscallConn(); err == nil {
+		socket.Control(func(fd uintptr) { syscall.Shutdown(int(fd), syscall.SHUT_RD) })
+	}
+	t.Server.Close()
 }
 
 func appOf(name string, tasks ...*task) feed.App {
