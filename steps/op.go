@@ -226,6 +226,8 @@ type PackageSpec struct {
 	// Within are constraints, such as ">= 1.4, < 2", instead of Version. They are for package lists
 	// that a plan can't read yet: the newest version within them is installed, or none.
 	Within string `json:",omitempty"`
+	// Needs are installed as its dependencies, if this package of apt recommends them.
+	Needs []string `json:"-"`
 }
 
 // Install installs packages in one transaction, without recommended ones,

@@ -42,10 +42,20 @@ func (o Install) script() (string, error) {
 	if o.Hold != nil {
 		b.WriteString("( ")
 	}
+	var needs []string
 	for i, p := range o.Packages {
 		if p.Within != "" {
 			fmt.Fprintf(&b, "cf_version%d=$(cf_resolve %s %s) && ", i, word(p.Name), Quote(p.Within))
 		}
+		if err := checkPackage(p.Needs...); err != nil {
+			return "", err
+		}
+		for _, name := range p.Needs {
+			needs = append(needs, p.Name+"/"+name)
+		}
+	}
+	if needs != nil {
+		fmt.Fprintf(&b, "cf_needs=%s && ", Quote(strings.Join(needs, " ")))
 	}
 	fmt.Fprintf(&b, "cf_install %s %s %s", flag(o.Refresh), flag(o.NoStart), flag(o.Downgrade))
 	for i, p := range o.Packages {

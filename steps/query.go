@@ -139,6 +139,7 @@ type PackageFact struct {
 	InstalledAt time.Time
 	Available   []string // newest first, only when asked and not spared
 	Providers   []string // packages that provide it, if no package has this name
+	Recommends  []string // what the installed version of apt's package recommends
 	NoLists     bool     // apt doesn't know yet what its repositories offer
 	// Contents is a digest of its files and scripts, only when asked; "" if the host doesn't know.
 	Contents string

@@ -195,35 +195,24 @@ func split[T any](all []T, name func(T) string) [][]T {
 	return out
 }
 
-// complaints are what a tool said about n things that it could not look at, one
-// line each in order; "" for something that is absent.
+// complaints returns the reasons that a tool gave for n paths that it couldn't look at, in their order. They are only
+// for the reader: tools word them differently. They are empty if the lines can't be matched with the paths.
 func complaints(stderr []byte, n int) []string {
 	out := make([]string, n)
-	lines := strings.Split(strings.TrimSpace(string(stderr)), "\n")
-	worst := ""
-	for _, l := range lines {
-		worst = cmp.Or(complaint(l), worst)
-	}
-	for i := range out {
-		// If other output is mixed in, lines can't be matched: report the worst error for all.
-		if out[i] = worst; len(lines) == n {
-			out[i] = complaint(lines[i])
+	if lines := strings.Split(strings.TrimSpace(string(stderr)), "\n"); len(lines) == n {
+		for i, line := range lines {
+			out[i] = complaint(line)
 		}
 	}
 	return out
 }
 
+// complaint returns the reason in a line such as "stat: cannot stat 'PATH': REASON".
 func complaint(line string) string {
-	i := strings.LastIndex(line, ": ")
-	if i < 0 {
-		return strings.TrimSpace(line)
+	if i := strings.LastIndex(line, ": "); i >= 0 {
+		return line[i+2:]
 	}
-	switch why := line[i+2:]; why {
-	case "No such file or directory", "Not a directory":
-		return ""
-	default:
-		return why
-	}
+	return strings.TrimSpace(line)
 }
 
 func decodeSums(res Result, paths []string, got map[string]FileFact) {

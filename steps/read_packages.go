@@ -71,8 +71,8 @@ func (r *reader) compileContents() {
 }
 
 // decodePackages reads the lines of cf_packages: P|name|status|version|arch, for
-// rpm with the time of installation; T|time|path of a list of dpkg; L|a locked
-// name.
+// rpm with the time of installation; R|name|recommendations; T|time|path of a list of dpkg;
+// L|a locked name.
 func decodePackages(text string, names []string, facts map[string]PackageFact) {
 	for _, line := range strings.Split(text, "\n") {
 		v := strings.Split(line, "|")
@@ -95,6 +95,11 @@ func decodePackages(text string, names []string, facts map[string]PackageFact) {
 					facts[n] = f
 				}
 			}
+		case v[0] == "R" && len(v) >= 3:
+			if f, ok := facts[v[1]]; ok && v[2] != "" {
+				f.Recommends = recommended(strings.Join(v[2:], "|"))
+				facts[v[1]] = f
+			}
 		case v[0] == "L":
 			for _, n := range names {
 				if f, ok := facts[n]; ok && lockedBy(strings.TrimSpace(strings.TrimPrefix(line, "L|")), n) {
@@ -104,6 +109,15 @@ func decodePackages(text string, names []string, facts map[string]PackageFact) {
 			}
 		}
 	}
+}
+
+// recommended returns the first name of each entry in a field such as "a (>= 1), b | c".
+func recommended(field string) (names []string) {
+	for entry := range strings.SplitSeq(field, ",") {
+		name, _, _ := strings.Cut(strings.TrimSpace(entry), " ")
+		names = append(names, name)
+	}
+	return names
 }
 
 // contentsOf finds a package in the lines of cf_package_contents. Dpkg adds the architecture to the

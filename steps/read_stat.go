@@ -15,7 +15,7 @@ import (
 // stat said.
 func decodeStat(res Result, paths []string, got map[string]FileFact, lines map[string]string) error {
 	rest := res.Stdout
-	targets := map[int]string{}
+	targets, absent := map[int]string{}, map[int]bool{}
 	for {
 		num, tail, ok := bytes.Cut(rest, []byte{0})
 		if !ok {
@@ -30,7 +30,11 @@ func decodeStat(res Result, paths []string, got map[string]FileFact, lines map[s
 		if !ok || err != nil || i < 0 || i >= len(paths) {
 			return fmt.Errorf("unexpected target of a symlink %q", num)
 		}
-		targets[i] = string(target)
+		if len(target) == 0 {
+			absent[i] = true
+		} else {
+			targets[i] = string(target)
+		}
 		rest = tail
 	}
 	users, groups := map[string]string{"0": "root"}, map[string]string{"0": "root"}
@@ -61,16 +65,18 @@ func decodeStat(res Result, paths []string, got map[string]FileFact, lines map[s
 		rest = rest[n:]
 		at = i + 1
 	}
-	var missing []string
+	var missing []int
 	for i, p := range paths {
-		if f, ok := found[i]; ok {
-			got[p] = f
-		} else {
-			missing = append(missing, p)
+		f, ok := found[i]
+		if !ok {
+			missing = append(missing, i)
 		}
+		got[p] = f
 	}
-	for i, why := range complaints(res.Stderr, len(missing)) {
-		got[missing[i]] = FileFact{Error: why}
+	for k, why := range complaints(res.Stderr, len(missing)) {
+		if i := missing[k]; !absent[i] {
+			got[paths[i]] = FileFact{Error: cmp.Or(why, "it cannot be read")}
+		}
 	}
 	return nil
 }

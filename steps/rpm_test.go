@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"fmt"
 	"os"
 	"reflect"
 	"strings"
@@ -87,6 +88,27 @@ func TestLockOfANameWithSigns(t *testing.T) {
 		h.env[0] = "PATH=" + h.bin + ":" + tools(t, h)
 		must(t, h.do(t, sh, Hold{Name: "gcc-c++", Hold: true}, Hold{Name: "gcc-c++"}, Hold{Name: "gcc"}))
 		if log := h.log(t); log != "-q versionlock delete gcc-c++\n" {
+			t.Error(log)
+		}
+	})
+}
+
+func TestLocksOfDnf5(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		h := newFakeHost(t, map[string]string{
+			"dnf": `case "$*" in *list*) echo 'Package name: held' ;; *) echo "$*" >>"$LOG" ;; esac`,
+			"rpm": `for p in held excluded; do echo "P|$p|install ok installed|1-1|noarch|1"; done`})
+		h.env[0] = "PATH=" + h.bin + ":" + tools(t, h)
+		const lock = "[[packages]]\nname = %q\n[[packages.conditions]]\nkey = \"evr\"\ncomparator = %q\n"
+		h.write(t, "etc/dnf/versionlock.toml", fmt.Sprintf(lock+lock, "held", "=", "excluded", "!="), 0o644)
+		facts := h.ask(t, sh, Package{Name: "held"}, Package{Name: "excluded"})
+		for name, want := range map[string]bool{"held": true, "excluded": false} {
+			if got, _ := (Package{Name: name}).In(facts); got.Held != want {
+				t.Errorf("%s: %+v", name, got)
+			}
+		}
+		must(t, h.do(t, sh, Hold{Name: "held", Hold: true}, Hold{Name: "held"}))
+		if log := h.log(t); log != "-q versionlock delete held\n" {
 			t.Error(log)
 		}
 	})

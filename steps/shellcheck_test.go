@@ -48,7 +48,7 @@ func TestShellcheckLibrary(t *testing.T) {
 		t.Fatalf("the library has the files %v: %v", files, err)
 	}
 	// Messages set the first variables and read the last one.
-	script := "export cf_backup cf_direct cf_into cf_known cf_methods cf_root cf_stage cf_state cf_via cf_x cf_late\n"
+	script := "export cf_backup cf_direct cf_into cf_known cf_methods cf_needs cf_root cf_stage cf_state cf_via cf_x cf_late\n"
 	for _, file := range files {
 		if file, err = filepath.Abs(file); err != nil {
 			t.Fatal(err)

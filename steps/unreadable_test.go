@@ -29,8 +29,12 @@ func TestUnreadableIsNotAbsent(t *testing.T) {
 		os.WriteFile(p("closed/f"), []byte("x"), 0o644)
 		os.WriteFile(p("secret"), []byte("x"), 0o600)
 		os.WriteFile(p("open"), []byte("y"), 0o644)
+		os.Symlink("closed/sub", p("inward"))
+		os.Symlink("loop", p("loop"))
+		os.Symlink("none/sub", p("dangling"))
 		var qs []plan.Query
-		for _, n := range []string{"closed/f", "none", "secret", "open", "closed/none", "open/below"} {
+		for _, n := range []string{"closed/f", "none", "secret", "open", "closed/none", "open/below",
+			"inward/f", "loop/f", "dangling/f"} {
 			qs = append(qs, File{Path: p(n), Digest: true, Content: 10})
 		}
 		qs = append(qs, Listing{p("closed")}, Listing{p("none")}, Listing{p("closed/sub")})
@@ -61,6 +65,8 @@ func TestUnreadableIsNotAbsent(t *testing.T) {
 		for n, want := range map[string]FileFact{
 			"closed/f": {Error: "Permission denied"}, "closed/none": {Error: "Permission denied"}, "none": {}, "open/below": {},
 			"secret": {Kind: Regular, Error: "Permission denied"}, "open": {Kind: Regular, Content: []byte("y")},
+			"inward/f": {Error: "Permission denied"}, "dangling/f": {},
+			"loop/f": {Error: "Too many levels of symbolic links"},
 		} {
 			f, ok := File{Path: p(n), Digest: true, Content: 10}.In(r.Facts)
 			if !ok || f.Kind != want.Kind || f.Error != want.Error || string(f.Content) != string(want.Content) {

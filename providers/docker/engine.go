@@ -98,7 +98,11 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 		r := d.Add(dir[0], dataDir{linux.Directory{Path: dir[1], RemoveAll: true}})
 		r.Preinstall, d.Needs = true, append(d.Needs, r.Key())
 	}
-	pkg := d.Install(e.source, e.source.Package(e.pkg, e.version))
+	spec := e.source.Package(e.pkg, e.version)
+	if e.pkg == debianPackage {
+		spec.Needs = []string{"docker-cli"} // since Debian 13
+	}
+	pkg := d.Install(e.source, spec)
 	pkg.Words.Explain = daemon.ExplainPackage(e.Within, e.pkg)
 	if e.pkg == debianPackage {
 		pkg.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {

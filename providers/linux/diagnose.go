@@ -34,7 +34,8 @@ type LoggedError struct {
 var commonErrors = []LoggedError{
 	{Pattern: `No space left on device`, Remedy: "Free space on its disk. To find the full one: df -h; df -i"},
 	{Pattern: `Address already in use`, Remedy: "Stop the program that has its port. To find it: sudo ss -ltnp"},
-	{Pattern: `killed by the OOM killer`, Remedy: "Give it more memory. To see its limit: sudo dmesg | tail"},
+	{Pattern: `killed by the OOM killer|OOM killer killed`,
+		Remedy: "Give it more memory. To see its limit: sudo dmesg | tail"},
 }
 
 // Diagnose sets the finding of a daemon that doesn't work. why says what was observed, "" for nothing. If its service

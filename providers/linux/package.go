@@ -42,6 +42,8 @@ type Package struct {
 	// Alternatives are all packages that hold the same files, with Name among them. This one
 	// replaces the others. The first one names the claim, whichever is installed.
 	Alternatives []string `json:"-"`
+	// Needs are parts of it that some distributions put into packages of their own, and only recommend.
+	Needs []string `json:"-"`
 	// NoStart keeps the package's scripts from starting services.
 	NoStart bool
 	// Risk of replacing or removing it; the zero Risk is Restart, since
@@ -90,6 +92,9 @@ func (s Package) Queries() []plan.Query {
 	qs := []plan.Query{s.query()}
 	for _, other := range s.others() {
 		qs = append(qs, other)
+	}
+	for _, name := range s.Needs {
+		qs = append(qs, steps.Package{Name: name})
 	}
 	if s.query().Candidate {
 		qs = append(qs, steps.Clock{}, steps.System{})
@@ -165,10 +170,12 @@ func (s Package) Diff(in plan.Input) plan.Change {
 				c.Notes = append(c.Notes,
 					fmt.Sprintf("apply installs the newest version that matches %q, or none", s.Version))
 			}
-		case shown == before:
+		case shown == before && s.fromFile():
 			shown += " (" + s.build() + ")"
 		}
-		c.Deltas = append(c.Deltas, plan.Delta{Field: "version", Before: before, After: shown})
+		if shown != before {
+			c.Deltas = append(c.Deltas, plan.Delta{Field: "version", Before: before, After: shown})
+		}
 		if have.Held {
 			c.Ops = append(c.Ops, steps.Hold{Name: s.Name})
 		}
@@ -218,6 +225,9 @@ func (s Package) decide(have steps.PackageFact, in plan.Input) (wanted, why, bad
 		if why != "" {
 			return have.Version, why, ""
 		}
+		if part := s.missingPart(have, in.Facts); part != "" {
+			return have.Version, "its part " + part + " isn't installed", ""
+		}
 		return "", "", ""
 	}
 	why = "it isn't installed"
@@ -241,6 +251,17 @@ func (s Package) decide(have steps.PackageFact, in plan.Input) (wanted, why, bad
 	}
 	offered := have.Available[:min(len(have.Available), 5)]
 	return "", "", fmt.Sprintf("The repositories of this host have no version of %s that matches %q, only %s. Declare one of these, or the repository that has it.", s.Name, s.Version, strings.Join(offered, ", "))
+}
+
+// missingPart returns one of Needs that the installed package recommends and the host lacks, or "".
+func (s Package) missingPart(have steps.PackageFact, f plan.Facts) string {
+	for _, name := range s.Needs {
+		part, _ := steps.Package{Name: name}.In(f)
+		if part.Version == "" && slices.Contains(have.Recommends, name) {
+			return name
+		}
+	}
+	return ""
 }
 
 // Expected returns the version that a host has after a plan or, if none meets the declaration, the newest that
@@ -307,7 +328,7 @@ func (s Package) install(wanted string, have steps.PackageFact) []plan.Operation
 	}
 	if !s.fromFile() {
 		op.Refresh = true
-		op.Packages = []steps.PackageSpec{{Name: s.Name, Version: wanted}}
+		op.Packages = []steps.PackageSpec{{Name: s.Name, Version: wanted, Needs: s.Needs}}
 		if wanted == "" {
 			op.Packages[0].Within = s.Version
 		}

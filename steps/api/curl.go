@@ -96,12 +96,14 @@ func curlTLS(ask string, t steps.TLS) string {
 }
 
 func curlTCP(q steps.TCP) string {
+	// After the answer, curl prints how many connections it has made. Its status doesn't tell: the same one says
+	// that a server didn't accept in time, and that it waits for more.
+	ask := fmt.Sprintf("curl -q -sS -v -w '%%{num_connects}' --max-time %d %s",
+		seconds(cmp.Or(q.Timeout, tcpTimeout)), steps.Quote("telnet://"+q.Address))
 	if q.Send == "" { // curl rejects the option as soon as it is connected, instead of waiting for an answer
-		return noCurl + fmt.Sprintf("curl -q -sS -v -t NONE=1 --max-time %d %s </dev/null",
-			seconds(cmp.Or(q.Timeout, tcpTimeout)), steps.Quote("telnet://"+q.Address))
+		return noCurl + ask + " -t NONE=1 </dev/null"
 	}
-	return noCurl + fmt.Sprintf("printf %%s %s | curl -q -sS -v --max-time %d %s",
-		steps.Quote(q.Send), seconds(cmp.Or(q.Timeout, tcpTimeout)), steps.Quote("telnet://"+q.Address))
+	return noCurl + "printf %s " + steps.Quote(q.Send) + " | " + ask
 }
 
 func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
@@ -139,18 +141,12 @@ func curlHTTPFact(q steps.HTTP, r steps.Result) steps.HTTPFact {
 }
 
 func curlTCPFact(r steps.Result) steps.TCPFact {
-	// curl -v says "Connected to" once it is; 28 is its time-out, which a
-	// server that waits for more ends in.
-	open := r.Status == 0 || strings.Contains(string(r.Stderr), "Connected to")
-	f := steps.TCPFact{Open: open, Answer: r.Stdout[:min(len(r.Stdout), maxAnswer)]}
-	if !open {
-		lines := strings.Split(strings.TrimSpace(string(r.Stderr)), "\n")
-		f.Error = lines[len(lines)-1]
-		f.Refused = refused(f.Error)
+	if answer, open := bytes.CutSuffix(r.Stdout, []byte("1")); open {
+		return steps.TCPFact{Open: true, Answer: answer[:min(len(answer), maxAnswer)]}
 	}
-	return f
+	lines := strings.Split(strings.TrimSpace(string(r.Stderr)), "\n")
+	return steps.TCPFact{Error: lines[len(lines)-1], Refused: refused(string(r.Stderr))}
 }
 
-// refused reads why sshd or curl could not connect: both pass on the text of the error
-// alone, in English.
-func refused(text string) bool { return strings.Contains(strings.ToLower(text), "refused") }
+// refused reads why sshd or curl couldn't connect. Neither has a code for it, but both pass on the C library's text.
+func refused(text string) bool { return strings.Contains(strings.ToLower(text), "connection refused") }

@@ -175,6 +175,15 @@ cf_apt_version() {
   printf %s "$2"
 }
 
+# cf_recommended: for each PACKAGE/NAME in cf_needs, prints NAME if PACKAGE recommends it and the host lacks it.
+cf_recommended() {
+  for cf_o in $cf_needs; do
+    case $(dpkg-query -W -f='${Status}' -- "${cf_o#*/}" 2>/dev/null) in *' installed') continue ;; esac
+    apt-cache show --no-all-versions -- "${cf_o%/*}" | sed -n 's/^Recommends://p' | tr -s ' ,' '\n' |
+      grep -x -F -e "${cf_o#*/}"
+  done
+}
+
 cf_install_apt() {
   if [ "$cf_ns" = 1 ]; then
     trap cf_start_again EXIT
@@ -200,6 +209,11 @@ cf_install_apt() {
   done
   # A source that has nothing to do with these packages may be out of order.
   [ -z "$cf_u" ] || cf_apt_update || printf 'The package lists could not be updated completely.\n' >&2
+  cf_needed=
+  if [ -n "$cf_needs" ]; then
+    cf_needed=$(cf_recommended | tr '\n' ' ')
+    cf_n="$cf_n${cf_needed:+ $cf_needed}"
+  fi
   while :; do
     cf_d= cf_k=0
     if [ -n "$cf_g" ]; then
@@ -230,6 +244,8 @@ cf_install_apt() {
     cf_apt_update || printf 'The package lists could not be updated completely.\n' >&2
   done
   cf_spare '*.dpkg-dist' '*.ucf-dist'
+  # shellcheck disable=SC2086 # a list of packages
+  [ -z "$cf_needed" ] || apt-mark auto $cf_needed >/dev/null
   # Apt also fails because of a package that could not be set up before.
   if [ "$cf_k" != 0 ] && cf_landed "$cf_dg" "$@"; then cf_k=0; fi
   exit "$cf_k"
@@ -362,7 +378,7 @@ cf_hold() {
     "$cf_i" -q versionlock list >/dev/null 2>&1 ||
       cf_die "Packages cannot be held on this host: install the versionlock plugin of $cf_i."
     # Names such as gcc-c++ are no expressions.
-    cf_l=$("$cf_i" -q versionlock list 2>/dev/null | grep -c -E "^([0-9]+:)?$(printf %s "$1" | sed 's/[.+]/[&]/g')-[0-9*]")
+    cf_l=$({ "$cf_i" -q versionlock list 2>/dev/null; cf_locks; } | grep -c -E "^([0-9]+:)?$(printf %s "$1" | sed 's/[.+]/[&]/g')-[0-9*]")
     if [ "$2" = 1 ]; then
       [ "$cf_l" != 0 ] || "$cf_i" -q versionlock add "$1"
     else

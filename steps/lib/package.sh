@@ -7,13 +7,24 @@ cf_packager() {
   fi
 }
 
+# cf_locks: the version locks of dnf and yum, as lines that begin with [EPOCH:]NAME-VERSION. In dnf5's file, a lock is a
+# package with the comparator "=" (dnf5-versionlock(8)).
+cf_locks() {
+  for cf_o in "$cf_root/etc/dnf/plugins/versionlock.list" "$cf_root/etc/yum/pluginconf.d/versionlock.list"; do
+    if [ -r "$cf_o" ]; then sed -n '/^[^#]/p' "$cf_o"; fi
+  done
+  [ ! -r "$cf_root/etc/dnf/versionlock.toml" ] || awk -F '"' '
+    $1 ~ /^ *name *= *$/ { name = $2 }
+    $1 ~ /^ *comparator *= *$/ && $2 == "=" { print name "-0" }' "$cf_root/etc/dnf/versionlock.toml"
+}
+
 # cf_packages NAME...: what is installed, a line per package, then when it was.
 cf_packages() {
   cf_packager
   printf 'Manager=%s\n' "$cf_i"
   case $cf_i in
   apt)
-    dpkg-query -W -f='P|${Package}|${Status}|${Version}|${Architecture}\n' -- "$@" 2>/dev/null
+    dpkg-query -W -f='P|${Package}|${Status}|${Version}|${Architecture}\nR|${Package}|${Recommends}\n' -- "$@" 2>/dev/null
     cf_n= cf_k=0
     cf_l="$cf_root/var/lib/dpkg/info"
     for cf_p; do
@@ -26,9 +37,7 @@ cf_packages() {
     ;;
   dnf | yum)
     rpm -q --qf 'P|%{NAME}|install ok installed|%|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}|%{ARCH}|%{INSTALLTIME}\n' -- "$@"
-    for cf_o in /etc/dnf/plugins/versionlock.list /etc/yum/pluginconf.d/versionlock.list; do
-      if [ -r "$cf_root$cf_o" ]; then sed -n 's/^[^#]/L|&/p' "$cf_root$cf_o"; fi
-    done
+    cf_locks | sed 's/^/L|/'
     ;;
   esac
   return 0

@@ -1,16 +1,29 @@
 # Nothing here changes anything on the host.
 
-# cf_hidden PATH: succeeds when the absence of PATH is certain; fails, and says so,
-# when a directory on the way may not be searched.
-cf_hidden() {
-  cf_o=$1
-  while [ -n "$cf_o" ]; do
-    cf_o=${cf_o%/*}
-    if [ -d "$cf_o/" ]; then
-      [ -x "$cf_o/" ] || { printf '%s\n' "$cf_o: Permission denied" >&2; return 1; }
+# cf_absent PATH: whether there is certainly nothing at PATH. test alone also fails if a directory on the
+# way is closed to the user, if links form a loop, or if a mount is stale.
+cf_absent() {
+  if [ -e "$1" ] || [ -L "$1" ]; then return 1; fi
+  case $1 in /*) cf_way=$1 ;; *) cf_way=./$1 ;; esac
+  cf_links=0
+  while [ "$cf_links" -le 40 ]; do
+    cf_parent=${cf_way%/*}
+    if ! [ -d "$cf_parent/" ]; then
+      cf_way=$cf_parent
+    elif ! [ -x "$cf_parent/" ]; then
+      return 1
+    elif [ -e "$cf_way" ]; then
+      return 0 # a file is where PATH needs a directory
+    elif [ -L "$cf_way" ]; then
+      cf_way=$(readlink -- "$cf_way") cf_links=$((cf_links + 1))
+      case $cf_way in /*) ;; *) cf_way=$cf_parent/$cf_way ;; esac
+    else
+      # A directory also lists the entries that can't be examined.
+      for cf_entry in "$cf_way"*; do [ "$cf_entry" != "$cf_way" ] || return 1; done
       return 0
     fi
   done
+  return 1
 }
 
 # cf_ledger PATH: prints it, and then those of other configurations, each after a line #other.
@@ -21,8 +34,8 @@ cf_ledger() {
   if [ -r "$1" ]; then cat -- "$1" || return 1
   elif [ -e "$1" ]; then printf '%s\n' "$1: Permission denied" >&2; return 4
   elif [ -L "$1" ]; then cat -- "$1"; return 1
-  elif cf_hidden "$1"; then cf_k=3
-  else return 4
+  elif cf_absent "$1"; then cf_k=3
+  else printf '%s\n' "$1: Permission denied" >&2; return 4
   fi
   for cf_o in "${1%/*/*}"/*/"${1##*/}"; do
     if [ "$cf_o" != "$1" ] && [ -r "$cf_o" ]; then printf '\n#other\n'; cat -- "$cf_o"; fi
@@ -43,10 +56,20 @@ cf_regular() {
   done
 }
 
-# cf_stat PATH...: targets of the symlinks among them, as NUL-ended pairs of number
-# and target ended by an empty text; then the names of owners; then a line for each path
-# that exists. The lines stay in cf_st.
+# cf_absences PATH...: the number of each absent path and an empty text, each ended by NUL.
+cf_absences() {
+  cf_k=0
+  for cf_o; do
+    if cf_absent "$cf_o"; then printf '%s\000\000' "$cf_k"; fi
+    cf_k=$((cf_k + 1))
+  done
+}
+
+# cf_stat PATH...: NUL-ended pairs of a path's number and the target of its symlink, which is empty for an
+# absent path; then an empty text; then the names of owners; then a line for each path that exists.
+# The lines stay in cf_st.
 cf_stat() {
+  cf_absences "$@"
   cf_k=0
   for cf_o; do
     if [ -L "$cf_o" ]; then
@@ -56,13 +79,15 @@ cf_stat() {
     fi
     cf_k=$((cf_k + 1))
   done
-  printf '\000'
   if command -v stat >/dev/null 2>&1; then
-    cf_st=$(stat -c '%u|%g|%f|%s|%Y|%y|%d|%i|%Z|%z|%n' -- "$@")
+    # A file may have been deleted since the first look.
+    cf_st=$(stat -c '%u|%g|%f|%s|%Y|%y|%d|%i|%Z|%z|%n' -- "$@") || cf_absences "$@"
+    printf '\000'
     cf_owners "$@"
     [ -z "$cf_st" ] || printf '%s\n' "$cf_st"
     return
   fi
+  printf '\000'
   cf_k=0
   for cf_o; do
     if cf_l=$(ls -ld -- "$cf_o"); then printf 'ls|%s|%s\n' "$cf_k" "$cf_l"; fi
@@ -199,7 +224,7 @@ cf_changed() {
 cf_list() {
   for cf_d; do
     if ! [ -d "$cf_d" ]; then
-      if cf_hidden "$cf_d" 2>/dev/null; then printf '=n/'; else printf '=?/'; fi
+      if [ -e "$cf_d" ] || [ -L "$cf_d" ] || cf_absent "$cf_d"; then printf '=n/'; else printf '=?/'; fi
     elif ! [ -r "$cf_d" ] || ! [ -x "$cf_d" ]; then
       printf '=?/'
     else

@@ -85,7 +85,7 @@ cf_successors() {
     [ "$cf_a" = obsolete ] || continue
     case " $* " in
     *" $cf_o "*) ;;
-    *) grep -q -s "^[0-9:]*$cf_o-[0-9]" "$cf_root/etc/yum/pluginconf.d/versionlock.list" || continue ;;
+    *) cf_locks | grep -q "^[0-9:]*$cf_o-[0-9]" || continue ;;
     esac
     printf '%s\n' "$cf_b"
   done

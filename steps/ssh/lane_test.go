@@ -260,8 +260,9 @@ func TestForwardingForbidden(t *testing.T) {
 	post := steps.HTTP{Method: "POST", URL: web.URL, Body: "a \"quoted\"\\ 'body'\n", Headers: map[string]string{"X-Who": "it's me"}}
 	tcp := steps.TCP{Address: web.Listener.Addr().String(), Send: "GET / HTTP/1.0\r\n\r\n"}
 	shut := steps.TCP{Address: fmt.Sprintf("127.0.0.1:%d", closedPort(t))}
+	silent := steps.TCP{Address: tcp.Address}
 	for range 2 {
-		r, err := lane.Read(testContext(t), []plan.Query{post, tcp, shut, steps.Clock{}})
+		r, err := lane.Read(testContext(t), []plan.Query{post, tcp, shut, silent, steps.Clock{}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -271,7 +272,10 @@ func TestForwardingForbidden(t *testing.T) {
 		if f, _ := tcp.In(r.Facts); !f.Open || !strings.Contains(string(f.Answer), "GET") {
 			t.Errorf("%+v %q", f, f.Answer)
 		}
-		if f, _ := shut.In(r.Facts); f.Open || f.Error == "" {
+		if f, _ := shut.In(r.Facts); f.Open || f.Error == "" || !f.Refused {
+			t.Errorf("%+v", f)
+		}
+		if f, _ := silent.In(r.Facts); !f.Open || len(f.Answer) > 0 {
 			t.Errorf("%+v", f)
 		}
 	}

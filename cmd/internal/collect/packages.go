@@ -69,6 +69,11 @@ func (c *collector) arguments(n need, o steps.Install, digests map[string]string
 		if arg != "" {
 			args = append(args, arg)
 		}
+		for _, name := range spec.Needs {
+			if part := at.Find(name, ""); part != "" {
+				args = append(args, part)
+			}
+		}
 	}
 	return args
 }

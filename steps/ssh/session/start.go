@@ -167,7 +167,8 @@ func (e Elevation) command(prompt, ready string) string {
 	if !e.Password.IsSet() {
 		return "exec env LC_ALL=C sudo -n" + as + shell
 	}
-	return "exec env LC_ALL=C sudo -S -p '" + prompt + "'" + as + " sh -c 'echo " + ready + " >&2; " + script + "'"
+	// The env of early Rust coreutils takes any word that begins with -S for itself.
+	return "exec env LC_ALL=C sudo -kS -p '" + prompt + "'" + as + " sh -c 'echo " + ready + " >&2; " + script + "'"
 }
 
 // authenticate waits for sudo's question, answers it once, and waits for the
