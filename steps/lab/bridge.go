@@ -64,6 +64,11 @@ func ensureBridge(ctx context.Context, s *State) error {
 			return err
 		}
 	}
+	// The rules are for IPv4. With IPv6, hosts would reach this machine at a link-local address.
+	err := os.WriteFile(filepath.Join("/proc/sys/net/ipv6/conf", s.Bridge, "disable_ipv6"), []byte("1"), 0o644)
+	if err != nil && !os.IsNotExist(err) {
+		return err
+	}
 	batch := fmt.Sprintf("address replace %s/%d dev %s\nlink set %s address %s mtu %d up\n%s\n", s.Gateway, s.Network.Bits(), s.Bridge, s.Bridge, hardwareAddress(s.Name, -1), s.MTU, ownRoute(s, s.Bridge, s.Gateway))
 	if _, err := run(ctx, ipLimit, batch, "ip", "-batch", "-"); err != nil {
 		return err

@@ -153,6 +153,12 @@ func TestHostsAreRealHosts(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
+	t.Run("IPv6 doesn't lead to this machine", func(t *testing.T) {
+		addresses, err := exec.Command("ip", "-6", "-o", "address", "show", "dev", s.Bridge).CombinedOutput()
+		if err != nil || len(addresses) > 0 {
+			t.Errorf("the bridge has %s: %v", addresses, err)
+		}
+	})
 	t.Run("reboot", func(t *testing.T) {
 		// While a container shuts down, it shows the boot id of the machine.
 		const started = "cut -d ' ' -f 22 /proc/1/stat"

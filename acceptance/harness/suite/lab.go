@@ -25,7 +25,8 @@ var (
 	// of the other family.
 	JavaBase = JavaWith("curl", "gcc", "libc6-dev", "make", "rpm", "dnf", "createrepo-c")
 	// Offers are all packages that suites install from the distribution.
-	Offers = []string{"zookeeper", "zookeeperd", "tree", "docker.io", "haproxy", "containernetworking-plugins", "prometheus-node-exporter", "graphite-carbon", "rsyslog"}
+	Offers = []string{"zookeeper", "zookeeperd", "tree", "docker.io", "docker-cli", "haproxy",
+		"containernetworking-plugins", "prometheus-node-exporter", "graphite-carbon", "rsyslog"}
 )
 
 // JavaWith returns a base with Java and these packages.
@@ -58,6 +59,14 @@ func LabSpec(t *testing.T, name string, base lab.BaseSpec, hosts ...lab.HostSpec
 
 // NewLabFrom is NewLab for any spec.
 func NewLabFrom(t *testing.T, spec lab.Spec) *lab.State {
+	t.Helper()
+	if allRecent {
+		return NewRecentLab(t, spec)
+	}
+	return newLab(t, spec)
+}
+
+func newLab(t *testing.T, spec lab.Spec) *lab.State {
 	t.Helper()
 	name := spec.Name
 	LockLab(t, name)
