@@ -116,8 +116,8 @@ type missingCurl struct{}
 var curl = steps.File{Path: "/usr/bin/curl"}
 
 func (missingCurl) Notes(q *plan.Inquiry, lane string) []string {
-	comes := slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
-		return c.Lane == lane && slices.ContainsFunc(c.Change.Ops, installsCurl)
+	comes := slices.ContainsFunc(q.PlannedOn(lane), func(c plan.Planned) bool {
+		return slices.ContainsFunc(c.Change.Ops, installsCurl)
 	})
 	if comes {
 		return nil
@@ -139,8 +139,8 @@ func installsCurl(op plan.Operation) bool {
 type zooKeeperReaders struct{}
 
 func (zooKeeperReaders) Notes(q *plan.Inquiry, lane string) (notes []string) {
-	changes := slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
-		return c.Lane == lane && slices.Contains(steps.FilesOf(c.Change.Ops), ZooKeeperPath)
+	changes := slices.ContainsFunc(q.PlannedOn(lane), func(c plan.Planned) bool {
+		return slices.Contains(steps.FilesOf(c.Change.Ops), ZooKeeperPath)
 	})
 	if !changes {
 		return nil
@@ -159,10 +159,7 @@ func (zooKeeperReaders) Notes(q *plan.Inquiry, lane string) (notes []string) {
 
 // declares reports whether the configuration has a service on a host.
 func declares(q *plan.Inquiry, lane, service string) bool {
-	return slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
-		if r.Lane != lane {
-			return false
-		}
+	return slices.ContainsFunc(q.DeclaredOn(lane), func(r *plan.Resource) bool {
 		claim := r.Spec.Claim()
 		return claim.Kind == "service" && claim.ID == service
 	})

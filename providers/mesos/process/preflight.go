@@ -47,8 +47,9 @@ type Preflight struct {
 
 // hostState reads the addresses of the host, its listening sockets and its cgroup subsystems in one
 // process. In /proc/net/fib_trie the address is in the line before the one that says it is local,
-// hence the context lines.
-var hostState = steps.Output{Script: `grep -H -B1 -e 'host LOCAL' -e '^ *[0-9]*: [0-9A-F]*:[0-9A-F]* [0-9A-F]*:0000 0A' -e '^[a-z_][a-z_]*[[:space:]][[:space:]]*[0-9]' /proc/net/fib_trie /proc/net/tcp /proc/net/tcp6 /proc/cgroups 2>/dev/null; :`}
+// hence the context lines. With only cgroups v2, it also reads the version of systemd.
+var hostState = steps.Output{Script: `grep -H -B1 -e 'host LOCAL' -e '^ *[0-9]*: [0-9A-F]*:[0-9A-F]* [0-9A-F]*:0000 0A' -e '^[a-z_][a-z_]*[[:space:]][[:space:]]*[0-9]' /proc/net/fib_trie /proc/net/tcp /proc/net/tcp6 /proc/cgroups 2>/dev/null
+[ ! -e ` + unified + `/cgroup.controllers ] || systemctl --version 2>/dev/null; :`}
 
 func (p *Preflight) Queries() []plan.Query {
 	qs := []plan.Query{steps.System{}, hostState}
@@ -127,9 +128,7 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	}
 	h := readHost(f)
 	if problem = p.network(h, up); problem == "" && p.Of == release.Agent {
-		if problem = p.kernel(sys, h, up && p.runsRelease(f)); problem == "" && !up {
-			problem = p.systemd(sys)
-		}
+		problem = cmp.Or(p.cgroupVersions(sys, h, up, up && p.runsRelease(f)), p.kernel(sys, h))
 	}
 	if problem != "" || settled {
 		return problem, nil
@@ -156,20 +155,6 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 	return "", append(notes, p.notMounted(f)...)
 }
 
-// onlyCgroups2 names what fails in Apache's 1.12 and in ClusterD, which has merged it (src/docker/docker.cpp,
-// src/slave/main.cpp). These are only notes, because 1.12 was never released and builds differ.
-func (p *Preflight) onlyCgroups2() (notes []string) {
-	if p.docker() != "" && !release.DockerCgroups2.In(p.Version) {
-		notes = append(notes, "Apache's Docker containerizer needs cgroups v1, and this host has only v2. "+
-			"If the agent doesn't start, boot the host with systemd.unified_cgroup_hierarchy=0")
-	}
-	if p.linuxLauncher() && p.Want["agent_subsystems"] == "" {
-		notes = append(notes, "with cgroups v2 and the launcher linux, the agent crashes at its first task. "+
-			`Add agent_subsystems = "cpu,memory" to flags`)
-	}
-	return notes
-}
-
 func (p *Preflight) network(h hostFacts, up bool) string {
 	if len(h.Addresses) > 0 && !h.Addresses[p.IP] && p.IP != "0.0.0.0" {
 		return fmt.Sprintf("The daemon would listen on %s, but the host has only %s, so it would fail to start. Set the host's own address in addresses of the mesos block; if others reach it at this one, set advertise_ip in flags.", p.IP, strings.Join(slices.Sorted(maps.Keys(h.Addresses)), ", "))
@@ -178,20 +163,6 @@ func (p *Preflight) network(h hostFacts, up bool) string {
 		return fmt.Sprintf("The service isn't running, but something else listens on port %d, so the daemon would fail to start. Stop that process (a Mesos started by hand?), or choose another port.", p.Port)
 	}
 	return ""
-}
-
-// unified is the mount point of cgroups on hosts that have only v2.
-const unified = "/sys/fs/cgroup"
-
-// systemd: an agent with systemd support looks for systemd's v1 hierarchy, and exits if there is
-// none (src/linux/systemd.cpp, also in 1.12).
-func (p *Preflight) systemd(sys steps.SystemFact) string {
-	const flag = "systemd_enable_support"
-	_, found := release.Flags().Lookup(release.Agent, flag, p.Version)
-	if sys.Init != "systemd" || sys.Cgroup2 != unified || !found.Accepted() || p.Want[flag] == "false" || p.Want[flag] == "0" {
-		return ""
-	}
-	return "This host has only cgroups v2, where an agent fails to start because it looks for systemd's v1 hierarchy. Add " + flag + " = \"false\" to flags: executors outlive restarts of the agent by the KillMode of its unit."
 }
 
 // older compares kernels.
@@ -208,21 +179,9 @@ func (p *Preflight) runsRelease(f plan.Facts) bool {
 		(declared == "" || string(declared) == release.ClusterDRelease(installed))
 }
 
-// kernel compares the host's kernel with the daemon. proven says that the same programs run there now.
-func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts, proven bool) string {
+// kernel compares the host's kernel with the daemon.
+func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts) string {
 	linuxLauncher := p.linuxLauncher()
-	switch {
-	case sys.Cgroup2 == unified && !release.ControlGroups2.In(p.Version) && (linuxLauncher || p.docker() != ""):
-		what := "the launcher linux (the default for agents that run as root)"
-		if !linuxLauncher {
-			what = "the Docker containerizer"
-		}
-		return fmt.Sprintf("This host has only cgroups v2, but Mesos %s supports only v1, which %s needs. Boot the host with systemd.unified_cgroup_hierarchy=0, or set launcher = \"posix\" and use isolators other than cgroups/….", p.Version, what)
-	case sys.Cgroup2 != "" && sys.Cgroup2 != unified && release.ControlGroups2.In(p.Version) && !proven:
-		return fmt.Sprintf("This host has cgroups v1 and v2 (%s), with which an agent of %s fails to start, "+
-			"whatever its launcher. Boot the host with systemd.unified_cgroup_hierarchy=1.",
-			sys.Cgroup2, release.Name(p.Version))
-	}
 	have, err := version.NewVersion(linux.UpstreamVersion(sys.Kernel))
 	if linuxLauncher && err == nil && older(have, "2.6.36") && strings.HasPrefix(cmp.Or(p.Want["cgroups_hierarchy"], unified), unified) {
 		return fmt.Sprintf("This host runs Linux %s, which has no %s: the agent would fail to start with the launcher linux (the default for agents that run as root). Set launcher = \"posix\" in the agents block.", sys.Kernel, unified)
@@ -233,9 +192,6 @@ func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts, proven bool) strin
 		}
 		if sys.Cgroup2 == unified {
 			// /proc/cgroups has no entries for the controllers of v2.
-			if i.CgroupsV1 {
-				return fmt.Sprintf("This host has only cgroups v2, but the isolator %s needs v1: the agent would fail to start. Remove the isolator, or boot the host with systemd.unified_cgroup_hierarchy=0.", i.Name)
-			}
 			continue
 		}
 		for _, c := range i.Cgroups {
@@ -247,7 +203,7 @@ func (p *Preflight) kernel(sys steps.SystemFact, h hostFacts, proven bool) strin
 			case known:
 				return fmt.Sprintf("The isolator %s needs the cgroup subsystem %s, which is disabled on this host (/proc/cgroups).", i.Name, c)
 			case c != "cpuacct":
-				return fmt.Sprintf("The isolator %s needs the cgroup subsystem %s, which this host's kernel doesn't have (/proc/cgroups).", i.Name, c)
+				return fmt.Sprintf("The isolator %s needs the cgroup subsystem %s, which this host's kernel doesn't have (/proc/cgroups). Remove the isolator.", i.Name, c)
 			}
 		}
 	}
@@ -307,6 +263,7 @@ type hostFacts struct {
 	Addresses map[string]bool // IPv4
 	Listens   map[string]bool // address:port, IPv4 (0.0.0.0 for IPv6's any)
 	Cgroups   map[string]bool // subsystems, and whether they are on
+	Systemd   int             // its version; 0 if it wasn't read
 }
 
 func readHost(f plan.Facts) hostFacts {
@@ -330,6 +287,8 @@ func readHost(f plan.Facts) hostFacts {
 			if w := strings.Fields(rest); len(w) > 1 {
 				h.Listens[socket(w[1])] = true
 			}
+		case strings.HasPrefix(line, "systemd "):
+			_, _ = fmt.Sscanf(line, "systemd %d", &h.Systemd)
 		case strings.HasPrefix(line, "/proc/cgroups:"):
 			if w := strings.Fields(strings.TrimPrefix(line, "/proc/cgroups:")); len(w) == 4 {
 				h.Cgroups[w[0]] = w[3] == "1"
