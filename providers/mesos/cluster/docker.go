@@ -53,9 +53,15 @@ func (s *settling) docker(in *providers.Instance, a *agentsBlock, g *Group) {
 	if !e.External {
 		g.Engine = e
 	}
-	if uses && g.needsOldAPI() && e.DefaultsToContainerd() {
-		s.add(diag.Warnf(d.Range, "Docker needs its classic image store", "%s",
+	const summary = "Docker needs its classic image store"
+	switch {
+	case !uses || release.Docker26.In(g.Version):
+	case g.needsOldAPI() && e.DefaultsToContainerd():
+		s.add(diag.Warnf(d.Range, summary, "%s",
 			minimum.ClassicStore.Refusal("A new Docker 29 or later uses containerd's store.")))
+	case e.DeclaresContainerdStore():
+		s.add(diag.Advisef(d.Range, summary, "%s", minimum.ClassicStore.Refusal(
+			"The engine's settings choose containerd's store, so that happens once Docker is upgraded to 29.")))
 	}
 }
 

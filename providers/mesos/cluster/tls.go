@@ -281,10 +281,21 @@ func (c *Cluster) withoutTLS(from process.Origin) *process.WithoutTLS {
 
 func inImage(from process.Origin) bool { return from.Source != nil && from.Kind == source.Container }
 
-// checkBuilds refuses a build from source that would have no TLS.
+// checkBuilds refuses a build from source without working TLS.
 func (c *Cluster) checkBuilds(b *Block) diag.List {
-	if c.TLS.On && slices.ContainsFunc(c.origins(), func(o process.Origin) bool { return o.Source != nil && o.Lacks("--enable-ssl") }) {
-		return diag.Errorf(b.SSL.Range, "Build without TLS", "The package_source builds Mesos without TLS, so the daemons would ignore this block. Add \"--enable-ssl\" and \"--enable-libevent\" to its configure.")
+	lacks := func(option string) bool {
+		without := func(o process.Origin) bool { return o.Source != nil && o.Lacks(option) }
+		return slices.ContainsFunc(c.origins(), without)
+	}
+	switch {
+	case !c.TLS.On:
+	case lacks("--enable-ssl"):
+		return diag.Errorf(b.SSL.Range, "Build without TLS", "The package_source builds Mesos without TLS, so the "+
+			`daemons would ignore this block. Add "--enable-ssl" and "--enable-libevent" to its configure.`)
+	case lacks("--enable-libevent") && !release.DevelopmentHead.In(c.Version): // nothing is known of later ones
+		return diag.Errorf(b.SSL.Range, "Build without libevent", "The package_source builds Mesos without libevent. "+
+			`With TLS, such daemons stop accepting connections after a few requests. Add "--enable-libevent" to its `+
+			"configure.")
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 const fork = "clusterd"
 
 // ClusterD has everything of Apache's development head from the release mergedHead on.
-const developmentHead, mergedHead Feature = "1.12.0", "0.5.0"
+const DevelopmentHead, mergedHead Feature = "1.12.0", "0.5.0"
 
 // ClusterD differs from Apache's Mesos in these, by the sources of its releases.
 const (

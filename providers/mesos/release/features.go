@@ -34,6 +34,7 @@ const (
 	SafeWindows        Feature = "1.7.0"  // the end of a window can no longer abort the leading master: MESOS-7966
 	OddNumbersCrash    Feature = "1.8.0"  // attributes that aren't finite or positive numbers crash agents
 	OddNumbersPass     Feature = "1.12.0" // they no longer do
+	DockerManifests    Feature = "1.7.3"  // the Mesos containerizer reads schema 2 of Docker's manifests: MESOS-9675
 	Draining           Feature = "1.9.0"  // DRAIN_AGENT: docs/maintenance.md
 	QuotaLimits        Feature = "1.9.0"  // UPDATE_QUOTA: docs/quota.md
 	SidesOfTLS         Feature = "1.10.0" // servers and clients are verified apart: docs/ssl.md

@@ -80,6 +80,7 @@ type Flag struct {
 
 	Values     []string // of an Enum, or of the items of a List
 	Separator  string   // of a List
+	Message    string   // of a PathOrJSON: its name in messages.json
 	Min, Max   string   // inclusive, written as values of the flag
 	MaxLength  int      `json:"max_length"`
 	PowerOfTwo bool     `json:"power_of_two"`

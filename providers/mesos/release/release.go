@@ -94,7 +94,7 @@ func (f Feature) In(v *version.Version) bool {
 		return atLeast(v, since)
 	}
 	return slices.Compare(v.Segments(), f.segments()) >= 0 ||
-		strings.HasPrefix(string(f), string(developmentHead)) && atLeast(v, mergedHead)
+		strings.HasPrefix(string(f), string(DevelopmentHead)) && atLeast(v, mergedHead)
 }
 
 // Gone reports whether a version no longer has what ended with a release; "" never ends.

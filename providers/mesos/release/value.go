@@ -41,6 +41,10 @@ func (f Flag) Check(value string) error {
 		if !slices.Contains(f.Values, value) {
 			return bad("takes %s, not %q", alternatives(f.Values), value)
 		}
+	case PathOrJSON:
+		if problem := f.messageProblem(got.(json.RawMessage)); problem != "" {
+			return bad("%s", problem)
+		}
 	case List:
 		for item := range strings.SplitSeq(value, f.Separator) {
 			same := func(v string) bool { return v == item || f.Name == "image_providers" && strings.EqualFold(v, item) }
