@@ -14,7 +14,6 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
-	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/scheduler"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -61,9 +60,6 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 	connection := c.connection(g, n)
 	target := CanaryAgent{n.Host.Name, c.URL(n), net.JoinHostPort(n.Reached(g.Flags)), g.OfferedTo()}
 	return func(in plan.Input) (ops []plan.Operation, notes []string) {
-		if c.Rollout.Task == "" && !c.runs(in.Lanes) {
-			return nil, nil // nothing is at stake in a new cluster
-		}
 		if why := c.Untestable(g); why != "" {
 			return nil, []string{"no task tests the changed agent: " + why}
 		}
@@ -88,13 +84,6 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 		}
 		return ops, providers.SortedSet(notes)
 	}
-}
-
-// runs reports whether the cluster had a master when the plan was made.
-func (c *deployment) runs(lanes map[string]plan.Facts) bool {
-	return slices.ContainsFunc(c.Masters.Nodes, func(n cluster.Node) bool {
-		return operator.HealthOf(lanes[n.Host.Name], c.Metrics(n)).Up
-	})
 }
 
 // isIn returns whether the agent with an id is one of a group.

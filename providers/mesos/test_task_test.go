@@ -66,10 +66,9 @@ func TestTestsOfAgent(t *testing.T) {
 		c.Rollout.Task = x.task
 		list := agent.FrameworksOf(c.Metrics(n))
 		list.Body = `{"type":"GET_TASKS"}`
-		up := steps.HTTPFact{Status: 200, Body: []byte("{}")}
-		in := plan.Input{Lanes: map[string]plan.Facts{"m1": {c.Metrics(c.Masters.Nodes[0]).Key(): up}},
-			Facts: plan.Facts{list.Key(): steps.HTTPFact{Status: 200,
-				Body: []byte(`{"get_tasks":{"launched_tasks":[` + x.tasks + `]}}`)}}}
+		// No master answers, as in a new cluster.
+		in := plan.Input{Facts: plan.Facts{list.Key(): steps.HTTPFact{Status: 200,
+			Body: []byte(`{"get_tasks":{"launched_tasks":[` + x.tasks + `]}}`)}}}
 		ops, notes := c.agentTest(g, n)(in)
 		var got []string
 		for _, op := range ops {
