@@ -271,7 +271,7 @@ func (d *Declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 	}
 	for _, p := range s.programs() {
 		p.guard(r)
-		p.guardSite(in, r)
+		ds = append(ds, p.guardSite(in, r)...)
 	}
 	return r, s, ds
 }

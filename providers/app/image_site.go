@@ -16,6 +16,8 @@ type Site struct {
 	Hosts []string
 	// LacksOCI names what pulls the image, if that can't read OCI's manifests.
 	LacksOCI string
+	// PullsFrom is set if it can't read Docker's present manifests either. It names the first version that can.
+	PullsFrom string
 }
 
 // AnySite is the word in an image's allow that accepts any Site.
@@ -28,13 +30,14 @@ var processors = map[string]string{"x86_64": "amd64", "aarch64": "arm64", "ppc64
 // predecessors are the processors whose programs another one may also run.
 var predecessors = map[string]string{"amd64": "386", "arm64": "arm"}
 
-// guardSite refuses a change of the resource if the task's image block can't run at its site.
-func (t *Task) guardSite(in *providers.Instance, r *plan.Resource) {
+// guardSite refuses a change of the resource if the task's image block can't run at its site. It warns if no format
+// would help there: agents that are declared elsewhere may be newer.
+func (t *Task) guardSite(in *providers.Instance, r *plan.Resource) diag.List {
 	block := cmp.Or(t.Image.V.block, blockOf(in.World.Handles, t.Image.V.Ref))
 	image, built := in.World.Handles[block].(Built)
 	w, sited := WorkloadOf(r).(Sited)
 	if !built || !sited || image.Allows(AnySite) {
-		return
+		return nil
 	}
 	other := r.Refuse
 	r.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
@@ -44,6 +47,12 @@ func (t *Task) guardSite(in *providers.Instance, r *plan.Resource) {
 		}
 		return refusal
 	}
+	if site := w.Site(); site.PullsFrom != "" {
+		return diag.Warnf(t.Image.At, "Agents can't pull the image", "%s can't pull %s in either format, so no task "+
+			"would start. Use the Docker containerizer, or %s or later with format = \"docker\" in the image block.",
+			diag.Capitalize(site.LacksOCI), block, site.PullsFrom)
+	}
+	return nil
 }
 
 // refuse accepts an image that one host may run, because constraints can keep the tasks there.

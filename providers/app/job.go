@@ -67,7 +67,7 @@ func (ks expander) expandJob(in *providers.Instance, s *JobSpec) (providers.Expa
 	alone := s.Schedule != nil && !s.Schedule.Concurrent.Or(true)
 	r := resource(in, d.Platform, JobResource{Job: j, managed: m, alone: alone, Volumes: s.Volumes})
 	s.guard(r)
-	s.guardSite(in, r)
+	ds = append(ds, s.guardSite(in, r)...)
 	return providers.Expansion{Resources: []*plan.Resource{r}}, ds
 }
 

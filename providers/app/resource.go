@@ -64,7 +64,7 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 	switch {
 	case !s.Asked:
 		return plan.Change{Action: plan.Unknown}, true
-	case s.Unread != "":
+	case s.Unread != "" && !s.Certain:
 		c.Why = []string{s.PlatformName() + " doesn't answer yet, so this is decided when it does: " + s.Unread}
 		c.Blind = true
 		if in.Owned == nil {

@@ -115,6 +115,8 @@ type Capacity struct {
 	// Impossible says why the platform would refuse the change or could never run its tasks, and
 	// Unchecked why that isn't known.
 	Impossible, Unchecked string
+	// Certain says that Impossible also holds while the platform doesn't answer.
+	Certain bool
 	// Least is how many tasks serve at the worst moment. Accepted says that the declaration accepts
 	// downtime.
 	Least    int

@@ -148,8 +148,8 @@ func (v Volume) Place() transfer.Place { return transfer.Place{Dir: path.Clean(v
 
 // ChangesPath reports whether the plan changes a path of a host, a part of it or a parent.
 func ChangesPath(q *plan.Inquiry, host, source string) bool {
-	return slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
+	return slices.ContainsFunc(q.PlannedOn(host), func(c plan.Planned) bool {
 		id := c.Spec.Claim().ID
-		return c.Lane == host && path.IsAbs(id) && transfer.Place{Dir: id}.Overlaps(transfer.Place{Dir: source})
+		return path.IsAbs(id) && transfer.Place{Dir: id}.Overlaps(transfer.Place{Dir: source})
 	})
 }

@@ -11,15 +11,12 @@ func (t *Tenant) Site(byMesos bool) (site app.Site) {
 	if t == nil {
 		return site
 	}
-	for _, g := range t.cluster.Groups {
-		_, isFork := release.OfClusterD(g.Version)
-		byMesos = byMesos && !isFork
-		for _, n := range g.Nodes {
-			site.Hosts = append(site.Hosts, n.Host.Name)
-		}
-	}
-	if byMesos && site.Hosts != nil {
+	site.Hosts = t.agents.Hosts
+	if byMesos && site.Hosts != nil && !t.agents.anyClusterD {
 		site.LacksOCI = "the Mesos containerizer of " + release.Name(t.cluster.Version)
+		if !release.DockerManifests.In(t.cluster.Version) {
+			site.PullsFrom = "Mesos " + string(release.DockerManifests)
+		}
 	}
 	return site
 }

@@ -18,13 +18,14 @@ type Tenant struct {
 	addr, principal string
 	role, user      string // of tasks that name none
 	limits          state.Limits
+	agents          DeclaredAgents
 	// first has the first block that needs each right. Only that block reports it as missing.
 	first map[acl.Need]string
 }
 
 // Tenant returns a framework of this cluster.
 func (h *Handle) Tenant(addr, principal, role, user string) *Tenant {
-	return &Tenant{h.cluster, addr, principal, role, user, h.limits, map[acl.Need]string{}}
+	return &Tenant{h.cluster, addr, principal, role, user, h.limits, h.agents, map[acl.Need]string{}}
 }
 
 // Listed reports whether the access rules show the framework to clusterform.

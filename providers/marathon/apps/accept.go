@@ -88,6 +88,16 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if other := p.seen.ring(a); other != "" && !w.Diags.HasErrors() {
 		w.Say("dependencies", "has %s, which depends on this app. Remove one of the two dependencies", other)
 	}
+	if why := a.misfit(); why != "" {
+		w.Diags = append(w.Diags, diag.Advisef(in.Range, "No declared agent can run the app",
+			"The agents of %s can't run %s: %s.\n\nChange the app or the agents, unless other agents are declared "+
+				"elsewhere.", s.Platform.V.Refers("mesos"), a.id, why)...)
+	}
+	if !minimum.WriteApps.Met(p.Version) {
+		w.Diags = append(w.Diags, diag.Advisef(s.Platform.At, "Marathon is too old to create apps",
+			"clusterform creates and changes apps from Marathon %s on, and %s is %s. Unless the app exists already, "+
+				"declare a newer Marathon.", minimum.WriteApps.From, p.Name, p.Version)...)
+	}
 	if number(w.Def["instances"], 1) > 0 {
 		w.Diags = append(w.Diags, p.Tenant.CheckTasks(tasksOf(in, w.Def))...)
 	}

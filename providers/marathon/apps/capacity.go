@@ -71,10 +71,10 @@ var portRange = lazy.Compile(`(\d+)-(\d+)`)
 
 // fieldOf is what a constraint looks at; ok is false where the agent doesn't have it.
 func fieldOf(g agent, name string) (value string, ok bool) {
-	switch name {
-	case "hostname", "@hostname":
+	switch {
+	case isHostname(name):
 		return g.Hostname, true
-	case "@region", "@zone":
+	case name == "@region", name == "@zone":
 		var domain struct {
 			Fault map[string]struct{ Name string } `json:"fault_domain"`
 		}
@@ -89,22 +89,26 @@ func fieldOf(g agent, name string) (value string, ok bool) {
 	return fmt.Sprint(v), ok
 }
 
-// fulfils reports whether a constraint lets a task run on the agent, as far as that doesn't
-// depend on other tasks (Constraints.scala).
-func fulfils(g agent, c []string) bool {
-	v, has := fieldOf(g, c[0])
+func isHostname(field string) bool { return field == "hostname" || field == "@hostname" }
+
+// fulfils reports whether a constraint lets a task run on the agent.
+func fulfils(g agent, c []string) bool { return testOf(c)(fieldOf(g, c[0])) }
+
+// testOf returns what a constraint asks of an agent's field, as far as that doesn't depend on other tasks
+// (Constraints.scala).
+func testOf(c []string) func(v string, has bool) bool {
 	value := append(c, "")[2]
 	switch c[1] {
 	case "LIKE", "UNLIKE":
 		re, err := regexp.Compile("^(?:" + value + ")$")
 		if err != nil { // Java may accept it
-			return true
+			return func(string, bool) bool { return true }
 		}
-		return (has && re.MatchString(v)) == (c[1] == "LIKE")
+		return func(v string, has bool) bool { return (has && re.MatchString(v)) == (c[1] == "LIKE") }
 	case "CLUSTER", "IS":
-		return has && (value == "" || v == value)
+		return func(v string, has bool) bool { return has && (value == "" || v == value) }
 	}
-	return has
+	return func(_ string, has bool) bool { return has }
 }
 
 // infoPath is where Marathon shows its flags.

@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -129,17 +130,20 @@ func says(got, want string) bool { return (want == "") == (got == "") && strings
 func TestDeclaredAgents(t *testing.T) {
 	const docker = `{"id":"/a","container":{"docker":{"image":"x"}}}`
 	const image = `{"id":"/a","container":{"type":"MESOS","docker":{"image":"x"}}}`
+	declared := func(count int, runtimes workload.Runtimes) mesos.DeclaredAgents {
+		return mesos.DeclaredAgents{Hosts: make([]string, count), Runtimes: runtimes | workload.Commands}
+	}
 	for _, c := range []struct {
 		definition         string
 		declared           mesos.DeclaredAgents
 		refused, unchecked string
 	}{
-		{docker, mesos.DeclaredAgents{Count: 3, Images: true}, `"docker" in containerizers`, ""},
-		{docker, mesos.DeclaredAgents{Count: 3, Docker: true}, "", ""},
-		{docker, mesos.DeclaredAgents{Count: 2}, "", ""}, // the third may have Docker
-		{image, mesos.DeclaredAgents{Count: 3, Docker: true}, "image_providers", ""},
-		{image, mesos.DeclaredAgents{Count: 3, Images: true}, "", ""},
-		{`{"id":"/a","cmd":"xx","cpus":5}`, mesos.DeclaredAgents{Count: 4}, "", "don't list one declared agent"},
+		{docker, declared(3, workload.Images), `"docker" in containerizers`, ""},
+		{docker, declared(3, workload.Docker), "", ""},
+		{docker, declared(2, 0), "", ""}, // the third may have Docker
+		{image, declared(3, workload.Docker), "image_providers", ""},
+		{image, declared(3, workload.Images), "", ""},
+		{`{"id":"/a","cmd":"xx","cpus":5}`, declared(4, 0), "", "don't list one declared agent"},
 	} {
 		a, f := onAgents(t, c.definition, agents, c.declared)
 		if s := (app.Resource{App: a}).State(plan.Input{Facts: f}); !says(s.Impossible, c.refused) ||

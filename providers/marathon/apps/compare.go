@@ -281,6 +281,11 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	}
 	c.Impossible, c.Unchecked = a.unplaceable(in, now, kept)
 	c.Impossible = cmp.Or(refused, c.Impossible)
+	if c.Unchecked == noAgents && !s.Exists && in.Owned == nil {
+		c.Effects = a.misfitEffects()
+	}
+	// A new cluster can't have the app yet, so no answer of Marathon would change this.
+	c.Certain = a.unwritable() != "" && a.Mesos != nil && a.Mesos.IsNew(in.Lanes)
 	return c
 }
 

@@ -20,6 +20,8 @@ import (
 
 const addAgents = " If this configuration changes an agent so that it can, apply that first."
 
+const noAgents = "the masters list no agents"
+
 // registered returns all agents of the cluster, or why they aren't known. declared says that all of
 // them are in the configuration.
 func (a App) registered(f plan.Facts) (all []agent, declared bool, unknown string) {
@@ -32,16 +34,16 @@ func (a App) registered(f plan.Facts) (all []agent, declared bool, unknown strin
 		return nil, false, why
 	}
 	if why != "" || len(view.Slaves) == 0 {
-		return nil, false, "the masters list no agents"
+		return nil, false, noAgents
 	}
 	processes := map[string]bool{} // an agent that comes back as a new one is listed twice for a while
 	for _, g := range view.Slaves {
 		processes[g.Hostname+g.PID] = true
 	}
-	if missing := a.declared.Count - len(processes); missing > 0 {
+	if missing := len(a.declared.Hosts) - len(processes); missing > 0 {
 		return nil, false, "the masters don't list " + providers.Count(missing, "declared agent")
 	}
-	return view.Slaves, len(processes) == a.declared.Count, ""
+	return view.Slaves, len(processes) == len(a.declared.Hosts), ""
 }
 
 // unplaceable says why no agent could ever run the app, or not all of its instances, or not one
@@ -136,7 +138,8 @@ func suitable(all []agent, def object, role string) ([]agent, string) {
 		}
 	}
 	for _, c := range constraintsOf(def) {
-		if none(func(g agent) bool { return !fulfils(g, c) }) {
+		passes := testOf(c)
+		if none(func(g agent) bool { return !passes(fieldOf(g, c[0])) }) {
 			return nil, fmt.Sprintf("none of those that are large enough fulfils the constraint %s", encoded(c))
 		}
 	}

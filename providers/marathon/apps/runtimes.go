@@ -9,11 +9,8 @@ import (
 // imageSupport returns the setting that all declared agents lack for the images of a definition,
 // "" for none.
 func (a App) imageSupport(def object) string {
-	switch needed := runtimeOf(def); {
-	case needed == workload.Docker && !a.declared.Docker:
-		return `"docker" in containerizers`
-	case needed == workload.Images && !a.declared.Images:
-		return "image_providers"
+	if needed := runtimeOf(def); needed != workload.Commands && a.declared.Runtimes&needed == 0 {
+		return needed.Setting()
 	}
 	return ""
 }

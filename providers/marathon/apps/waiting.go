@@ -138,7 +138,7 @@ func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 	if why.Text == "" {
 		return why
 	}
-	if market.LacksAgents(demand) || len(agents) < a.declared.Count {
+	if market.LacksAgents(demand) || len(agents) < len(a.declared.Hosts) {
 		why.Lacks = a.agentService()
 	}
 	if why.Attribute == "disk" && hasPersistent(now.def) {

@@ -20,6 +20,9 @@ const (
 var runtimeSettings = map[Runtimes]string{Commands: `"mesos" in containerizers`, Docker: `"docker" in containerizers`,
 	Images: `"mesos" in containerizers, and image_providers`}
 
+// Setting names what an agents block needs for one runtime.
+func (r Runtimes) Setting() string { return runtimeSettings[r] }
+
 // RuntimesOf returns those of an agent with these flags.
 func RuntimesOf(flags map[string]string) (r Runtimes) {
 	containerizers := cmp.Or(flags["containerizers"], "mesos")
