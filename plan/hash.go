@@ -8,5 +8,7 @@ import (
 // Hash returns the SHA-256 in hexadecimal.
 func Hash(b []byte) string {
 	h := sha256.Sum256(b)
-	return hex.EncodeToString(h[:])
+	var text [2 * sha256.Size]byte
+	hex.Encode(text[:], h[:])
+	return string(text[:])
 }

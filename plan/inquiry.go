@@ -152,6 +152,26 @@ func Transitions[T any](q *Inquiry) []T {
 	return all
 }
 
+// PlannedOn returns those of Planned that are on a lane.
+func (q *Inquiry) PlannedOn(lane string) []Planned {
+	return onLane(q, "planned by lane", q.Planned, lane, func(p Planned) string { return p.Lane })
+}
+
+// DeclaredOn returns those of Declared that are on a lane.
+func (q *Inquiry) DeclaredOn(lane string) []*Resource {
+	return onLane(q, "declared by lane", q.Declared, lane, func(r *Resource) string { return r.Lane })
+}
+
+func onLane[T any](q *Inquiry, key string, all []T, lane string, laneOf func(T) string) []T {
+	return q.Once(key, func() any {
+		byLane := map[string][]T{}
+		for _, x := range all {
+			byLane[laneOf(x)] = append(byLane[laneOf(x)], x)
+		}
+		return byLane
+	}).(map[string][]T)[lane]
+}
+
 // Ends reports whether the plan stops, removes or deletes something.
 func (q *Inquiry) Ends(id Ident) bool { return q.Ended[id] }
 

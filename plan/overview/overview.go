@@ -37,7 +37,11 @@ type shownItem struct {
 	index  int
 	deltas []plan.Delta // as ShownDeltas returns them
 	share  *share
+	path   string
 }
+
+// Path is that of the item, whose claim is slow to make.
+func (x *shownItem) Path() string { return x.path }
 
 // share is what one instance of a block has on one host for one group, or one of its objects in an API.
 type share struct {
@@ -131,9 +135,11 @@ func newOverview(p *planner.Plan, items []*planner.Item, out *planfile.Outline) 
 			v.declare(r)
 		}
 	}
+	shares := make(map[*planner.Item]*share, len(p.Items))
 	for _, it := range p.Items {
 		if !it.Removal && !it.Gate {
-			v.shareOf(it.Resource, it.Object()).count(it, p.Options.Rollback)
+			shares[it] = v.shareOf(it.Resource, it.Object())
+			shares[it].count(it, p.Options.Rollback)
 		}
 	}
 	for _, s := range v.shares {
@@ -143,7 +149,10 @@ func newOverview(p *planner.Plan, items []*planner.Item, out *planfile.Outline) 
 	}
 	for n, it := range items {
 		if it.Change.IsChange() || it.Change.Action == plan.Wait {
-			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, v.shareOf(it.Resource, it.Object())})
+			if shares[it] == nil {
+				shares[it] = v.shareOf(it.Resource, it.Object())
+			}
+			v.changes = append(v.changes, &shownItem{it, n, out.Items[n].Deltas, shares[it], out.Items[n].Path})
 		}
 	}
 	for _, x := range v.changes {

@@ -57,12 +57,12 @@ func (p *Plan) unannounced(it *Item, now []plan.Effect) []plan.Effect {
 	})
 }
 
-func (p *Plan) planned() (out []plan.Planned) {
-	for _, it := range p.Items {
-		if it.Change.IsChange() {
-			out = append(out, plan.Planned{Resource: it.Resource, Change: it.Change, Predecessors: it.Predecessors,
-				Replaced: it.Replacement != nil})
-		}
+func (p *Plan) planned() []plan.Planned {
+	changes := slices.DeleteFunc(slices.Clone(p.Items), func(it *Item) bool { return !it.Change.IsChange() })
+	out := make([]plan.Planned, len(changes))
+	for i, it := range changes {
+		out[i] = plan.Planned{Resource: it.Resource, Change: it.Change, Predecessors: it.Predecessors,
+			Replaced: it.Replacement != nil}
 	}
 	return out
 }

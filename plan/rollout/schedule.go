@@ -193,8 +193,11 @@ func (s *Schedule) Finish(n int, ok bool) (skipped []int) {
 	s.todo[n] = false
 	s.left--
 	for _, c := range s.groupsOf(n) {
-		c.open[s.Items[n].Lane]--
-		c.bound = c.bound || c.Need == 0 || c.count() >= c.Need
+		lane := s.Items[n].Lane
+		if c.open[lane]--; c.open[lane] == 0 {
+			c.most++
+		}
+		c.bound = c.bound || c.most >= c.Need && c.count() >= c.Need
 	}
 	if !ok {
 		return s.fail(n)

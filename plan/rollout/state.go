@@ -22,7 +22,9 @@ type State struct {
 	// bound: at some moment, as many members served as are needed. From then on, the rollout
 	// never leaves fewer.
 	bound bool
-	told  int // failures that a message has told of
+	// most is the most members that can serve: those that did at first, and those whose items have all ended.
+	most int
+	told int // failures that a message has told of
 }
 
 func newState(g *Group) *State {
@@ -30,7 +32,8 @@ func newState(g *Group) *State {
 	for _, m := range g.Members {
 		c.open[m.Lane] = len(m.Items)
 	}
-	c.bound = c.count() >= c.Need
+	c.most = c.count()
+	c.bound = c.most >= c.Need
 	return c
 }
 

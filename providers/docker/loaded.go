@@ -17,9 +17,9 @@ var settingsStayLoaded = plan.Rule{Kind: plan.Keeps,
 
 // Effects implements plan.EffectFinder.
 func (l loadedSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	for _, r := range q.Declared {
+	for _, r := range q.DeclaredOn(lane) {
 		engine, is := daemon.RoleOf[restart](r.Spec)
-		if !is || r.Lane != lane || q.Destroys(r) || q.Rollback || l.restarts(r) {
+		if !is || q.Destroys(r) || q.Rollback || l.restarts(r) {
 			continue
 		}
 		file, original, answers := textOf(l.file.ID), textOf(l.file.Data["original"]), engine.info("Driver")

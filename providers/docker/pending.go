@@ -51,9 +51,9 @@ func (e *Engine) pending(q *plan.Inquiry, lane string) (before, after setting.Li
 
 // restored returns the content of a file after a rollback, and whether that changes or removes the file.
 func restored(q *plan.Inquiry, lane, path string) (text []byte, changes bool) {
-	for _, c := range q.Planned {
+	for _, c := range q.PlannedOn(lane) {
 		for _, op := range c.Change.Ops {
-			if back, is := op.(steps.Restore); is && c.Lane == lane && back.Path == path {
+			if back, is := op.(steps.Restore); is && back.Path == path {
 				kept := steps.Kept{Path: path, Dir: back.From, Content: settingsFile.Content}
 				f, _ := q.Facts(lane, kept)
 				answer, _ := kept.In(f)

@@ -43,8 +43,8 @@ func exposures(declared []*plan.Resource) plan.JointEffects {
 
 // changeOf returns the key of the change that writes or removes a file, "" for none.
 func changeOf(q *plan.Inquiry, lane, path string) string {
-	for _, c := range q.Planned {
-		if c.Lane == lane && slices.Contains(steps.FilesOf(c.Change.Ops), path) {
+	for _, c := range q.PlannedOn(lane) {
+		if slices.Contains(steps.FilesOf(c.Change.Ops), path) {
 			return c.Key()
 		}
 	}

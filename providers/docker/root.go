@@ -149,9 +149,9 @@ func removeSettings(c plan.Orphan) plan.Spec {
 type lostSettings struct{ claim plan.Claim }
 
 func (l lostSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	stays := slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+	stays := slices.ContainsFunc(q.DeclaredOn(lane), func(r *plan.Resource) bool {
 		_, isEngine := daemon.RoleOf[restart](r.Spec)
-		return isEngine && r.Lane == lane && !q.Destroys(r)
+		return isEngine && !q.Destroys(r)
 	})
 	if !stays && (q.Rollback || endsEngine(q, lane)) {
 		return nil
@@ -195,9 +195,9 @@ func (v foreignVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 	f, _ := q.Facts(lane, search)                                       // managerState reports a host that can't be read
 	for _, dir := range search.Holders(f) {
 		m := mounted{Name: path.Base(path.Dir(dir))}
-		declared := slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+		declared := slices.ContainsFunc(q.DeclaredOn(lane), func(r *plan.Resource) bool {
 			role, _ := daemon.RoleOf[replacement](r.Spec)
-			return r.Lane == lane && role.mounts(m)
+			return role.mounts(m)
 		})
 		if path.Base(dir) == "_data" && !declared && !anonymous.MatchString(m.Name) {
 			effects = append(effects, volumeGoesWithEngine.On(m.String(), "it has files, and goes with the engine",

@@ -110,9 +110,9 @@ func (d displaced) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 }
 
 func declaresPackage(q *plan.Inquiry, lane, name string) bool {
-	return slices.ContainsFunc(q.Declared, func(r *plan.Resource) bool {
+	return slices.ContainsFunc(q.DeclaredOn(lane), func(r *plan.Resource) bool {
 		s, _ := r.Spec.(Package)
-		return r.Lane == lane && s.Name == name && !s.Absent
+		return s.Name == name && !s.Absent
 	})
 }
 

@@ -30,8 +30,8 @@ func (s stillDeclared) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		}
 		effects = append(effects, declaredPathGoes.On(p, why, remedy))
 	}
-	for _, r := range q.Declared {
-		if u, is := r.Spec.(User); is && r.Lane == lane && !u.Absent && inside(u.Home, s.path) {
+	for _, r := range q.DeclaredOn(lane) {
+		if u, is := r.Spec.(User); is && !u.Absent && inside(u.Home, s.path) {
 			lose(u.Home, "it is the home of "+string(r.Addr))
 		}
 	}

@@ -16,10 +16,16 @@ import (
 
 // report adds the addresses that open, close or lose a protection, by the key of a change.
 func (f *forecast) report(out map[string][]plan.Effect) {
+	said := map[[2]string][]plan.Effect{} // by key and object: the hosts of a proxy say the same of an app
+	for key, effects := range out {
+		for _, e := range effects {
+			said[[2]string{key, e.Object}] = append(said[[2]string{key, e.Object}], e)
+		}
+	}
 	add := func(key string, effects ...plan.Effect) {
 		for _, e := range effects {
-			if !slices.ContainsFunc(out[key], e.Equal) { // the hosts of a proxy say the same of an app
-				out[key] = append(out[key], e)
+			if about := [2]string{key, e.Object}; !slices.ContainsFunc(said[about], e.Equal) {
+				out[key], said[about] = append(out[key], e), append(said[about], e)
 			}
 		}
 	}
@@ -193,7 +199,7 @@ func (f *forecast) compare(address string, before, after access) (out []plan.Eff
 	if !after.answers() {
 		return out
 	}
-	if out == nil && after.own && !has(f.after.table, address) {
+	if out == nil && after.own && !f.after.declared[address] {
 		out = f.byLabels(address, before, after)
 	} else if out != nil && !f.samePort(before, after) {
 		if lost := f.formerly(address, after).beyond(after); lost != nil && after.own {
@@ -353,20 +359,16 @@ func (f *forecast) withheld(address string, b table.Backend) string {
 			return err.Error()
 		}
 	}
-	if has(f.before.table, address) {
+	if f.before.declared[address] {
 		return "labels keep it closed"
 	}
 	if f.before.app(b).Labels == nil && c.changesLabels() { // its platform doesn't show them
 		return "it has other labels"
 	}
-	if !changes && !has(f.after.table, address) {
+	if !changes && !f.after.declared[address] {
 		return "the proxy doesn't serve it"
 	}
 	return ""
-}
-
-func has(t table.Table, address string) bool {
-	return slices.ContainsFunc(t, func(r table.Route) bool { return slices.Contains(r.Addresses(), address) })
 }
 
 var (
@@ -390,7 +392,7 @@ func (f *forecast) closing(address string, before, after access) plan.Effect {
 	switch c := f.apps[app.ClaimID(b)]; {
 	case c.Replaced && before.VIP:
 		e = addressStaysBehind.On(object, detail, "To keep the VIP, list it in vips of the app's port block.")
-	case c.Replaced && !has(f.before.table, address):
+	case c.Replaced && !f.before.declared[address]:
 		remedy := "To keep a host name, add it to the app's route block, as host or in aliases."
 		if isPort(address) {
 			remedy = fmt.Sprintf("To keep the port, set listen = %s in the route block of %s.", address[1:], b.App)
@@ -422,7 +424,7 @@ func (f *forecast) stillWanted(address string, b table.Backend) bool {
 		return false
 	case declared:
 		return inGroup(settings, block.Declared)
-	case has(f.before.table, address), c.Removed:
+	case f.before.declared[address], c.Removed:
 		return false
 	}
 	asked := labels.Refusal() != nil || slices.Contains(labels.Addresses(), address)

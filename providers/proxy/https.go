@@ -47,5 +47,5 @@ func (f *forecast) withoutHTTPS(addresses []string) (out []plan.Effect) {
 // lacksCertificate reports whether a route block has the port of r, and can't listen on it without a certificate.
 func (s served) lacksCertificate(r table.Route) bool {
 	address := fmt.Sprint(":", r.Listen)
-	return slices.Contains(s.uncertified, r.Listen) && has(s.table, address) && !s.at(address).answers()
+	return slices.Contains(s.uncertified, r.Listen) && s.declared[address] && !s.at(address).answers()
 }

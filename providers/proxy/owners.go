@@ -18,7 +18,7 @@ func (f *forecast) byDate(p *proxy) []string {
 	dates := map[string]time.Time{}
 	for _, problem := range f.after.problems {
 		owner, contested := f.after.owners[problem.Lost]
-		if !contested || has(f.after.table, problem.Lost) {
+		if !contested || f.after.declared[problem.Lost] {
 			continue
 		}
 		for _, b := range []table.Backend{problem.Backend, owner.Backends[0]} {
@@ -64,7 +64,7 @@ func (f *forecast) byLabels(address string, before, after access) []plan.Effect 
 	object := f.after.spell(address)
 	var detail string
 	switch same := f.samePort(before, after); {
-	case same && has(f.before.table, address):
+	case same && f.before.declared[address]:
 		detail = fmt.Sprintf("it stays open, because the labels of %s ask for it", next)
 		return []plan.Effect{labelsKeepOpen.On(object, detail, "")}
 	case same && slices.Contains(f.undated, address):
@@ -78,7 +78,7 @@ func (f *forecast) byLabels(address string, before, after access) []plan.Effect 
 		"To keep the owner of an address, first remove it from the labels of the other apps.")
 	_, oldChanges := f.apps[app.ClaimID(old)]
 	_, nextChanges := f.apps[app.ClaimID(next)]
-	if oldChanges || nextChanges || has(f.before.table, address) {
+	if oldChanges || nextChanges || f.before.declared[address] {
 		e = e.Waived()
 	}
 	return []plan.Effect{e}

@@ -42,6 +42,9 @@ type served struct {
 	owners   table.Owners
 	choices  []table.Choice
 	problems []table.Problem
+	// byHost has the choices of each host name, and declared the addresses of the table.
+	byHost   map[string][]table.Choice
+	declared map[string]bool
 	// uncertified are the ports that stay closed for lack of a certificate.
 	uncertified []int
 }
@@ -101,12 +104,22 @@ func (in inputs) compileUnguarded() served {
 }
 
 func (in inputs) serving(routes []table.Route) served {
-	s := served{inputs: in, owners: table.Owners{}}
+	s := served{inputs: in, owners: table.Owners{}, byHost: map[string][]table.Choice{}, declared: map[string]bool{}}
+	for _, r := range in.table {
+		for _, address := range r.Addresses() {
+			s.declared[address] = true
+		}
+	}
 	for i := range routes {
 		routes[i] = s.owners.Take(routes[i])
 	}
-	maps.DeleteFunc(s.owners, in.throughWildcard)
+	maps.DeleteFunc(s.owners, s.throughWildcard)
 	s.choices = table.Choices(routes)
+	for _, c := range s.choices {
+		for _, host := range slices.Concat(c.Hosts, c.Redirects) {
+			s.byHost[host] = append(s.byHost[host], c)
+		}
+	}
 	return s
 }
 
@@ -153,7 +166,7 @@ func (s served) at(address string) (a access) {
 	if !s.hasHost(host) {
 		host = table.Wildcard(host)
 	}
-	choice, found := providers.First(s.choices, func(c table.Choice) bool { return c.Matches(host, path) })
+	choice, found := providers.First(s.byHost[host], func(c table.Choice) bool { return c.Matches(host, path) })
 	if !found || choice.Closed {
 		return access{}
 	}

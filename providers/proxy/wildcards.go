@@ -9,14 +9,14 @@ import (
 
 // hasHost reports whether a route names a host, so that no wildcard stands for it.
 func (s served) hasHost(host string) bool {
-	return slices.ContainsFunc(s.choices, func(c table.Choice) bool { return c.Matches(host, c.Path) })
+	return slices.ContainsFunc(s.byHost[host], func(c table.Choice) bool { return c.Matches(host, c.Path) })
 }
 
 // throughWildcard reports whether a route has an address only because the compiler added a host to its wildcard.
-func (in inputs) throughWildcard(address string, r table.Route) bool {
+func (s served) throughWildcard(address string, r table.Route) bool {
 	host, _ := splitAddress(address)
 	pattern := table.Wildcard(host)
-	return table.IsWildcard(pattern) && slices.Contains(r.Hosts, pattern) && !has(in.table, address)
+	return table.IsWildcard(pattern) && slices.Contains(r.Hosts, pattern) && !s.declared[address]
 }
 
 // leavingWildcards returns the effects on the paths of a wildcard, for each host that gets a route of its own.

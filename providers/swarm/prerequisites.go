@@ -108,8 +108,8 @@ func (s *Swarm) homeless(q *plan.Inquiry, p schedule, x service, from string) st
 
 // obstacle says why a task can't move between two hosts; "" if it can, or if that is unknown.
 func (s *Swarm) obstacle(q *plan.Inquiry, spec ServiceSpec, from, to string) string {
-	creates := func(c plan.Planned) bool { return c.Lane == to && c.Change.Action == plan.Create }
-	if slices.ContainsFunc(q.Planned, creates) { // the plan may bring what the host lacks
+	creates := func(c plan.Planned) bool { return c.Change.Action == plan.Create }
+	if slices.ContainsFunc(q.PlannedOn(to), creates) { // the plan may bring what the host lacks
 		return ""
 	}
 	for _, m := range spec.mounts() {

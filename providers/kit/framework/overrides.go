@@ -73,8 +73,8 @@ func (o overrides) ownFiles() map[string]string {
 }
 
 func writesAny(q *plan.Inquiry, lane string, files map[string]string) bool {
-	return slices.ContainsFunc(q.Planned, func(c plan.Planned) bool {
-		return c.Lane == lane && slices.ContainsFunc(c.Change.Ops, func(op plan.Operation) bool {
+	return slices.ContainsFunc(q.PlannedOn(lane), func(c plan.Planned) bool {
+		return slices.ContainsFunc(c.Change.Ops, func(op plan.Operation) bool {
 			write, ok := op.(steps.WriteFile)
 			return ok && files[write.Path] != ""
 		})
