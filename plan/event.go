@@ -30,21 +30,22 @@ const (
 // same events. Texts may still contain secrets of the output of commands: a
 // view redacts.
 type Event struct {
-	Type    EventType
-	At      time.Time
-	Lane    string
-	Key     string // of the resource, "" for a whole lane
-	Addr    Addr
-	Action  Action
-	Op      string // what the current operation does
-	OpN     int    // 1-based number of the operation
-	OpTotal int
-	Line    string // output, waiting text, reason
-	Warning bool   // as in Progress
-	Because string // key whose failure made this one skip
-	Elapsed time.Duration
-	Done    int // resources done so far
-	Total   int
+	Type     EventType
+	At       time.Time
+	Lane     string
+	NotAHost bool   // of ApplyDone: Lane is a builder or an API
+	Key      string // of the resource, "" for a whole lane
+	Addr     Addr
+	Action   Action
+	Op       string // what the current operation does
+	OpN      int    // 1-based number of the operation
+	OpTotal  int
+	Line     string // output, waiting text, reason
+	Warning  bool   // as in Progress
+	Because  string // key whose failure made this one skip
+	Elapsed  time.Duration
+	Done     int // resources done so far
+	Total    int
 }
 
 // Sink receives events, from one goroutine at a time.

@@ -85,9 +85,8 @@ var blockAddress = lazy.Compile(`^(module\..*\.)?[a-z_]+\.[\w-]+(\[.*\])?$`)
 
 // written returns a value on one line, unless it is a text of several.
 func written(name string, v cty.Value) string {
-	bare, _ := v.Unmark()
-	if id, isBlock := objectID(bare); isBlock && !v.IsMarked() && blockAddress.MatchString(id) {
-		return id
+	if address := referredTo(v); address != "" {
+		return address
 	}
 	text := ""
 	switch t := v.Type(); {
@@ -107,6 +106,10 @@ func written(name string, v cty.Value) string {
 		return braced(entries(name, v.AsValueMap()))
 	case v.CanIterateElements():
 		items := Map(v.AsValueSlice(), func(item cty.Value) string { return written(name, item) })
+		if slices.ContainsFunc(v.AsValueSlice(), func(item cty.Value) bool { return referredTo(item) != "" }) {
+			// The others are blocks without instances.
+			items = slices.DeleteFunc(items, func(item string) bool { return item == "{}" || item == "[]" })
+		}
 		if LikelySecret(name, strings.Join(items, " ")) { // a password may follow its option
 			return secret.Redacted
 		}
@@ -116,6 +119,28 @@ func written(name string, v cty.Value) string {
 		return secret.Redacted
 	}
 	return text
+}
+
+// referredTo returns the address of the block that a value is, also with all its instances; "" for other values.
+func referredTo(v cty.Value) string {
+	if v.IsMarked() || v.IsNull() || !v.IsKnown() {
+		return ""
+	}
+	if id, hasID := objectID(v); hasID && blockAddress.MatchString(id) {
+		return id
+	}
+	if !isMap(v) {
+		return ""
+	}
+	block := ""
+	for key, instance := range v.AsValueMap() {
+		name, isInstance := strings.CutSuffix(referredTo(instance), "["+strconv.Quote(key)+"]")
+		if !isInstance || block != "" && name != block {
+			return ""
+		}
+		block = name
+	}
+	return block
 }
 
 func isMap(v cty.Value) bool { return v.Type().IsMapType() || v.Type().IsObjectType() }

@@ -171,8 +171,8 @@ func (w *walker) countDone(n int, out plan.Outcome) {
 		w.s.Finish(n, true)
 	}
 	w.res.Done++
-	w.emit(plan.Event{Type: plan.ApplyDone, Lane: it.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
-		Elapsed: out.Elapsed})
+	w.emit(plan.Event{Type: plan.ApplyDone, Lane: it.Lane, NotAHost: it.NotAHost, Key: it.Key(), Addr: it.Addr,
+		Action: it.Change.Action, Elapsed: out.Elapsed})
 }
 
 // skip reports items that aren't started because another item failed, or because of the state

@@ -14,6 +14,9 @@ import (
 // longestFact is the length from which a fact of something new gets its own line.
 const longestFact = 80
 
+// longestHeading is the length of all short facts of a block above which its nested ones get their own lines.
+const longestHeading = 180
+
 func isShort(d plan.Delta) bool {
 	return len(d.After) < longestFact && !d.Secret && !d.Closed && !strings.Contains(d.After, "\n")
 }
@@ -51,9 +54,11 @@ func (e *editor) mainFacts(instance plan.Addr) string {
 	return facts(slices.DeleteFunc(slices.Clone(e.written(instance)), ownLine))
 }
 
-// hasOwnLine reports whether a fact is long, or about a part. The line of the block has the hosts of parts.
+// hasOwnLine reports whether a fact is long, about a part, or nested in a block with much to say. The line of the
+// block has the hosts of parts.
 func (e *editor) hasOwnLine(instance plan.Addr, d plan.Delta) bool {
-	return !isShort(d) || e.lanes[partKey{instance, d.Field}] != nil
+	crowded := strings.HasPrefix(d.After, "{ ") && len(facts(e.written(instance))) > longestHeading
+	return !isShort(d) || crowded || e.lanes[partKey{instance, d.Field}] != nil
 }
 
 // detailBlock adds the facts of a new block that don't fit on its line, and the content of a file.
@@ -131,6 +136,6 @@ func (e *editor) succeed(b *block, x *shownItem, move plan.Delta, old plan.Orpha
 		edited.Entry = removal.Entry // it names the fields that had secrets
 	}
 	if !e.isGenerated(x) && (x.share.group == "" || x.name() == "") { // a daemon's settings have its edits
-		e.explain(b, &shownItem{&edited, x.index, e.ShownDeltas(&edited, e.guessed), x.share})
+		e.explain(b, &shownItem{&edited, x.index, e.ShownDeltas(&edited, e.guessed), x.share, x.path})
 	}
 }

@@ -33,6 +33,7 @@ type Outline struct {
 	Forget       []string          `json:"forget,omitempty"`
 	AllowLost    bool              `json:"allow_unreachable,omitempty"`
 	Lanes        []string          `json:"hosts"`
+	NotHosts     []string          `json:"not_hosts,omitempty"` // the builders and APIs among Lanes
 	Items        []OutlineItem     `json:"items"`
 	Overview     *Overview         `json:"overview,omitempty"` // nil without changes, and in plans of earlier releases
 	Timeline     []rollout.Step    `json:"timeline,omitempty"`
@@ -90,6 +91,11 @@ type OutlineItem struct {
 	Digest  string        `json:"digest,omitempty"`
 }
 
+// Hosts returns the lanes that are hosts.
+func (o *Outline) Hosts() []string {
+	return slices.DeleteFunc(slices.Clone(o.Lanes), func(lane string) bool { return slices.Contains(o.NotHosts, lane) })
+}
+
 // OnlyDrift keeps what changed on the hosts since the last apply, and counts the changes that
 // come from the configuration.
 func (o *Outline) OnlyDrift() (drift *Outline, intended int) {
@@ -140,7 +146,9 @@ func (o *Outline) Summary() Summary {
 		if !it.Action.IsChange() {
 			continue
 		}
-		hosts[it.Lane] = true
+		if !slices.Contains(o.NotHosts, it.Lane) {
+			hosts[it.Lane] = true
+		}
 		name := it.Group
 		if name == "" {
 			name = it.Addr.Block()

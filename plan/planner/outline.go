@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"slices"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
@@ -35,6 +37,9 @@ func (p *Plan) Outline() *planfile.Outline {
 		}
 		if c.Left {
 			out.Left++
+		}
+		if it.NotAHost && !slices.Contains(out.NotHosts, it.Lane) {
+			out.NotHosts = append(out.NotHosts, it.Lane)
 		}
 		if !it.isListed() {
 			continue

@@ -95,9 +95,11 @@ func (s Directory) Diff(in plan.Input) plan.Change {
 // files of a package that contains the directory.
 func (s Directory) sweep(in plan.Input, c *plan.Change) {
 	if s.RemoveUnknown && len(in.Earlier) > 0 {
-		names := providers.Map(in.Earlier, laneless)
 		c.Ops = append(c.Ops, steps.Sweep{Path: s.Path, Keep: s.Entries})
-		c.Notes = append(c.Notes, "what "+strings.Join(names, ", ")+" may bring into it and is not declared is removed")
+		if s.block { // others belong to a daemon, and have no files of users
+			names := strings.Join(providers.Map(in.Earlier, laneless), ", ")
+			c.Notes = append(c.Notes, "undeclared files that "+names+" may put there are removed")
+		}
 	}
 }
 

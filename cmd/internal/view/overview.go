@@ -118,6 +118,10 @@ func (s *Stream) edit(b *strings.Builder, l planfile.Line, width int) {
 	if short, cut := withoutMiddle(value, longestValue); cut && (l.Action == plan.Create || l.Restates()) {
 		value, aside = short, strings.TrimPrefix(aside+"; "+shortenedMark, "; ")
 	}
+	if l.Action == plan.Create && isNested(l) {
+		start := len("  + ") + max(width, runewidth.StringWidth(l.Field)) + len("  ")
+		value = brokenAtCommas(value, start, start+len("{ "))
+	}
 	if aside != "" {
 		aside = s.paint(dim, "("+oneLine(aside)+")")
 	}

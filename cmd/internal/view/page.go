@@ -20,7 +20,8 @@ import (
 func Page(p *planfile.Outline, secrets *secret.Set) ([]byte, error) {
 	g := &pager{p: p, s: NewStream(nil), ids: map[*entry]string{}, links: map[string]string{}}
 	g.s.Secrets = secrets
-	changed, noted := changedAndNoted(p, false)
+	changes, others := changedAndNoted(p)
+	changed, noted := entries(changes, false), entries(others, false)
 	g.sections = sectionsOf(changed)
 	for i, sec := range g.sections {
 		for _, e := range sec.es {

@@ -42,7 +42,7 @@ const (
 func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	var b strings.Builder
 	sum := p.Summary()
-	changed, noted := changedAndNoted(p, o.Expand)
+	changed, noted := changedAndNoted(p)
 	if len(changed) > 0 {
 		switch {
 		case o.Drift && o.overview(p):
@@ -60,11 +60,11 @@ func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	if o.overview(p) {
 		s.planOverview(&b, p.Overview)
 	} else {
-		s.sections(&b, changed, o)
+		s.sections(&b, entries(changed, o.Expand), o)
 		s.timeline(&b, p, o)
 	}
 	s.passes(&b, p, o)
-	s.notes(&b, noted)
+	s.notes(&b, entries(noted, o.Expand))
 	s.unreachable(&b, p)
 	if len(p.Clusters) > 0 {
 		b.WriteString("\n")
@@ -76,9 +76,8 @@ func (s *Stream) plan(p *planfile.Outline, o PlanOptions) string {
 	return b.String()
 }
 
-// changedAndNoted returns the entries of the resources that change, and of those that only have notes.
-func changedAndNoted(p *planfile.Outline, expand bool) (_, _ []*entry) {
-	var changed, noted []*planfile.OutlineItem
+// changedAndNoted returns the resources that change, and those that only have notes.
+func changedAndNoted(p *planfile.Outline) (changed, noted []*planfile.OutlineItem) {
 	for i := range p.Items {
 		if it := &p.Items[i]; it.Action.IsChange() {
 			changed = append(changed, it)
@@ -86,7 +85,7 @@ func changedAndNoted(p *planfile.Outline, expand bool) (_, _ []*entry) {
 			noted = append(noted, it)
 		}
 	}
-	return entries(changed, expand), entries(noted, expand)
+	return changed, noted
 }
 
 // section holds the entries of one block.
@@ -334,6 +333,14 @@ func (s *Stream) unreachable(b *strings.Builder, p *planfile.Outline) {
 	}
 }
 
+// onHostCount ends a sentence with the number of hosts. A configuration may have only images or objects of an API.
+func onHostCount(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return " on " + plural(n, "host")
+}
+
 func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOptions) string {
 	if !sum.Changes() {
 		lost := 0
@@ -347,7 +354,7 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		}
 		if o.Drift {
 			return s.paint(bold+green, "No drift.") +
-				fmt.Sprintf(" %s is as it was last applied on %s.", p.Name, plural(len(p.Lanes), "host"))
+				fmt.Sprintf(" %s is as it was last applied%s.", p.Name, onHostCount(len(p.Hosts())))
 		}
 		if p.Rollback && p.Last != nil {
 			return s.paint(bold+green, "Nothing to restore.") +
@@ -358,14 +365,15 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		}
 		if p.Maintenance == "patch" { // notes name the upgrades that are kept back
 			return s.paint(bold+green, "Nothing to do.") +
-				fmt.Sprintf(" Of %s, none has upgrades that a patch installs.", plural(len(p.Lanes), "host"))
+				fmt.Sprintf(" Of %s, none has upgrades that a patch installs.", plural(len(p.Hosts()), "host"))
 		}
 		if p.Maintenance != "" {
 			return s.paint(bold+green, "Nothing to do.") +
-				fmt.Sprintf(" Of %s, none needs a %s.", plural(len(p.Lanes), "host"), p.Maintenance)
+				fmt.Sprintf(" Of %s, none needs a %s.", plural(len(p.Hosts()), "host"), p.Maintenance)
 		}
 		if p.Destroy {
-			return s.paint(bold+green, "Nothing to remove.") + fmt.Sprintf(" %s owns nothing on %s.", p.Name, plural(len(p.Lanes), "host"))
+			return s.paint(bold+green, "Nothing to remove.") +
+				fmt.Sprintf(" %s owns nothing%s.", p.Name, onHostCount(len(p.Hosts())))
 		}
 		if len(p.Passes) > 0 {
 			return s.paint(bold+yellow, "Nothing to do in this pass.") + " Other changes must be made on all hosts before the next pass."
@@ -373,7 +381,7 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		if sum.Unknown > 0 {
 			return s.paint(bold+yellow, "Nothing to do now.") + fmt.Sprintf(" %s must wait; the notes say why.", plural(sum.Unknown, "removal"))
 		}
-		text := fmt.Sprintf(" %s is as declared on %s", p.Name, plural(len(p.Lanes), "host"))
+		text := fmt.Sprintf(" %s is as declared%s", p.Name, onHostCount(len(p.Hosts())))
 		if p.Left > 0 {
 			text += ", except for " + plural(p.Left, "difference") + " of the baseline"
 		}
@@ -389,7 +397,7 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 	if sum.Forget > 0 {
 		text += fmt.Sprintf(", %d to forget", sum.Forget)
 	}
-	text += " on " + plural(sum.Hosts, "host")
+	text += onHostCount(sum.Hosts)
 	if o.overview(p) && p.Maintenance != "" {
 		text = p.Maintenance + " on " + plural(sum.Hosts, "host")
 	}

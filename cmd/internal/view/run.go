@@ -89,6 +89,8 @@ func (c *counts) event(e plan.Event) {
 		if c.hosts == nil {
 			c.hosts = map[string]bool{}
 		}
-		c.hosts[e.Lane] = true
+		if !e.NotAHost {
+			c.hosts[e.Lane] = true
+		}
 	}
 }
