@@ -46,7 +46,10 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	for _, o := range s.Product.Outputs {
 		have := f.Outputs[o.Key()]
 		if have.Problem != "" {
-			return plan.Change{Refusal: plan.Impossiblef("What is at %s is unknown: %s.", o, have.Problem)}
+			if o.Kind != images.Push || !slices.ContainsFunc(in.Earlier, mayStartRegistry) {
+				return plan.Change{Refusal: plan.Impossiblef("What is at %s is unknown: %s.", o, have.Problem)}
+			}
+			c.Notes = append(c.Notes, "the registry of "+o.Ref+" doesn't answer yet; an earlier step may start it")
 		}
 		exists = exists || have.Exists
 		if have.Holds(input) {
@@ -128,6 +131,12 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: string(o.Kind), Before: images.ShortDigest(f.Outputs[o.Key()].Digest), After: o.String()})
 	}
 	return c
+}
+
+// mayStartRegistry reports whether the resource with a key belongs to another block than an image.
+func mayStartRegistry(key string) bool {
+	parts := plan.Addr(key).Instance().Parts()
+	return len(parts) < 2 || parts[len(parts)-2] != "image"
 }
 
 // explain says what has changed in the input, and which image an output loses. An image records only digests, so no

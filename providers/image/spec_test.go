@@ -36,6 +36,7 @@ func TestDiff(t *testing.T) {
 	offline := images.Input{Recipe: wanted.Recipe, Context: wanted.Context, Bases: map[string]string{"debian:12": ""}}
 	lacking := made(wanted, "x")
 	lacking.Lacks = []string{"it isn't signed with this key yet"}
+	unanswered := images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Problem: "refused"}}}
 	for name, c := range map[string]struct {
 		fact   images.StatusFact
 		action plan.Action
@@ -43,6 +44,7 @@ func TestDiff(t *testing.T) {
 		why    string
 		note   string
 		bad    string
+		after  []string
 	}{
 		"nothing there": {fact: images.StatusFact{Input: wanted}, action: plan.Create,
 			ops: "build image.web; push r.example.com/team/web:1; write OCI layout out/web.tar"},
@@ -75,10 +77,15 @@ func TestDiff(t *testing.T) {
 		"not to be seen": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Refused: "no access"}}}, action: plan.Create,
 			ops: "build image.web; push r.example.com/team/web:1; write OCI layout out/web.tar", note: "no access"},
 		"place taken": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{file: {Exists: true, Taken: "it holds a"}}}, bad: "it holds a"},
-		"no registry": {fact: images.StatusFact{Input: wanted, Outputs: map[string]images.OutputFact{push: {Problem: "refused"}}}, bad: "r.example.com/team/web:1 is unknown: refused"},
+		"no registry": {fact: unanswered, bad: "r.example.com/team/web:1 is unknown: refused"},
+		"no registry yet": {fact: unanswered, after: []string{"service.registry@m1"}, action: plan.Create,
+			ops:  "build image.web; push r.example.com/team/web:1; write OCI layout out/web.tar",
+			note: "doesn't answer yet"},
+		"no registry, after an image": {fact: unanswered, after: []string{"module.m.image.base@builder.b"},
+			bad: "refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := plan.Input{Facts: plan.Facts{s.Queries()[0].Key(): c.fact}}
+			in := plan.Input{Facts: plan.Facts{s.Queries()[0].Key(): c.fact}, Earlier: c.after}
 			got := s.Diff(in)
 			var ops []string
 			for _, o := range got.Ops {
