@@ -77,6 +77,7 @@ type labUpFlags struct {
 	installTools    bool
 	containers      bool
 	kubernetes      bool
+	cgroups         string
 }
 
 func (a *app) labUp() *cobra.Command {
@@ -88,7 +89,7 @@ with -hosts, with -masters and -agents, or with the host blocks of the
 configuration in DIR. Run it again to add missing hosts and repair killed ones.`,
 		Example: `  clusterform lab up -hosts=m1,a1,a2
   clusterform lab up -masters=3 -agents=3      m1 m2 m3 a1 a2 a3
-  clusterform lab up examples/quickstart       the hosts of its host blocks
+  clusterform lab up examples/development      the hosts of its host blocks
   clusterform lab up -hosts=far -delay=50ms    a round trip takes 100 ms longer
   clusterform lab up -hosts=a1 -vm             a virtual machine with its own kernel`}
 	fl := c.Flags()
@@ -105,6 +106,8 @@ configuration in DIR. Run it again to add missing hosts and repair killed ones.`
 	fl.BoolVar(&f.containers, "containers", false, "let all hosts run Docker (default: those on which DIR installs it)")
 	fl.BoolVar(&f.kubernetes, "kubernetes", false,
 		"let all hosts run Kubernetes (default: those on which DIR installs it)")
+	fl.StringVar(&f.cgroups, "cgroups", "",
+		"give all hosts only this `VERSION` of cgroups: v1, as Apache's Mesos needs, or v2; they can also run Docker")
 	fl.BoolVar(&f.installTools, "install-tools", true, "do not install what is missing on this machine (mmdebstrap, iptables, systemd-container or QEMU)")
 	f.vm.register(fl)
 	f.load.register(fl)
@@ -134,6 +137,13 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	}
 	if ds := f.vm.of(&spec); ds.HasErrors() {
 		return spec, ds
+	}
+	switch spec.Cgroup1 = f.cgroups == "v1"; {
+	case f.cgroups != "" && f.cgroups != "v1" && f.cgroups != "v2":
+		return spec, problem("Invalid flag value", "-cgroups takes v1 or v2, not %q.", f.cgroups)
+	case spec.Cgroup1 && !spec.VM && !lab.HasCgroup1():
+		return spec, problem("This machine has only cgroups v2",
+			"Containers share its kernel, so they can't have v1. Add -vm to make virtual machines.")
 	}
 	var memory int64
 	if f.memory != "" {
@@ -175,8 +185,11 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	}
 	for _, n := range names {
 		name, address, given := strings.Cut(n, "=")
-		h := lab.HostSpec{Name: name, Memory: memory, Containers: f.containers || needs[name].Engine,
+		h := lab.HostSpec{Name: name, Memory: memory, Containers: f.containers || f.cgroups != "" || needs[name].Engine,
 			Kubelet: f.kubernetes || needs[name].Kubelet}
+		if spec.Cgroup1 && !spec.VM {
+			h.Kubelet = true // only such containers can write to the controllers
+		}
 		if given {
 			addr, err := netip.ParseAddr(address)
 			if err != nil && len(args) == 0 {

@@ -32,11 +32,15 @@ with the members that are down. It changes nothing.
 A plan that would lose a quorum, or take down more members of a group than allowed,
 is rejected (exit code 7), with the step named.
 
-With -rollback, it shows how the last rollout would be undone: see apply.`,
+With -rollback, it shows how the last rollout would be undone: see apply.
+
+With -imaginary, it connects to no host, and plans for new Debian 12 hosts with
+cgroups v1. Secrets need no values. Use it to see what a configuration would install.`,
 		Example: `  clusterform plan                          this directory
   clusterform plan -expand                  every resource and operation
   clusterform plan -out=tonight.plan        save it, then: clusterform apply tonight.plan
   clusterform plan -html=plan.html          a page to attach to a change request
+  clusterform plan -imaginary               for new hosts that don't exist
   clusterform plan -limit=m1,m2             two hosts
   clusterform plan -limit='!a7'             all but one
   clusterform plan -rollback                show how the last rollout would be undone
@@ -49,6 +53,7 @@ With -rollback, it shows how the last rollout would be undone: see apply.`,
 	c.Flags().StringVar(&f.html, "html", "", "write the plan to `FILE` as one HTML page for reviewers; it contains no secrets")
 	c.Flags().BoolVar(&f.destroy, "destroy", false, "plan the removal of everything the configuration owns")
 	c.Flags().BoolVar(&f.refreshOnly, "refresh-only", false, "only what changed on the hosts since the last apply")
+	c.Flags().BoolVar(&f.imaginary, "imaginary", false, "plan for imaginary new hosts instead of the real ones")
 	c.Flags().BoolVar(&f.detailed, "detailed-exitcode", false, "exit with 2 if there are changes, 0 if not")
 	c.RunE = a.run(func(ctx context.Context, args []string) int { return a.plan(ctx, f, dirOf(args)) })
 	return c
@@ -57,6 +62,10 @@ With -rollback, it shows how the last rollout would be undone: see apply.`,
 func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 	if ds := f.alone(map[string]bool{"-destroy": f.destroy, "-refresh-only": f.refreshOnly}); ds != nil {
 		return a.fail(ds)
+	}
+	if f.imaginary && (f.out != "" || f.html != "" || f.destroy || f.refreshOnly || f.rollback) {
+		return a.fail(problem("Conflicting flags", "-imaginary only shows a first plan, for hosts that don't exist. "+
+			"It can't be combined with -out, -html, -destroy, -refresh-only or -rollback."))
 	}
 	if f.refreshOnly && f.html != "" {
 		return a.fail(problem("Conflicting flags", "-refresh-only makes no plan, so there is no page to write. Remove -html."))
@@ -78,6 +87,9 @@ func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 			if ds := a.keep(s, s.Kept(p, dir, ds), f); ds != nil {
 				return s.report(ds)
 			}
+		}
+		if f.imaginary {
+			s.view.Say("This plan is for imaginary new hosts. No real host was read.")
 		}
 		if f.detailed && !p.Empty() {
 			return exitChanges

@@ -29,6 +29,8 @@ type hostFlags struct {
 	// anyway opens a configuration in spite of errors. Only doctor and ssh set it.
 	anyway bool
 	bundle bundleFlag
+	// imaginary puts new hosts that don't exist in the place of the declared ones. Only plan has this flag.
+	imaginary bool
 	// apart sends everything that a session says to the error stream; see objects.
 	apart bool
 }
@@ -220,6 +222,9 @@ func (a *app) sessionOptions(ctx context.Context, h hostFlags, dir string) run.O
 	o := run.Options{Options: a.evaluation(ctx, h.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int,
 		Program: buildName(), NoCache: h.noCache, Anyway: h.anyway}
 	o.Keep, o.ReadTimeout = h.keep, h.readTimeout
+	if h.imaginary {
+		o.Imagine()
+	}
 	if h.input && !h.json && a.interactive() {
 		o.Ask = a.ask
 	}

@@ -117,7 +117,7 @@ func flagForms(c *cobra.Command) []string {
 	return names
 }
 
-// habits maps commands of Terraform to their equivalents here.
+// habits maps commands of Terraform and other tools to their equivalents here.
 var habits = map[string]string{
 	"import":       "Blocks adopt what is already on the host: declare it, and plan shows the differences. For a whole cluster, clusterform adopt writes the configuration.",
 	"refresh":      "Every plan reads the hosts again. To see what changed since the last apply: clusterform drift",
@@ -127,6 +127,8 @@ var habits = map[string]string{
 	"taint":        "Change the block, or the host: plan shows every difference.",
 	"get":          "Every command downloads missing modules.",
 	"providers":    "All providers are built in.",
+	"logs":         "To read the log of a daemon: clusterform ssh HOST -- sudo journalctl -u SERVICE",
+	"docs":         "The manual is in the directory docs of the source, and every command has -help.",
 }
 
 // unknownCommand says which command was meant.

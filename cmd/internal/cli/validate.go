@@ -43,7 +43,7 @@ no errors, it checks the *.cftest.hcl files too.`,
 		}
 		blocks := map[string]bool{}
 		for _, r := range res.Desired.Resources {
-			blocks[r.Source.String()] = true
+			blocks[r.Addr.Block()] = true
 		}
 		count := func(n int, noun string) string {
 			if n != 1 {
@@ -51,7 +51,11 @@ no errors, it checks the *.cftest.hcl files too.`,
 			}
 			return fmt.Sprintf("%d %s", n, noun)
 		}
-		a.out.Println(fmt.Sprintf("The configuration %s is valid: %s, %s of %s.", res.Name, count(len(res.Members()), "host"), count(len(res.Desired.Resources), "resource"), count(len(blocks), "block")))
+		size := count(len(blocks), "block")
+		if hosts := len(res.Members()); hosts > 0 {
+			size += " for " + count(hosts, "host")
+		}
+		a.out.Println(fmt.Sprintf("The configuration %s is valid: %s.", res.Name, size))
 		return exitOK
 	})
 	return c

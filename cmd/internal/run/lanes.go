@@ -29,10 +29,12 @@ type lanes struct {
 	builders *buildkit.Builders
 	clusters kube.Clusters
 	bundle   *bundled // nil for none
+	// imaginary says that its builders and registries have no images yet, and aren't asked.
+	imaginary bool
 }
 
 func (l lanes) Open(ctx context.Context, name string) (plan.Lane, error) {
-	if l.builders.Has(name) {
+	if l.builders.Has(name) && !l.imaginary {
 		return l.builders.Open(ctx, name)
 	}
 	if l.clusters.Has(name) {
@@ -109,10 +111,10 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 		connected.DelegateTo(clusters.Aside)
 	}
 	if o.Testing {
-		clusters.Forbid("clusterform test never connects to an existing cluster. Leave the block out of the test, " +
-			"for example with count")
+		clusters.Forbid("clusterform test never connects to an existing cluster, and neither does -imaginary. " +
+			"Leave the block out, for example with count")
 	}
-	return lanes{hosts, buildkit.New(buildersOf(res), b), clusters, newBundled(o.Bundle, res.Name)}
+	return lanes{hosts, buildkit.New(buildersOf(res), b), clusters, newBundled(o.Bundle, res.Name), o.imaginary}
 }
 
 // connector is implemented by hosts that forward connections, and work for other lanes.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
@@ -19,6 +20,12 @@ type newHosts struct{}
 
 // NewHosts are Debian hosts without anything that a configuration declares.
 func NewHosts(*eval.Result, HostOptions) (Hosts, diag.List) { return newHosts{}, nil }
+
+// Imagine makes a session plan for NewHosts. It asks no host, registry, cluster or name server, and needs no secrets.
+func (o *Options) Imagine() {
+	o.Hosts, o.Lookup, o.Testing, o.imaginary = NewHosts, StandIns{}.Lookup, true, true
+	o.Logins = func(*plan.Desired) []string { return nil }
+}
 
 func (newHosts) Open(context.Context, string) (plan.Lane, error) { return newHost{}, nil }
 func (newHosts) Join(string, plan.MemberRef)                     {}
@@ -50,7 +57,7 @@ func (newHosts) DelegateTo(api.Aside) {}
 type newHost struct{}
 
 // ErrNoHost is the error of operations on NewHosts.
-var ErrNoHost = errors.New("this test only plans, so there is no host")
+var ErrNoHost = errors.New("this run only plans, so there is no host")
 
 func (newHost) Read(_ context.Context, qs []plan.Query) (plan.Reading, error) {
 	facts := plan.Facts{}
@@ -107,6 +114,8 @@ func OnNewHost(q plan.Query) any {
 			return steps.OutputFact{}
 		}
 		return steps.OutputFact{Status: 1}
+	case images.Status:
+		return images.StatusFact{}
 	case steps.TCP:
 		return steps.TCPFact{Error: "connection refused"}
 	}

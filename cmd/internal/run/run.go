@@ -46,6 +46,8 @@ type Options struct {
 	// Registries gets the requests for all registries; nil lets these answer.
 	Registries http.RoundTripper
 
+	imaginary bool // see Imagine
+
 	bases  map[string]string // digests of base images that the images of Bundle were made from
 	pinned map[string]string // digests of the images that blocks pin
 }
@@ -108,7 +110,7 @@ func (s *Session) open(ctx context.Context) diag.List {
 		s.view.Close()
 		s.lanes.builders.Close() // their caches stay for the next ones
 	}
-	values := s.o.images(ctx, true)
+	values := s.o.images(ctx, !s.o.imaginary)
 	res, ds := values.load()
 	v := s.o.View(res)
 	v.Diagnostics(ds.WithoutStanding())
