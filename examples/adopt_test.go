@@ -39,6 +39,7 @@ var notAdopted = map[string]string{
 	"containers":      "a host in memory has no Docker",
 	"jobs":            "a host in memory has no Metronome that takes jobs",
 	"packages-centos": "a host in memory has apt",
+	"quickstart":      "a host in memory builds no image",
 	"roles":           "a host in memory has no operator API that takes reservations",
 	"web-apps":        "a host in memory has no Marathon that takes apps",
 }

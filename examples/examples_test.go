@@ -9,6 +9,7 @@ import (
 	"io"
 	"log"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -40,7 +41,8 @@ var mirrored = `{ url = "https://mirror.example.com/file", sha256 = "` + strings
 // variables are values for what an example leaves open. "deb" and "marathon"
 // stand for the paths of packages made for the test, "registry" for the address of a registry.
 var variables = map[string]map[string]string{
-	"quickstart": {
+	"quickstart": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
+	"small": {
 		"masters":   `{ m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }`,
 		"agents":    `{ a1 = "10.0.0.21", a2 = "10.0.0.22" }`,
 		"mesos_deb": "deb",
@@ -100,6 +102,14 @@ func (forClusters) Dial(context.Context, string, string, string) (net.Conn, erro
 	return nil, errors.ErrUnsupported
 }
 
+// dialLoopback reaches only the registries of the test.
+func dialLoopback(ctx context.Context, network, address string) (net.Conn, error) {
+	if !strings.HasPrefix(address, "127.0.0.1:") {
+		return nil, errors.New("the test has no registry there")
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
 // TestExamples loads every example without a warning, and plans it for hosts on
 // which nothing was done yet.
 func TestExamples(t *testing.T) {
@@ -129,16 +139,18 @@ func TestExamples(t *testing.T) {
 				hosts[n] = h
 			}
 			cache := t.TempDir()
-			builders := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}, {Name: "builder.agent"}}, buildkit.Options{Env: func(k string) string { return map[string]string{"XDG_CACHE_HOME": cache, "HOME": cache}[k] }})
+			env := func(k string) string { return map[string]string{"XDG_CACHE_HOME": cache, "HOME": cache}[k] }
+			builders := buildkit.New([]images.Builder{{Name: images.DefaultBuilder}, {Name: "builder.agent"}},
+				buildkit.Options{Env: env, Detour: &http.Transport{DialContext: dialLoopback}})
 			defer builders.Close()
 			clusters := kube.New(res.Desired, res.Secrets, forClusters{hosts})
 			p, ds := planner.Make(context.Background(), res.Desired, lanes{hosts, builders, clusters}, plan.Options{})
 			if len(ds) > 0 {
 				t.Fatalf("planning: %v", ds)
 			}
-			want := len(res.Hosts) + len(res.Desired.APIs)
-			if strings.HasPrefix(name, "image-") { // the builder; that of apps counts in place of its host
-				want++
+			want := len(res.Hosts)
+			if name == "apps" { // the host of its builder doesn't change
+				want--
 			}
 			if s := p.Summary(); s.Add == 0 || s.Hosts != want {
 				t.Errorf("the plan adds %d on %d of %d hosts", s.Add, s.Hosts, want)

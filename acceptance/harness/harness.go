@@ -34,22 +34,21 @@ func Root() (string, error) {
 	return root, nil
 }
 
-// engineOfAgents matches the Docker settings of the quickstart's agents.
+// engineOfAgents matches the Docker settings of the agents in examples/small.
 var engineOfAgents = regexp.MustCompile(`(?s)"docker", |    # Tasks with an image.*?\n    }\n\n`)
 
-// QuickstartWithoutDocker copies the example quickstart into a directory, without Docker and
-// the registry.
-func QuickstartWithoutDocker(examples, dir string) error {
+// SmallWithoutDocker copies examples/small into a directory, without Docker and the registry.
+func SmallWithoutDocker(examples, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, n := range []string{"hosts.cf.hcl", "main.cf.hcl"} {
-		b, err := os.ReadFile(filepath.Join(examples, "quickstart", n))
+		b, err := os.ReadFile(filepath.Join(examples, "small", n))
 		if err != nil {
 			return err
 		}
 		if n == "main.cf.hcl" && len(engineOfAgents.FindAll(b, -1)) != 2 {
-			return errors.New("the agents of the example quickstart have Docker in another form than expected")
+			return errors.New("the agents of examples/small have Docker in another form than expected")
 		}
 		if err := os.WriteFile(filepath.Join(dir, n), engineOfAgents.ReplaceAll(b, nil), 0o644); err != nil {
 			return err

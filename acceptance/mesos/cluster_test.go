@@ -17,7 +17,7 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// quickstart copies examples/quickstart for hosts of a lab, without Docker and the registry,
+// quickstart copies examples/small for hosts of a lab, without Docker and the registry,
 // which few hosts of labs have room for.
 func quickstart(t *testing.T, s *lab.State, masters, agents []string) harness.Dir {
 	t.Helper()
@@ -26,7 +26,7 @@ func quickstart(t *testing.T, s *lab.State, masters, agents []string) harness.Di
 		t.Fatal(err)
 	}
 	d := suite.NewDir(t, nil)
-	if err := harness.QuickstartWithoutDocker(filepath.Join(root, "examples"), d.Path); err != nil {
+	if err := harness.SmallWithoutDocker(filepath.Join(root, "examples"), d.Path); err != nil {
 		t.Fatal(err)
 	}
 	members(t, d, s, masters, agents)

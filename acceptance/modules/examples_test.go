@@ -42,14 +42,15 @@ var appliedExamples = []struct {
 
 // notApplied gives the reason for each of the other examples, and the suite that covers it.
 var notApplied = map[string]string{
-	"apps":              "the quickstart applies it; TestAcceptanceApps takes an app through its life",
+	"apps":              "TestAcceptanceApps takes an app through its life; TestAcceptanceProxy has its module",
 	"web-apps":          "TestAcceptanceWebApps takes its apps through their life",
 	"marathon":          "TestAcceptanceMarathon has one like it; Marathon's own package can't be had",
 	"jobs":              "TestAcceptanceMarathon has one like it; a release of Metronome can't be had",
 	"roles":             "TestAcceptanceRuntime takes roles, quota, reservations and volumes through their life",
 	"tls":               "TestAcceptanceSwitches switches TLS on and off on a cluster that runs",
 	"high-availability": "seven agents; TestAcceptanceCore takes three masters through more",
-	"quickstart":        "TestAcceptanceCore and others are made of it",
+	"small":             "TestAcceptanceCore and others are made of it",
+	"quickstart":        "TestAcceptanceQuickstart applies it",
 	"containers":        "Mesos 1.11 wants control groups of version 1, which engines of the lab have not; TestAcceptanceDocker has one, and the tree is started by TestAcceptanceExampleTrees",
 	"docker":            "Mesos 1.11 wants control groups of version 1, which engines of the lab have not; TestAcceptanceDocker has one, and the tree is started by TestAcceptanceExampleTrees",
 	"production":        "twenty-three hosts, with Docker engines; credentials and rules are those of access-rules",
@@ -160,7 +161,7 @@ func exampleFiles(t *testing.T, d harness.Dir, name, url, sum string) {
 	t.Helper()
 	replace := strings.NewReplacer(append([]string{
 		"https://mirror.example.com/mesos_1.11.0-1_amd64.deb", url + "/mesos.deb",
-		"e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855", sum,
+		"0000000000000000000000000000000000000000000000000000000000000000", sum,
 	}, append(slices.Clone(exampleEdits[name]), "10.0.", exampleNetwork)...)...)
 	root := name
 	err := fs.WalkDir(examples.FS, root, func(p string, e fs.DirEntry, err error) error {

@@ -58,21 +58,20 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	}
 	// As in a container without privileges.
 	suite.Want(t, quickstart("setpriv --bounding-set=-sys_admin --inh-caps=-sys_admin "),
-		`mesos\.prod`, "Nothing was applied", "lacks CAP_SYS_ADMIN")
+		`mesos\.prod`, "imaginary new hosts", "Nothing was applied", "lacks CAP_SYS_ADMIN")
 	out := quickstart("")
-	if lines := strings.Count(out, "\n"); lines > 80 {
-		t.Errorf("it prints %d lines:\n%s", lines, out)
-	}
-	suite.Want(t, out, `It answers: <h1>Good morning from Mesos</h1>`)
-	found := regexp.MustCompile(`(?m)^    cd (\S+/apps)\n.*\n    (\S+) apply$`).FindStringSubmatch(out)
+	suite.Want(t, out, `/etc/mesos-master/quorum:1`, `/etc/mesos-agent/isolation:cgroups/cpu,cgroups/mem`,
+		`It answers: <h1>Good morning from Mesos</h1>`, `schedule listed a1 \S+, then a2 `,
+		`sent \d\d+ requests, and 0 failed`, `No problems`, `Mesos and Marathon are stand-ins`)
+	found := regexp.MustCompile(`(?m)^    cd (\S+/quickstart)\n.*\n    (\S+) apply$`).FindStringSubmatch(out)
 	url := regexp.MustCompile(`The app is at (http://\S+)`).FindStringSubmatch(out)
 	if found == nil || url == nil {
 		t.Fatalf("it doesn't say how to go on:\n%s", out)
 	}
-	if again := quickstart(""); strings.Count(again, "Nothing to do") != 2 {
+	if again := quickstart(""); strings.Count(again, "Nothing to do") != 3 {
 		t.Errorf("the second run has something to do:\n%s", again)
 	}
-	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "apps"),
+	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "quickstart"),
 		Env: []string{"XDG_CACHE_HOME=" + cache}, Resources: true}
 	if err := os.CopyFS(d.Path, os.DirFS(found[1])); err != nil {
 		t.Fatal(err)
@@ -81,7 +80,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	pages := readers(url[1])
 	suite.Edit(t, d, "index.html", "from Mesos", "from the new version")
 	r := suite.Must(t, d, 0, "apply", "-auto-approve")
-	suite.Want(t, r.Stdout, "because the recipe changed", "replaces two tasks; at least 1 of 2 keep serving")
+	suite.Want(t, r.Stdout, "because the recipe changed", "replaces two tasks; at least 2 of 2 keep serving")
 	if now := read(url[1]); !strings.Contains(now, "Good morning from the new version") {
 		t.Errorf("the page is %q", now)
 	}
@@ -95,21 +94,23 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		t.Fatal(err)
 	}
 	was := mesostest.PIDs(t, s, "m1", "a1", "a2")
-	own := suite.Adopt(t, s, "apps") // the name of the app's configuration
+	own := suite.Adopt(t, s, "quickstart")
 	suite.Must(t, own, 0, "apply", "-auto-approve")
 	suite.Must(t, own, 0, "plan", "-detailed-exitcode")
 	suite.Must(t, own, 0, "drift")
 	if now := mesostest.PIDs(t, s, "m1", "a1", "a2"); now != was {
 		t.Errorf("processes were restarted:\n%sbecame\n%s", was, now)
 	}
-	suite.Want(t, suite.AdoptedHCL(t, own), `zookeeper "main"`, `mesos "prod"`, `attributes += \{ rack = "r1" \}`, `marathon "main"`, `app "hello"`)
+	suite.Want(t, suite.AdoptedHCL(t, own), `zookeeper "main"`, `mesos "prod"`, `tls \{`,
+		`marathon "main"`, `app "hello"`)
 }
 
 // breakHello deploys versions of the app that never serve, and returns to the good one. Readers
 // notice nothing. Long runs try more versions.
 func breakHello(t *testing.T, d harness.Dir, url string) {
 	type broken struct{ old, new, said string }
-	cases := []broken{{"cpus      = 0.1", "command   = \"exit 3\"\n  cpus      = 0.1", "exited with status 3"}}
+	// The image has no shell for a command.
+	cases := []broken{{"cpus      = 0.1", "command   = \"serve\"\n  cpus      = 0.1", "exited with status 127"}}
 	if sample.Long() {
 		cases = append(cases,
 			broken{`http     = "/"`, `http     = "/missing"`, `1 not healthy yet \(GET /missing\)`},
@@ -133,8 +134,8 @@ func breakHello(t *testing.T, d harness.Dir, url string) {
 	}
 	for _, c := range cases {
 		pages := readers(url)
-		back := suite.Edit(t, d, "hello.cf.hcl", "  instances = 2\n", "  instances = 2\n  timeout   = \"30s\"\n")
-		suite.Edit(t, d, "hello.cf.hcl", c.old, c.new)
+		back := suite.Edit(t, d, "app.cf.hcl", "  instances = 2\n", "  instances = 2\n  timeout   = \"30s\"\n")
+		suite.Edit(t, d, "app.cf.hcl", c.old, c.new)
 		r := suite.Must(t, d, 1, "apply", "-auto-approve")
 		suite.Want(t, r.Stderr, c.said, "The change was rolled back")
 		back()

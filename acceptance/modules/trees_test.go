@@ -42,7 +42,7 @@ import (
 
 // exampleVariables are values for what an example leaves open.
 var exampleVariables = map[string]map[string]string{
-	"quickstart": {
+	"small": {
 		"masters": `{ m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }`,
 		"agents":  `{ a1 = "10.0.0.21", a2 = "10.0.0.22" }`,
 		// mesos_deb is the package of the stand-in core.
@@ -96,7 +96,7 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 			for k, v := range exampleVariables[name] {
 				o.Vars = append(o.Vars, eval.Var{Name: k, Value: v})
 			}
-			if name == "quickstart" {
+			if name == "small" {
 				o.Vars = append(o.Vars, eval.Var{Name: "mesos_deb", Value: usual.deb})
 			}
 			core, special := cores[name]
@@ -230,7 +230,7 @@ func written(t *testing.T, o eval.Options, core corePrograms) conformance.Hosts 
 			}
 		}
 		h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
-		h.PackageFiles["e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-1"}
+		h.PackageFiles["0000000000000000000000000000000000000000000000000000000000000000"] = conformance.PackageFile{Name: "mesos", Version: "1.11.0-1"}
 		h.PackageFiles[fixture.Digest(t, core.deb)] = conformance.PackageFile{Name: "mesos", Version: core.version + "-2.0.1"}
 		h.Brings["mesos"] = conformance.Brought{Files: core.files, Services: map[string]conformance.Service{
 			"mesos-master": {Active: "inactive", Enabled: "enabled"}, "mesos-slave": {Active: "inactive", Enabled: "enabled"},

@@ -91,16 +91,16 @@ run "never runs" {}
 	}
 }
 
-// TestAcceptanceTestOfQuickstart runs the test that the quickstart comes with.
-func TestAcceptanceTestOfQuickstart(t *testing.T) {
+// TestAcceptanceTestOfSmall runs the test that the quickstart comes with.
+func TestAcceptanceTestOfSmall(t *testing.T) {
 	suite.InTurn(t)
 	core, err := standin.PackageOf(t.Context(), "", standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	d := suite.NewDir(t, nil)
-	if err := os.CopyFS(filepath.Join(d.Path, "quickstart"), os.DirFS(suite.InProject("examples/quickstart"))); err != nil {
+	if err := os.CopyFS(filepath.Join(d.Path, "small"), os.DirFS(suite.InProject("examples/small"))); err != nil {
 		t.Fatal(err)
 	}
-	suite.Must(t, d, 0, "test", "-var", "mesos_deb="+core.File, "-var", "mesos_version="+core.Version, "quickstart")
+	suite.Must(t, d, 0, "test", "-var", "mesos_deb="+core.File, "-var", "mesos_version="+core.Version, "small")
 }

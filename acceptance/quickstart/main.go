@@ -1,9 +1,9 @@
-// Command quickstart runs clusterform's main job on a fresh Debian or Ubuntu machine. It creates lab hosts, builds
-// clusterform and the packages of the stand-ins, and applies examples/quickstart and then examples/apps.
+// Command quickstart shows what clusterform is for, on a fresh Debian or Ubuntu machine. It creates lab hosts, builds
+// clusterform and the packages of the stand-ins, applies examples/quickstart, and upgrades it while a client asks.
 //
-// It runs clusterform as a user would, and only adds the variables and the base of the app's image. It needs Go and
-// root but no checkout, and keeps everything that it writes with the lab. On a machine that can't make lab hosts, it
-// only shows the cluster's plan.
+// It runs clusterform as a user would, and only adds variables, a certificate and the base of the app's image. It needs
+// Go and root but no checkout, and keeps everything that it writes with the lab. On a machine that can't make lab
+// hosts, it only shows the plan.
 package main
 
 import (
@@ -21,21 +21,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// withDocker is the first version whose stand-in runs Docker on lab hosts; see standin.KnowsCgroup2.
-const withDocker = "1.12.0"
-
 // quickstart is clusterform and the hosts that it is run on.
 type quickstart struct {
-	name     string // of the lab
-	full     bool
-	mesos    standin.Package // without a file, the stand-in is built
-	marathon string          // the file of its package
+	name string // of the lab
+	full bool
+	packages
 
-	real   bool   // Mesos is no stand-in
 	docker bool   // agents run images
 	source string // the directory of clusterform's source
 	state  *lab.State
@@ -46,7 +40,8 @@ func main() {
 	q := &quickstart{began: time.Now()}
 	flag.StringVar(&q.name, "name", "quickstart", "name of the lab")
 	flag.BoolVar(&q.full, "full", false, "three masters and three agents instead of one and two")
-	flag.StringVar(&q.mesos.Version, "mesos", "", "version of Mesos (default "+withDocker+", or that of -deb)")
+	flag.StringVar(&q.mesos.Version, "mesos", "",
+		"version of Apache's Mesos (default: that of -deb; without both, stand-ins for ClusterD)")
 	flag.StringVar(&q.mesos.File, "deb", "", "a Debian package of the real Mesos, instead of the stand-in")
 	flag.StringVar(&q.marathon, "marathon-deb", "",
 		"a Debian package of the real Marathon 1.10.26; with -deb, Marathon is only installed from such a package")
@@ -71,31 +66,19 @@ func (q *quickstart) run(ctx context.Context) (err error) {
 	if obstacles := lab.Obstacles(lab.Spec{}); obstacles.HasErrors() {
 		return q.preview(ctx, obstacles)
 	}
-	if q.real = q.mesos.File != ""; q.real {
-		if q.mesos, err = standin.PackageOf(ctx, q.mesos.File, standin.Options{Version: q.mesos.Version}); err != nil {
-			return err
-		}
-	} else if q.mesos.Version == "" {
-		q.mesos.Version = withDocker
+	if err := q.choose(ctx); err != nil {
+		return err
 	}
-	// A real agent needs control groups of version 1 for Docker. The lab gives them to hosts for a kubelet.
-	q.docker = standin.KnowsCgroup2(q.mesos.Version) && (!q.real || lab.HasCgroup1())
+	q.docker = q.clusterD || lab.HasCgroup1()
 	if err := q.prepare(ctx); errors.Is(err, errNoHosts) && ctx.Err() == nil {
 		return errors.Join(err, q.preview(ctx, nil))
 	} else if err != nil {
 		return err
 	}
-	if err := q.applyCluster(ctx); err != nil {
-		return err
-	}
-	if q.marathon != "" {
-		if err := q.applyApp(ctx); err != nil {
-			return err
-		}
-	}
-	return q.conclude(ctx)
+	return q.tour(ctx)
 }
 
+// hosts gives the agents of ClusterD only cgroups v2, and those of Apache's Mesos v1 if the machine has them.
 func (q *quickstart) hosts() []lab.HostSpec {
 	masters, agents := 1, 2
 	if q.full {
@@ -107,7 +90,7 @@ func (q *quickstart) hosts() []lab.HostSpec {
 	}
 	for i := range agents {
 		name := fmt.Sprintf("a%d", i+1)
-		hosts = append(hosts, lab.HostSpec{Name: name, Containers: q.docker, Kubelet: q.docker && q.real})
+		hosts = append(hosts, lab.HostSpec{Name: name, Containers: q.docker, Kubelet: q.docker && !q.clusterD})
 	}
 	return hosts
 }
@@ -116,8 +99,7 @@ var errNoHosts = errors.New("making the lab hosts failed")
 
 // prepare makes the hosts while Go compiles the programs.
 func (q *quickstart) prepare(ctx context.Context) error {
-	spec := lab.Spec{Name: q.name, InstallTools: true, Base: lab.JavaBase(), Hosts: q.hosts(),
-		Cgroup1: q.real || standin.WantsCgroup1(q.mesos.Version)}
+	spec := lab.Spec{Name: q.name, InstallTools: true, Base: lab.JavaBase(), Hosts: q.hosts(), Cgroup1: !q.clusterD}
 	built, err := os.MkdirTemp("", "clusterform-quickstart-")
 	if err != nil {
 		return err
@@ -135,6 +117,7 @@ func (q *quickstart) prepare(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", errNoHosts, err)
 		}
+		fmt.Println("The hosts are up.")
 		return nil
 	})
 	group.Go(func() error { return q.build(ctx, built) })
@@ -146,7 +129,7 @@ func (q *quickstart) prepare(ctx context.Context) error {
 	if err := os.RemoveAll(bin); err != nil {
 		return err
 	}
-	for _, file := range []*string{&q.mesos.File, &q.marathon} {
+	for _, file := range []*string{&q.mesos.File, &q.upgrade.File, &q.libmesos, &q.marathon} {
 		if filepath.Dir(*file) == built {
 			*file = filepath.Join(bin, filepath.Base(*file))
 		}
@@ -155,23 +138,18 @@ func (q *quickstart) prepare(ctx context.Context) error {
 }
 
 // build writes clusterform and the stand-ins' packages into dir.
-func (q *quickstart) build(ctx context.Context, dir string) (err error) {
+func (q *quickstart) build(ctx context.Context, dir string) error {
 	// With more memory, the compiler needs a quarter less time.
 	settings := []string{"GOGC=400"}
 	if exec.CommandContext(ctx, "git", "-C", q.source, "rev-parse", "HEAD").Run() == nil {
 		// The program names its commit, even where GOFLAGS turns that off.
 		settings = append(settings, "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildvcs=true")
 	}
-	if _, err := harness.Build(ctx, q.source, dir, settings...); err != nil || q.real {
+	if _, err := harness.Build(ctx, q.source, dir, settings...); err != nil {
 		return err
 	}
-	if q.mesos, err = standin.PackageOf(ctx, "", standin.Options{Version: q.mesos.Version, OutDir: dir}); err != nil {
-		return err
-	}
-	if q.marathon == "" {
-		q.marathon, err = standin.BuildMarathonDeb(ctx, standin.Options{OutDir: dir})
-	}
-	return err
+	fmt.Println("clusterform is built.")
+	return q.buildStandIns(ctx, dir)
 }
 
 func (q *quickstart) program() string { return filepath.Join(q.state.Dir, "bin", "clusterform") }

@@ -1,7 +1,7 @@
 # The app and its image: a web server with one page.
 
 variable "registry" {
-  description = "Registry that the image is pushed to, and agents pull from: the output registry of the quickstart."
+  description = "Registry that the image is pushed to, and agents pull from: the output registry of the example small."
   type        = string
 }
 
@@ -15,7 +15,7 @@ host "builder" {
   address = values(var.agents)[0]
 }
 
-# The Docker of the first agent builds the image. The registry of the quickstart has no TLS.
+# The Docker of the first agent builds the image. The registry of the example small has no TLS.
 builder "agent" {
   host   = host.builder
   socket = "/var/run/docker.sock"

@@ -58,7 +58,7 @@ package_source "clusterd" {
     url        = "http://rpm.aventer.biz/Ubuntu/noble"
     suite      = "noble"
     key_url    = "https://www.aventer.biz/assets/support_aventer.asc"
-    key_sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+    key_sha256 = "0000000000000000000000000000000000000000000000000000000000000000"
   }
 }
 

@@ -1,35 +1,40 @@
-# A small cluster: ZooKeeper and masters share hosts, agents have their own.
-# Set your hosts and your package of Mesos in my.auto.cfvars.hcl. Then:
+# A cluster with isolators, TLS and credentials. app.cf.hcl adds Marathon and an app behind a proxy.
 #
-#   clusterform plan      show what would change
-#   clusterform apply     change it
-#   clusterform drift     show what somebody changed on the hosts
-
-clusterform {
-  required_version = ">= 0.1"
-}
+#   clusterform plan -imaginary    shows what it installs, without any hosts
+#
+# For your own hosts, set their addresses and the secrets in my.auto.cfvars.hcl, and put a
+# certificate that names the addresses into tls/. clusterform init writes a new key there; the
+# one in the repository is public. To upgrade, change mesos_version and apply again.
 
 variable "mesos_version" {
-  description = "Version of Mesos. Flags and isolators are checked against it."
+  description = "Apache's Mesos, which needs cgroups v1, or a release of its fork ClusterD, such as 1.11.0-0.9.0."
   type        = string
   default     = "1.11.0"
 }
 
 variable "mesos_deb" {
-  description = "Debian package of Mesos on this workstation."
+  description = "Debian package of Mesos on this workstation, unless the hosts' repositories offer it."
   type        = string
+  default     = null
 }
 
-# Where the hosts get Mesos. Instead of a file, you can write deb { url, sha256 },
-# rpm { … }, apt { … }, yum { … } or archive { … }.
+variable "agent_flags" {
+  description = "Further flags of the agents. The plan names those that ClusterD needs with cgroups v2."
+  type        = map(string)
+  default     = {}
+}
+
+variable "secrets" {
+  description = "Secret by principal."
+  type        = object({ agent = string, marathon = string, ops = string })
+  sensitive   = true
+}
+
 package_source "mesos" {
-  deb {
-    file = var.mesos_deb
-  }
+  count = var.mesos_deb == null ? 0 : 1
+  deb { file = var.mesos_deb }
 }
 
-# The id of a server is the last part of its address, unless you set ids. It stays
-# the same when you add or remove hosts.
 zookeeper "main" {
   hosts = host.m
   heap  = "256MB"
@@ -37,65 +42,55 @@ zookeeper "main" {
 
 mesos "prod" {
   version   = var.mesos_version
-  source    = package_source.mesos
+  source    = one(package_source.mesos)
   zookeeper = zookeeper.main
 
-  # The quorum follows from the number of hosts.
   masters {
-    hosts = host.m
+    hosts  = host.m
+    quorum = floor(length(var.masters) / 2) + 1
   }
 
   agents "default" {
     hosts          = host.a
     containerizers = ["docker", "mesos"]
-    isolators      = ["posix/cpu", "posix/mem"]
-    launcher       = "posix"
-    attributes     = { rack = "r1" }
-    resources      = { cpus = 1, mem = "512MB", disk = "1GB", ports = "31000-32000" }
+    isolators      = ["cgroups/cpu", "cgroups/mem"]
+    resources      = { cpus = 1, mem = "512MB", disk = "1GB" }
+    credential     = "agent"
+    flags          = var.agent_flags
 
-    # Tasks with an image run in Docker. Leave package out where Docker is installed already.
-    docker {
-      package = "docker.io"
-      daemon  = { insecure-registries = ["http://${local.registry}"] }
-    }
-
-    # Any flag of mesos-agent that has no attribute. clusterform validate rejects
-    # unknown ones.
-    flags = {
-      executor_registration_timeout = "5mins"
-
-      # On hosts with only cgroups v2, agents start only without systemd support.
-      # Executors still outlive a restart of the agent.
-      systemd_enable_support = "false"
-    }
+    # The builder of Docker 20.10 needs http:// here.
+    docker { daemon = { insecure-registries = ["http://${local.registry}"] } }
   }
 
-  # Never more than this many agents at a time once the cluster is in use.
+  tls {
+    certificate   = file("tls/cert.pem")
+    key           = sensitive(file("tls/key.pem"))
+    ca            = file("tls/cert.pem")
+    verify_server = true
+  }
+
+  credential "agent" { secret = var.secrets.agent }
+  credential "marathon" { secret = var.secrets.marathon }
+  credential "ops" { secret = var.secrets.ops }
+
+  authentication {
+    agents         = true
+    frameworks     = true
+    http_readwrite = true
+    operator       = "ops"
+  }
+
+  # One agent at a time enters maintenance mode, gives up its tasks, and restarts.
   rollout {
-    max_unavailable = "50%"
+    max_unavailable = 1
+    drain           = "always"
   }
 }
 
 # Mesos runs HTTP health checks with curl, which its packages don't install.
-package "curl" {
-  for_each = host.a
-  on       = each.value
-}
-
-# Ordinary files and services are also blocks.
-file "motd" {
-  for_each = merge(host.m, host.a)
-  on       = each.value
-  path     = "/etc/motd"
-  content  = "A host of the Mesos cluster ${mesos.prod.name}\n"
-}
+package "curl" { on = host.a }
 
 output "leader" {
   description = "Web page of the leading master."
   value       = mesos.prod.leader_url
-}
-
-output "zookeeper" {
-  description = "Where frameworks find the leading master."
-  value       = mesos.prod.zk
 }

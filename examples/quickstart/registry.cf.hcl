@@ -1,20 +1,19 @@
 # A registry for the images of your apps, on the first master. It has neither TLS nor a
-# password: use it in a trusted network only. If you already have a registry, remove this
-# file, and insecure-registries from main.cf.hcl. The builder of Docker 20.10 needs http:// there.
+# password: use it in a trusted network only. If you already have a registry, set
+# local.registry to it, and remove the other blocks.
 
 locals {
-  registry_host = host.m[sort(keys(var.masters))[0]]
-  registry      = "${local.registry_host.address}:5000"
+  registry = "${local.first_master.address}:5000"
 }
 
 package "registry" {
-  on       = local.registry_host
+  on       = local.first_master
   name     = "docker-registry"
   no_start = true
 }
 
 file "registry" {
-  on   = local.registry_host
+  on   = local.first_master
   path = "/etc/docker/registry/config.yml"
   content = yamlencode({
     version = 0.1
@@ -25,7 +24,7 @@ file "registry" {
 }
 
 service "registry" {
-  on         = local.registry_host
+  on         = local.first_master
   name       = "docker-registry"
   restart_on = [file.registry]
 }

@@ -48,7 +48,7 @@ package_source "mirror" {
     url        = "https://mirror.example.com/mesos"
     suite      = "bookworm"
     key_url    = "https://mirror.example.com/mesos/key.asc"
-    key_sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+    key_sha256 = "0000000000000000000000000000000000000000000000000000000000000000"
     pin        = 990
   }
 }

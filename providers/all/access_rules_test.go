@@ -24,7 +24,7 @@ mesos "prod" {
   }
   agents "default" {
     hosts     = host.a1
-    resources = { "cpus(web)" = 1 }
+    resources = { cpus = 4, "cpus(web)" = 1 }
   }
 }
 marathon "main" {

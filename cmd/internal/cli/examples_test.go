@@ -26,7 +26,7 @@ func TestTestsOfExamples(t *testing.T) {
 	for _, name := range sample.Of(examples.Names(), 8) {
 		dir := filepath.Join("..", "..", "..", "examples", name)
 		if files, err := config.ListTests(os.DirFS(dir)); err != nil || len(files) == 0 {
-			if !strings.HasPrefix(name, "image-") && name != "apps" { // they need a builder
+			if !strings.HasPrefix(name, "image-") && name != "apps" && name != "quickstart" { // they need a builder
 				t.Errorf("the example %s has no test: %v", name, err)
 			}
 			continue
@@ -40,14 +40,14 @@ func TestTestsOfExamples(t *testing.T) {
 					return nil, errors.New("there are none here")
 				}}
 			switch name {
-			case "quickstart":
+			case "small":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1")}
 			case "leaving-mesos", "shop":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.12.0-2.0.1"),
 					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
 			}
 			code := Main(t.Context(), w)
-			onHosts := []string{"quickstart", "high-availability", "upgrade", "tls", "authentication"}
+			onHosts := []string{"small", "high-availability", "upgrade", "tls", "authentication"}
 			if want := slices.Contains(onHosts, name); asked != want || (code != exitOK) != want {
 				t.Errorf("exit code %d:\n%s%s", code, &out, &errs)
 			}
@@ -62,6 +62,17 @@ func TestEnvironments(t *testing.T) {
 		var out, errs bytes.Buffer
 		if code := Main(t.Context(), World{Args: args, Stdout: &out, Stderr: &errs}); code != exitOK || errs.Len() > 0 {
 			t.Errorf("%v: exit code %d:\n%s%s", args, code, &out, &errs)
+		}
+	}
+}
+
+// The quickstart's plan needs no hosts, registry or variables, and fits a terminal.
+func TestPlanOfQuickstart(t *testing.T) {
+	said, code := runOn(t.Context(), nil, "plan", "-imaginary", filepath.Join(checkout, "examples", "quickstart"))
+	for _, want := range []string{"restart_on [file.registry]\n", "a1, a2  together: install, test\n",
+		"isolators [cgroups/cpu, cgroups/mem],\n", "to destroy on 3 hosts"} {
+		if code != exitOK || !strings.Contains(said, want) {
+			t.Fatalf("exit code %d, and the plan lacks %q:\n%s", code, want, said)
 		}
 	}
 }
