@@ -285,6 +285,15 @@ func (s Package) Offered(f plan.Facts) string {
 	return Newest(have.Available, s.Version)
 }
 
+// Oldest returns the oldest version in a host's lists, whatever is declared; "" for none.
+func (s Package) Oldest(f plan.Facts) string {
+	have, _ := s.query().In(f)
+	if len(have.Available) == 0 || s.fromFile() {
+		return ""
+	}
+	return have.Available[len(have.Available)-1]
+}
+
 func (s Package) decideFile(have steps.PackageFact, in plan.Input, why string) (string, string, string) {
 	switch {
 	case have.Version == "":

@@ -56,7 +56,15 @@ func TestDeclaredDocker26(t *testing.T) {
 func TestDocker26OnHosts(t *testing.T) {
 	s := dockerSite(t, args{})
 	s.w.hosts["a1"].Offers["docker.io"] = []string{docker26}
-	s.refused(needsOlder, "version 26.1.5")
+	s.refused(needsOlder, "no version before 26.1.5")
+
+	s = dockerSite(t, args{"version": str("< 26")})
+	s.w.hosts["a1"].Offers["docker.io"] = []string{docker26}
+	s.refused(needsOlder, "no version before 26.1.5")
+
+	s = dockerSite(t, args{})
+	s.w.hosts["a1"].Offers["docker.io"] = []string{docker26, "20.10.24+dfsg1-1"}
+	s.refused(needsOlder, "version 26.1.5", `"< 26"`)
 
 	s = dockerSite(t, args{"external": "true"})
 	prints(s.w.hosts["a1"], minimum.DockerImages.Version, dockerOfHost)

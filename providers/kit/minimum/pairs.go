@@ -26,6 +26,7 @@ type Pair struct {
 	// The rest is set if later versions of the other program are unfit. Below is the first of its major
 	// versions that is, Packages are its names, and Version prints the installed version.
 	Below    int
+	Pin      string // a further remedy, unless the host can't get an earlier version
 	Packages []string
 	Version  steps.Output
 }
@@ -40,8 +41,9 @@ var (
 	// Agents read ContainerConfig of each image (src/docker/docker.cpp), which Docker's API 1.45 omits.
 	DockerImages = Pair{Program: "The containerizer docker of Apache's Mesos", Needs: "a Docker before 26",
 		Otherwise: "every new Docker task fails",
-		Remedy: `Declare version = "< 26" for Docker, set env = { ` + DockerAPI + ` = "1.44" } in the ` +
-			"agents block (with Docker's classic image store), or use ClusterD 0.5.0 or later",
+		Remedy: `Set env = { ` + DockerAPI + ` = "1.44" } in the agents block (with Docker's classic image store), ` +
+			"or use ClusterD 0.5.0 or later",
+		Pin:   `Or declare version = "< 26" for Docker`,
 		Below: 26, Packages: []string{"docker.io", "docker-ce", "docker-ee", "docker", "moby-engine"},
 		Version: steps.Output{Script: `PATH=$PATH:/usr/sbin:/usr/local/bin dockerd --version 2>/dev/null |
   sed -n 's/^Docker version \([0-9.]*\).*/\1/p'`}}
@@ -68,7 +70,10 @@ func (p Pair) Problem(cause string) string {
 }
 
 // Refusal is Problem with the remedy.
-func (p Pair) Refusal(cause string) string { return p.Problem(cause) + " " + p.Remedy + "." }
+func (p Pair) Refusal(cause string) string { return p.Problem(cause) + " " + p.Remedies() + "." }
+
+// Remedies returns Remedy and Pin.
+func (p Pair) Remedies() string { return strings.TrimSuffix(p.Remedy+". "+p.Pin, ". ") }
 
 // Diagnostic is the error of a declaration.
 func (p Pair) Diagnostic(at diag.Range, cause string) diag.List {
@@ -78,7 +83,7 @@ func (p Pair) Diagnostic(at diag.Range, cause string) diag.List {
 // Report is the finding of doctor.
 func (p Pair) Report(cause string) []plan.Report {
 	problem := strings.TrimSuffix(p.Problem(cause), ".")
-	return []plan.Report{{Kind: "host", Findings: []plan.Finding{{Problem: problem, Remedy: p.Remedy}}}}
+	return []plan.Report{{Kind: "host", Findings: []plan.Finding{{Problem: problem, Remedy: p.Remedies()}}}}
 }
 
 // Verify returns an operation that fails if a condition in shell holds after an installation.
@@ -221,10 +226,24 @@ func (l limit) broken(f plan.Facts) bool { return l.role.HadLimit(f) && l.exceed
 
 func (l limit) refuse(facts map[string]plan.Facts) *plan.Refusal {
 	f := facts[l.lane]
-	if v := l.expected(f); l.exceeds(v) && !l.broken(f) {
+	switch v, oldest := l.expected(f), l.oldest(f); {
+	case l.broken(f):
+	case l.exceeds(oldest) && (v == "" || l.exceeds(v)):
+		l.Pin = ""
+		return plan.Impossible(l.Refusal("This host's repositories have no version before " +
+			linux.UpstreamVersion(oldest) + "."))
+	case l.exceeds(v):
 		return plan.Impossible(l.Refusal("This host has or would get version " + linux.UpstreamVersion(v) + "."))
 	}
 	return nil
+}
+
+// oldest returns the oldest version that the host's lists offer; "" if the plan may bring other repositories.
+func (l limit) oldest(f plan.Facts) string {
+	if l.pkg == nil || len(l.pkg.Triggers) > 0 {
+		return ""
+	}
+	return l.pkg.Spec.(linux.Package).Oldest(f)
 }
 
 // verify checks a version that only new lists of packages decide.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -148,6 +149,10 @@ func (p *Preflight) wayToV1(h hostFacts) string {
 	}
 	edits := p.withoutIsolators(func(i release.Isolator) bool { return slices.ContainsFunc(i.Cgroups, lacks) })
 	way := strings.Join(append([]string{"Boot the host with " + options}, edits...), ", and ") + "."
+	if h.Systemd >= systemdForcesV1 && p.docker() != "" && !release.Docker26.In(p.Version) {
+		way += ` With this distribution's Docker, also set env = { ` + minimum.DockerAPI + ` = "1.44" }.`
+	}
+	way += " That takes a reboot, and systemd 258 and later no longer boot this way."
 	if lacks("memory") {
 		way += " Tasks then have no limit of memory, because this kernel has no memory controller for v1."
 	}

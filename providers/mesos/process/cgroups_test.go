@@ -39,6 +39,7 @@ func TestWaysOnCgroups2(t *testing.T) {
 		{"systemd without v1", "1.11.0", ubuntu2604, unified, limited, []string{"ClusterD"}, []string{"Boot"}},
 		{"Docker", "1.11.0", debian12, unified, docker,
 			[]string{"v1 for the Docker containerizer.", `set containerizers = ["mesos"]`}, []string{"launcher"}},
+		{"Docker on Debian 13", "1.11.0", debian13, unified, docker, []string{"DOCKER_API_VERSION", "a reboot"}, nil},
 		{"only the flag is missing", "1.11.0", debian12, unified, map[string]string{"launcher": "posix"},
 			[]string{`add systemd_enable_support = "false" to flags. Its tasks have no limits`}, []string{"Boot"}},
 		{"ClusterD", clusterD, debian13, unified, limited,
