@@ -9,6 +9,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/placement"
+	mesosapi "github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // persistentNames returns the names of a definition's persistent volumes.
@@ -32,7 +34,7 @@ func localData(def object) (sources []string) {
 		}
 	}
 	for _, p := range objects(member(container, "docker")["parameters"]) {
-		if source := mountedBy(text(p["key"]), text(p["value"])); source != "" {
+		if source := mesosapi.MountedBy(text(p["key"]), text(p["value"])); source != "" {
 			sources = append(sources, source)
 		}
 	}
@@ -70,7 +72,7 @@ func (a App) leftByUpdate(f plan.Facts, old object) (effects []plan.Effect) {
 func (a App) mayMove(f plan.Facts, old object) bool {
 	all, _, _ := a.registered(f)
 	hostsOf := func(def object) []string {
-		agents, _ := suitable(all, def, anyRole)
+		agents, _ := shapeOf(def, workload.AnyRole).Suitable(all)
 		return providers.SortedSet(providers.Map(agents, func(g agent) string { return g.Hostname }))
 	}
 	def := normal(a.def, a.Version)
@@ -82,27 +84,6 @@ func (a App) mayMove(f plan.Facts, old object) bool {
 		OnePerNode: slices.ContainsFunc(constraintsOf(def), isUnique)}
 	hosts := providers.SortedSet(slices.Concat(holders, next))
 	return slices.ContainsFunc(holders, func(host string) bool { return w.Parting(host, hosts) != placement.Stays })
-}
-
-// mountedBy returns the source that a parameter of docker run mounts for writing, "" for none.
-func mountedBy(key, value string) (source string) {
-	switch key {
-	case "volume", "v":
-		parts := strings.Split(value, ":")
-		if len(parts) == 2 || len(parts) == 3 && !slices.Contains(strings.Split(parts[2], ","), "ro") {
-			return parts[0]
-		}
-	case "mount":
-		for option := range strings.SplitSeq(value, ",") {
-			switch name, setting, _ := strings.Cut(option, "="); {
-			case name == "source" || name == "src":
-				source = setting
-			case (name == "readonly" || name == "ro") && setting != "false" && setting != "0":
-				return ""
-			}
-		}
-	}
-	return source
 }
 
 // podWrites reports whether a container of a pod can write to one of its volumes.

@@ -117,11 +117,11 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		return nil
 	}
 	tasks, _ := readTasks(q.Known[lane], d.metrics)
-	writers := map[string][]string{}
+	writers := map[message.Storage][]string{}
 	for _, t := range answer.Get.Launched {
-		dirs := providers.Filter(t.Container.Writable(), mayBeData)
+		places := providers.Filter(t.Container.Writable(), mayBeData)
 		stays := d.onlyDocker && !t.Container.InDocker()
-		if len(dirs) == 0 || stays || tasks[taskID{t.Framework.Value, t.ID.Value}].ended {
+		if len(places) == 0 || stays || tasks[taskID{t.Framework.Value, t.ID.Value}].ended {
 			continue
 		}
 		var app workload.App
@@ -132,34 +132,60 @@ func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) 
 		if bound && !q.Ends(plan.Tasks(lane)) {
 			continue
 		}
-		for _, dir := range dirs {
-			if !slices.Contains(providers.Map(app.Portable, path.Clean), path.Clean(dir)) {
-				writers[dir] = append(writers[dir], cmp.Or(app.Name, t.ID.Value))
+		for _, s := range places {
+			if !slices.Contains(providers.Map(app.Portable, path.Clean), nameOf(s)) {
+				writers[s] = append(writers[s], cmp.Or(app.Name, t.ID.Value))
 			}
 		}
 	}
-	for _, dir := range slices.Sorted(maps.Keys(writers)) {
-		names := diag.Listed(providers.SortedSet(writers[dir]), 5)
-		e := placement.DataLeft(dir, dir,
+	byName := func(a, b message.Storage) int { return strings.Compare(nameOf(a), nameOf(b)) }
+	for _, s := range slices.SortedFunc(maps.Keys(writers), byName) {
+		names := diag.Listed(providers.SortedSet(writers[s]), 5)
+		e := placement.DataLeft(nameOf(s), nameOf(s),
 			fmt.Sprintf("tasks of %s write there, and may start on another host without it", names),
 			"Move the data first, or bind the app to a host that stays with a constraint. "+
 				`If the app can do without the files, set data = "disposable" in its volume block.`)
 		// Only a consent is worth a search, which may be slow or get no answer.
-		if e.Needs == "" || mayHaveFiles(q, lane, dir) {
+		if e.Needs == "" || mayHaveFiles(q, lane, s) {
 			effects = append(effects, e)
 		}
 	}
 	return effects
 }
 
-func mayHaveFiles(q *plan.Inquiry, lane, dir string) bool {
+// nameOf names one of Docker's volumes by its default directory.
+func nameOf(s message.Storage) string {
+	switch {
+	case s.Volume != "":
+		return path.Join("/var/lib/docker/volumes", s.Volume)
+	case s.Dir == "":
+		return "the volume at " + s.Unknown
+	}
+	return s.Dir
+}
+
+// mountpoint asks Docker where a volume is: the engine may have another data-root.
+func mountpoint(volume string) steps.Output {
+	return steps.Output{Script: "docker volume inspect -f '{{.Mountpoint}}' -- " + steps.Quote(volume)}
+}
+
+func mayHaveFiles(q *plan.Inquiry, lane string, s message.Storage) bool {
+	dir := s.Dir
+	if s.Volume != "" {
+		f, _ := q.Facts(lane, mountpoint(s.Volume))
+		answer, _ := mountpoint(s.Volume).In(f)
+		dir = answer.String()
+	}
+	if !path.IsAbs(dir) {
+		return true
+	}
 	search := steps.Search{Dir: dir, Local: true}
 	f, read := q.Facts(lane, search)
 	return !read || len(search.Holders(f)) > 0
 }
 
 // mayBeData is like placement.MayHoldData, without the root and the directories of settings and programs.
-func mayBeData(dir string) bool {
-	use := providers.UseOf(dir)
-	return dir != "/" && (use == providers.DataPath || use == providers.TransientPath)
+func mayBeData(s message.Storage) bool {
+	use := providers.UseOf(s.Dir)
+	return s.Dir == "" || s.Dir != "/" && (use == providers.DataPath || use == providers.TransientPath)
 }

@@ -49,6 +49,47 @@ func TestMovingTasksLeaveHostDataBehind(t *testing.T) {
 	}
 }
 
+func TestFormsOfVolumes(t *testing.T) {
+	const named = "/var/lib/docker/volumes/db"
+	volume := func(members string) string { return `"volumes": [{"container_path": "/db", ` + members + `}]` }
+	ofDocker := func(members string) string {
+		return volume(`"mode": "RW", "source": {"type": "DOCKER_VOLUME", "docker_volume": {` + members + `}}`)
+	}
+	parameter := func(key, value string) string {
+		return fmt.Sprintf(`"docker": {"parameters": [{"key": %q, "value": %q}]}`, key, value)
+	}
+	for container, want := range map[string]string{
+		ofDocker(`"driver": "local", "name": "/srv/db"`):                       "/srv/db",
+		ofDocker(`"name": "db"`):                                               named,
+		ofDocker(`"name": "empty"`):                                            "",
+		ofDocker(`"driver": "rexray", "name": "db"`):                           "",
+		volume(`"mode": "RO", "host_path": "/srv/db"`):                         "",
+		volume(`"mode": "RW", "host_path": "db"`):                              "",
+		volume(`"mode": "RW", "source": {"type": "CSI_VOLUME"}`):               "",
+		volume(`"mode": "RW", "source": {"type": "NEW"}`):                      "the volume at /db",
+		volume(`"host_path": "db"`) + `, "docker": {"volume_driver": "local"}`: named,
+		parameter("volume", "db:/db"):                                          named,
+		parameter("mount", "type=bind,src=/srv/db,dst=/db"):                    "/srv/db",
+	} {
+		finder := hostData{metrics: steps.HTTP{URL: "http://a1:5051/metrics/snapshot"}}
+		tasks := `{"get_tasks": {"launched_tasks": [{"task_id": {"value": "db.1"}, "container": {` + container + `}}]}}`
+		f := plan.Facts{tasksOf(finder.metrics).Key(): steps.HTTPFact{Status: 200, Body: []byte(tasks)}}
+		for name, files := range map[string][]string{"db": {"/srv/db/table"}, "empty": nil} {
+			f[mountpoint(name).Key()] = steps.OutputFact{Stdout: []byte("/srv/" + name + "\n")}
+			f[steps.Search{Dir: "/srv/" + name, Local: true}.Key()] = steps.SearchFact{Files: files}
+		}
+		got := ""
+		for _, e := range finder.Effects(inquiryOf(f), "a1") {
+			if e.Needs == plan.AllowDataLoss {
+				got += e.Object
+			}
+		}
+		if got != want {
+			t.Errorf("%s leaves %q behind, want %q", container, got, want)
+		}
+	}
+}
+
 // oneApp is a framework with one app, and without budgets.
 type oneApp struct{ app workload.App }
 
