@@ -19,7 +19,6 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -35,13 +34,9 @@ var readers = map[string]string{
 	"kit/framework": "", "marathon": "marathon", "marathon/apps": "marathon",
 }
 
-// inRollouts reports whether a file counts. Of the package of apps, only those that serve a drain do: the
-// deployments of the others are held to marathon/testdata.
-func inRollouts(pkg string, f *ast.File) bool {
-	return pkg != "marathon/apps" || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool {
-		return i.Path.Value == strconv.Quote(providers+"mesos/workload")
-	})
-}
+// ofDrains are the files of the package of apps that serve a drain, or judge tasks. The deployments of the others are
+// held to marathon/testdata.
+var ofDrains = []string{"capacity.go", "census.go", "runtimes.go", "serving.go", "task_state.go"}
 
 type readKind int
 
@@ -124,8 +119,8 @@ func productReads(t *testing.T) []read {
 			t.Fatal(err)
 		}
 		f.program = readers[pkg]
-		for _, file := range files {
-			if inRollouts(pkg, file) {
+		for i, file := range files {
+			if pkg != "marathon/apps" || slices.Contains(ofDrains, p.GoFiles[i]) {
 				ast.Inspect(file, f.visit)
 			}
 		}

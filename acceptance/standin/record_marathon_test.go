@@ -127,6 +127,41 @@ func playMarathon(s *stage) {
 	r.fault("ZooKeeper is down", exit("marathon", r.p), r.leader)
 }
 
+func playMarathonEnds(s *stage) {
+	r := newMarathonRig(s)
+	r.startMaster()
+	r.startAgent("--master=" + r.zk + "/mesos")
+	r.runMarathon("MARATHON_MESOS_AUTHENTICATION_PRINCIPAL=apps")
+	r.awaitRegistration()
+	deployments := r.marathon.get("/v2/deployments")
+	sign, end := write(s.t, filepath.Join(r.dir, "healthy"), ""), filepath.Join(r.dir, "end")
+	deploy := func(command, check string) {
+		r.marathon.send(http.MethodPut, "/v2/apps/db", fmt.Sprintf(`{"cmd":%q,"cpus":0.1,"mem":64,`, command)+
+			`"portDefinitions":[],"taskKillGracePeriodSeconds":300,"container":{"type":"MESOS","volumes":[`+
+			`{"containerPath":"data","mode":"RW","persistent":{"size":10}}]},"healthChecks":[{"protocol":"COMMAND",`+
+			shell(check)+`,"intervalSeconds":1,"delaySeconds":0,"gracePeriodSeconds":0,"maxConsecutiveFailures":1000}]}`)
+	}
+	deploy("exec sleep 1000", "test -e "+sign)
+	r.deployed()
+	r.well("an app with a volume is healthy", r.apps, deployments)
+
+	remove(s, sign)
+	r.await(r.apps, "apps.tasks.healthCheckResults.alive", "false")
+	old := r.value(r.apps, "apps.tasks.id")
+	deploy("trap '' TERM; until test -e "+end+"; do sleep 0.1; done", "true")
+	r.marathon.send(http.MethodPost, "/v2/tasks/delete", fmt.Sprintf(`{"ids":[%q]}`, old)) // or the update never begins
+	r.deployed()
+	r.fault("an update has repaired it, and the result of the old task stays", r.apps, deployments)
+
+	r.marathon.send(http.MethodDelete, "/v2/apps/db", "")
+	r.await(r.apps, "apps.id", "")
+	r.fault("it is deleted, and its task goes on", r.apps, deployments)
+
+	write(s.t, end, "")
+	r.deployed()
+	r.well("the task has ended", deployments)
+}
+
 func playMarathonOffers(s *stage) {
 	r := newMarathonRig(s)
 	r.startMaster()

@@ -21,6 +21,7 @@ var scenarios = []struct {
 }{
 	{"marathon", playMarathon},
 	{"marathon-offers", playMarathonOffers},
+	{"marathon-ends", playMarathonEnds},
 	{"marathon-starts", playMarathonStarts},
 	{"marathon-exits", playMarathonExits},
 	{"masters", playMasters},

@@ -295,8 +295,11 @@ func (r Resource) departure(c plan.Change, s State, next Resource) plan.Change {
 		c.Risk = plan.Risk{}
 	case next.exclusive:
 		c.Why = []string{"it has overlap = false, so it stops before " + there + " starts"}
-		c.Notes = append(c.Notes, "downtime: no task runs from this step until "+there+" is healthy; "+
-			"if that fails, undo the change and apply again")
+		c.Notes = append(c.Notes, "if "+there+" doesn't become healthy, undo the change and apply again")
+		if s.Running > 0 {
+			c.Downtime = map[string]string{next.App.Name(): "no task runs between its stop and its start on " +
+				PlatformOf(next.ID)}
+		}
 	case next.unproxied && TypeOf(PlatformOf(r.ID)) != TypeOf(PlatformOf(next.ID)):
 		c.Why = []string{"it keeps running until " + there + " is healthy"}
 		c.Notes = append(c.Notes, "downtime for clients of the proxy: it sends no requests to "+PlatformOf(next.ID)+

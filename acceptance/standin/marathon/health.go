@@ -46,7 +46,8 @@ func (i *instance) results() []*result {
 }
 
 // shown are the results that answers have. The real Marathon keeps those of checks by Mesos by
-// instance: until a new task has a result of its own, it shows that of the previous task.
+// instance: until a new task has a result of its own, it shows that of the previous task. After an
+// update it shows both, until a reconciliation that this Marathon never makes.
 func (i *instance) shown() []*result {
 	if i.stale == nil || i.health == nil {
 		return i.results()
@@ -56,6 +57,9 @@ func (i *instance) shown() []*result {
 		if byMesos(c) && list[n].FirstSuccess == "" && list[n].Failures == 0 {
 			list[n] = i.stale
 		}
+	}
+	if i.staleVersion != i.Spec.Version && !slices.Contains(list, i.stale) {
+		list = append(list, i.stale)
 	}
 	return list
 }

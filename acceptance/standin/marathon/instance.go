@@ -36,8 +36,9 @@ type instance struct {
 	StartedAt  string            `json:"startedAt"`
 	health     *health
 	chosen     bool // by the request that is scaling its app down
-	// stale is the last result of a check by Mesos of the previous task.
-	stale *result
+	// stale is the last result of a check by Mesos of the previous task, which had staleVersion.
+	stale        *result
+	staleVersion string
 }
 
 func (i *instance) task() string { return i.ID + "._app." + itoa(i.Attempt) }
@@ -65,6 +66,7 @@ func (m *Marathon) schedule(a *App) {
 	i := &instance{ID: strings.ReplaceAll(a.ID[1:], "/", "_") + ".instance-" + id.String(), App: a.ID, Version: a.Version, Spec: a}
 	if at := slices.IndexFunc(m.stopped, func(old *instance) bool { return old.App == a.ID }); at >= 0 {
 		i.ID, i.Attempt = m.stopped[at].ID, m.stopped[at].Attempt
+		i.stale, i.staleVersion = m.stopped[at].stale, m.stopped[at].staleVersion
 		m.stopped = slices.Delete(m.stopped, at, at+1)
 	}
 	m.instances = append(m.instances, i)
@@ -162,8 +164,8 @@ func (m *Marathon) update(s task.Status) {
 			time.AfterFunc(time.Duration(u.Inactive)*time.Second, func() { m.giveUp(i) })
 		}
 	case task.Terminal(i.State):
-		if at := slices.IndexFunc(app.HealthChecks, byMesos); at >= 0 && len(i.results()) > 0 && i.results()[at].Alive {
-			i.stale = i.results()[at]
+		if at := slices.IndexFunc(app.HealthChecks, byMesos); at >= 0 && len(i.results()) > 0 {
+			i.stale, i.staleVersion = i.results()[at], app.Version
 		}
 		i.unwatch()
 		if i.Gone {

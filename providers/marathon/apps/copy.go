@@ -20,14 +20,6 @@ var _ app.Source = App{}
 // localVolume is a persistent volume of a task.
 type localVolume struct{ ContainerPath, PersistenceID string }
 
-// endedStates are those of a task that certainly doesn't run. Marathon keeps listing one that has persistent volumes.
-var endedStates = []string{"TASK_KILLED", "TASK_FINISHED", "TASK_FAILED", "TASK_ERROR", "TASK_DROPPED", "TASK_GONE"}
-
-// mayRun is false for a mere reservation, which is listed as staging, without a version (TaskConversion.scala).
-func (t task) mayRun() bool {
-	return !slices.Contains(endedStates, t.State) && (t.State != "TASK_STAGING" || t.Version != "")
-}
-
 // mountsOf returns the directories of the host of an app, and its persistent volumes by their first path.
 func mountsOf(def object) (mounts []app.Mount) {
 	container := member(def, "container")
@@ -127,9 +119,8 @@ func (a App) Suspend(host []string) plan.Operation {
 			return steps.Move{Fail: "it has been scaled, or its task has moved to another host"}
 		case now.Instances > 0 && turn.Sent == 0:
 			return steps.Move{Send: new(a.put(now.scaled(0), true))}
-		case len(left) > 0:
-			return steps.Move{State: "its task is in the state " + left[0].State}
 		}
-		return steps.Move{Done: now.Instances == 0 && len(now.Deployments) == 0, State: "its deployment goes on"}
+		why = a.lingers(now, f)
+		return steps.Move{Done: now.Instances == 0 && why == "", State: cmp.Or(why, "it isn't scaled down yet")}
 	})
 }

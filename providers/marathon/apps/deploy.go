@@ -3,7 +3,6 @@ package apps
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -104,16 +103,6 @@ func (d deployment) restarts(pod string) bool {
 	return slices.ContainsFunc(d.Steps, func(s struct{ Actions []podAction }) bool {
 		return slices.Contains(s.Actions, podAction{"RestartPod", pod})
 	})
-}
-
-// underWay returns the deployments that haven't ended.
-func (a App) underWay(f plan.Facts) (all []deployment, err error) {
-	answer, _ := a.deployments().In(f)
-	if why := problem(answer); why != "" {
-		return nil, errors.New(why)
-	}
-	err = json.Unmarshal(answer.Body, &all)
-	return all, err
 }
 
 // watched asks about this app while it is being deployed.
@@ -290,16 +279,23 @@ func (a App) follow(s app.State) steps.Call {
 	return call
 }
 
-// remove needs no force while a deployment runs.
+// remove needs no force while a deployment runs. It ends with the last task.
 func (a App) remove(app.State) steps.Call {
 	gone := func(f plan.Facts) (bool, string) {
 		now, why := a.now(f)
-		return now.def == nil && why == "", cmp.Or(why, "it is still there")
+		if why == "" && now.def != nil {
+			why = "it is still there"
+		}
+		why = cmp.Or(why, a.lingers(now, f))
+		return why == "", why
 	}
 	return a.call("remove "+a.id, steps.Ensure(gone, func(f plan.Facts) (steps.Ask, string) {
 		now, why := a.now(f)
-		if other := now.owner(); other != "" && other != member(a.def, "labels")[ownerLabel] {
+		switch other := now.owner(); {
+		case other != "" && other != member(a.def, "labels")[ownerLabel]:
 			why = fmt.Sprintf("it now belongs to the configuration %q, and stays", other)
+		case why == "" && now.def == nil:
+			return steps.Ask{}, "the end of its tasks"
 		}
 		return a.request(http.MethodDelete, a.path(), nil), why
 	}))

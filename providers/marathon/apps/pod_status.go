@@ -51,7 +51,7 @@ func (i podInstance) task() task {
 		}
 		for _, h := range c.Conditions {
 			if h.Name == "healthy" {
-				t.Health = append(t.Health, result{Alive: h.Value == "true"})
+				t.Health = append(t.Health, result{Alive: h.Value == "true", ofPod: true})
 				reported = reported && h.Reason != "health-unreported-by-mesos"
 			}
 		}

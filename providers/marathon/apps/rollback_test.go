@@ -408,7 +408,8 @@ func TestStaleHealth(t *testing.T) {
 		have := running(a.def)
 		f := listed(have)
 		have["tasks"] = []any{object{"state": "TASK_RUNNING", "version": have["version"], "startedAt": versionOf(20),
-			"healthCheckResults": []any{object{"alive": true, "lastSuccess": versionOf(checked)}}}}
+			"healthCheckResults": []any{object{"alive": true, "lastSuccess": versionOf(5)},
+				object{"alive": true, "lastSuccess": versionOf(checked)}}}}
 		f[a.one().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"app": have})}
 		done := a.deploy(app.State{}).Next(f, steps.Turn{Sent: 1}).Done
 		if got := a.Compare(plan.Input{Facts: f}).Unhealthy; got != want || done != (want == "") {
@@ -423,6 +424,19 @@ func TestDeploymentOfOthersOutdatesTheRecord(t *testing.T) {
 	for interrupted, want := range map[bool]string{false: "", true: "1"} {
 		if got := stuck.lastHealthy(interrupted); got != want {
 			t.Errorf("interrupted %v: it goes back to %q, want %q", interrupted, got, want)
+		}
+	}
+}
+
+func TestRemovalWaitsForTasks(t *testing.T) {
+	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx"}`))
+	a := appOf(r)
+	for id, want := range map[string]bool{"/a": false, "/b": true} {
+		deployments := `[{"affectedApps":["` + id + `"]}]`
+		f := plan.Facts{a.one().Key(): steps.HTTPFact{Status: 404},
+			a.deployments().Key(): steps.HTTPFact{Status: 200, Body: []byte(deployments)}}
+		if m := a.remove(app.State{}).Next(f, steps.Turn{Sent: 1, Stalled: true}); m.Done != want || m.Try != nil {
+			t.Errorf("with the deployments %s: %+v", deployments, m)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
 	var info struct{ FrameworkID string }
 	var defs struct{ Apps []object }
 	var tasks struct {
-		Apps []struct{ Tasks []placedTask }
+		Apps []struct{ Tasks []task }
 	}
 	var pods []podStatus
 	why = cmp.Or(read(s.ask(infoPath), &info), read(s.apps(), &defs), read(s.apps(), &tasks))
@@ -52,8 +52,9 @@ func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
 		upgradeAnswer(def)
 		var own []workload.Task
 		var hosts []string
+		checks := len(objects(def["healthChecks"]))
 		for _, t := range tasks.Apps[i].Tasks {
-			own, hosts = t.add(own, t.health(len(objects(def["healthChecks"])))), append(hosts, t.Host)
+			own, hosts = t.corrected(checks).addTo(own, checks), append(hosts, t.Host)
 		}
 		list = append(list, s.describe(def, own, hosts))
 	}
@@ -62,61 +63,30 @@ func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
 		var own []workload.Task
 		var hosts []string
 		for _, i := range p.Instances {
-			t, h := i.task(), workload.Starting
-			if t.State == "TASK_RUNNING" && (len(healthChecks(def)) == 0 || t.healthy()) {
-				h = workload.Serving
-			} else if len(t.Health) > 0 {
-				h = workload.Failing
-			}
-			own, hosts = placedTask{ID: i.ID, SlaveID: i.AgentID, State: t.State}.add(own, h), append(hosts, i.Host)
+			own, hosts = i.task().addTo(own, len(healthChecks(def))), append(hosts, i.Host)
 		}
 		list = append(list, s.describe(def, own, hosts))
 	}
 	return list, info.FrameworkID, ""
 }
 
-// placedTask is a task of an app, with its agent.
-type placedTask struct {
-	ID, SlaveID, Host, State, StartedAt string
-	Results                             []struct {
-		Alive                    bool
-		LastSuccess, LastFailure string
-	} `json:"healthCheckResults"`
-}
-
-// add adds the task to a list, unless it has ended. Old versions list only tasks that haven't, and
-// without a state.
-func (t placedTask) add(list []workload.Task, h workload.Health) []workload.Task {
-	switch t.State {
-	case "TASK_KILLING", "TASK_UNREACHABLE":
+// addTo adds a corrected task to a list, unless it has ended. Old versions list only tasks that haven't, and without a
+// state.
+func (t task) addTo(list []workload.Task, checks int) []workload.Task {
+	h := workload.Starting
+	switch {
+	case t.serves(checks):
+		h = workload.Serving
+	case t.State == "TASK_KILLING", t.State == "TASK_UNREACHABLE", slices.ContainsFunc(t.Health, result.fails):
 		h = workload.Failing
-	case "", "TASK_STAGING", "TASK_STARTING", "TASK_RUNNING":
-	default:
+	}
+	if !slices.Contains(liveStates, t.State) {
 		return list
 	}
 	return append(list, workload.Task{ID: t.ID, Agent: t.SlaveID, Health: h})
 }
 
-// health ignores results from before the task's start: Marathon keeps those of the previous task of
-// the same instance. Times are in UTC and in one format, so they compare as text.
-func (t placedTask) health(checks int) workload.Health {
-	if t.StartedAt == "" || cmp.Or(t.State, "TASK_RUNNING") != "TASK_RUNNING" {
-		return workload.Starting
-	}
-	passed := 0
-	for _, r := range t.Results {
-		switch {
-		case r.Alive && r.LastSuccess >= t.StartedAt:
-			passed++
-		case !r.Alive && r.LastFailure >= t.StartedAt:
-			return workload.Failing
-		}
-	}
-	if checks > 0 && (passed == 0 || passed < len(t.Results)) {
-		return workload.Starting
-	}
-	return workload.Serving
-}
+var liveStates = []string{"", "TASK_STAGING", "TASK_STARTING", "TASK_RUNNING", "TASK_KILLING", "TASK_UNREACHABLE"}
 
 // describe returns an app whose budget is what its upgrade strategy lets a deployment stop.
 func (s serving) describe(def object, tasks []workload.Task, hosts []string) workload.App {
@@ -127,7 +97,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		Runtime:  runtimeOf(def),
 		Prefix:   taskPrefix(id),
 		Portable: s.seen.app(s.Platform, id).portable,
-		Room:     func(agents []agent) int { return room(agents, def, anyRole, n).tasks },
+		Room:     func(agents []agent) int { return shapeOf(def, workload.AnyRole).Room(agents, n).Tasks },
 		End:      App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	out.Version, _ = def["version"].(string)
@@ -150,7 +120,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		out.Room = func(agents []workload.Agent) (n int) {
 			for _, host := range hosts {
 				at := slices.IndexFunc(agents, func(g workload.Agent) bool { return g.Hostname == host })
-				if at >= 0 && room(agents[at:at+1], def, anyRole, 1).tasks > 0 {
+				if at >= 0 && shapeOf(def, workload.AnyRole).Room(agents[at:at+1], 1).Tasks > 0 {
 					n++
 				}
 			}

@@ -24,18 +24,35 @@ func describedApps(t *testing.T, apps, pods string) []workload.App {
 
 func TestTasksServeByResultsSinceTheirStart(t *testing.T) {
 	const before, start, after = "2026-01-01T10:00:00.000Z", "2026-01-01T10:00:41.000Z", "2026-01-01T10:01:02.000Z"
-	for results, want := range map[string]workload.Health{
-		``:                 workload.Starting,
-		`{"alive": false}`: workload.Starting,
-		`{"alive": true, "lastSuccess": "` + before + `"}`:                  workload.Starting,
-		`{"alive": true, "lastSuccess": "` + after + `"}`:                   workload.Serving,
-		`{"alive": true, "lastSuccess": "` + after + `"}, {"alive": false}`: workload.Starting,
-		`{"alive": false, "lastFailure": "` + after + `"}`:                  workload.Failing,
+	const (
+		pending           = `{"alive": false}`
+		passed, failed    = `{"alive": true, "lastSuccess": "` + after + `"}`, `{"lastFailure": "` + after + `"}`
+		oldPass, oldFault = `{"alive": true, "lastSuccess": "` + before + `"}`, `{"lastFailure": "` + before + `"}`
+		one, two          = `{}`, `{}, {}`
+	)
+	for _, c := range []struct {
+		checks, results string
+		want            workload.Health
+	}{
+		{one, ``, workload.Starting},
+		{one, pending, workload.Starting},
+		{one, oldPass, workload.Starting},
+		{one, oldFault, workload.Starting},
+		{one, passed, workload.Serving},
+		{one, failed, workload.Failing},
+		{one, oldPass + "," + passed, workload.Serving},
+		{one, oldFault + "," + passed, workload.Serving},
+		{one, oldPass + "," + failed, workload.Failing},
+		{two, passed + "," + pending, workload.Starting},
+		{two, passed + "," + oldPass, workload.Starting},
+		{two, passed + "," + failed, workload.Failing},
+		{two, passed, workload.Serving}, // the task is from before the second check
 	} {
-		a := describedApps(t, fmt.Sprintf(`{"id": "/shop/web", "instances": 4, "healthChecks": [{}],
+		results, want := c.checks+": "+c.results, c.want
+		a := describedApps(t, fmt.Sprintf(`{"id": "/shop/web", "instances": 4, "healthChecks": [%s],
 			"upgradeStrategy": {"minimumHealthCapacity": 0.5}, "tasks": [{"id": "old", "state": "TASK_KILLED"},
 			{"id": "t", "slaveId": "S1", "state": "TASK_RUNNING", "startedAt": %q, "healthCheckResults": [%s]}]}`,
-			start, results), "")[0]
+			c.checks, start, c.results), "")[0]
 		if len(a.Tasks) != 1 || a.Tasks[0] != (workload.Task{ID: "t", Agent: "S1", Health: want}) {
 			t.Errorf("%s: %+v", results, a.Tasks)
 		}

@@ -47,37 +47,6 @@ type task struct {
 	container  string // the name of one of those
 }
 
-// result is that of one health check.
-type result struct {
-	Alive            bool
-	LastSuccess      string
-	LastFailureCause string
-}
-
-func (t task) healthy() bool {
-	return len(t.Health) > 0 && !slices.ContainsFunc(t.Health, func(h result) bool { return !h.Alive })
-}
-
-// dropStaleHealth ignores successful checks from before the start of a task. When Marathon 1.10
-// starts an instance again, it shows and counts the result of the previous task until the new one
-// has its own.
-func (s *shown) dropStaleHealth() {
-	healthy, dropped := 0, false
-	for i, t := range s.Tasks {
-		stale := func(h result) bool { return h.LastSuccess != "" && h.LastSuccess < t.StartedAt }
-		switch {
-		case !t.healthy():
-		case t.State != "TASK_RUNNING" || slices.ContainsFunc(t.Health, stale):
-			s.Tasks[i].Health, dropped = nil, true
-		default:
-			healthy++
-		}
-	}
-	if dropped {
-		s.TasksHealthy = healthy
-	}
-}
-
 // missing says that an app that is to change is gone, "" if it is there.
 func (s shown) missing() string {
 	if s.def == nil {
@@ -123,7 +92,7 @@ func (s shown) generations() (good, old int) {
 		case t.State != "TASK_RUNNING":
 		case s.isOld(t.Version):
 			old++
-		case len(s.HealthChecks) == 0 || t.healthy():
+		case t.serves(len(s.HealthChecks)):
 			good++
 		}
 	}
@@ -169,12 +138,7 @@ func parse(raw []byte) (shown, error) {
 	if err := json.Unmarshal(raw, &s); err != nil {
 		return s, err
 	}
-	for i, t := range s.Tasks {
-		if t.State == "" && t.StartedAt != "" { // the first releases of 1.1 show no state
-			s.Tasks[i].State = "TASK_RUNNING"
-		}
-	}
-	s.dropStaleHealth()
+	s.correctTasks()
 	err := json.Unmarshal(raw, &s.def)
 	upgradeAnswer(s.def)
 	return s, err

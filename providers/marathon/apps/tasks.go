@@ -30,7 +30,7 @@ func (s shown) running() (out []task) {
 }
 
 // ready reports whether a running task passes the health checks that it has.
-func (s shown) ready(t task) bool { return len(s.HealthChecks) == 0 || t.healthy() }
+func (s shown) ready(t task) bool { return t.serves(len(s.HealthChecks)) }
 
 // portNames returns the names of the ports that the tasks of an app have on their agents.
 func portNames(def object) []string {

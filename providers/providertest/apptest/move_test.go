@@ -168,7 +168,7 @@ func TestNoOverlap(t *testing.T) {
 	w := newWatched(t, "overlap = false")
 	w.platform = "memory.two"
 	w.fails(options{Options: plan.Options{Targets: []string{"app.x"}}}, "must never run twice")
-	w.contains(fmt.Sprint(w.apply("delete create").Items[0].Change.Notes), "downtime: no task runs")
+	w.contains(fmt.Sprint(w.apply("delete create").Items[0].Change.Downtime), "no task runs")
 	w.must("", options{Options: plan.Options{Rollback: true}, planOnly: true})
 }
 

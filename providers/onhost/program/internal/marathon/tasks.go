@@ -202,8 +202,9 @@ type task struct {
 }
 
 type result struct {
-	Alive               bool
-	ConsecutiveFailures int
+	Alive                    bool
+	ConsecutiveFailures      int
+	LastSuccess, LastFailure string
 }
 
 func (t task) passes() bool {
@@ -282,9 +283,11 @@ func (s *source) definition(ctx context.Context, a app, t task, now *memory) def
 func (s *source) healthy(a app, d definition, t task) bool {
 	alive, grace := 0, 0.0
 	for _, r := range t.HealthCheckResults {
-		if r.Alive {
+		switch last := max(r.LastSuccess, r.LastFailure); {
+		case last != "" && last < t.StartedAt: // it is of the instance's previous task
+		case r.Alive:
 			alive++
-		} else if r.ConsecutiveFailures > 0 {
+		case r.ConsecutiveFailures > 0:
 			return false
 		}
 	}

@@ -91,6 +91,8 @@ func TestReadyTasks(t *testing.T) {
 		"states": {http10 + running("a", `b , "state": "TASK_KILLING"`, `c , "state": "TASK_STAGING"`), "http/10=a:1"},
 		"health": {checked + running("a "+alive, "b "+pending, "c "+failing, "d"), "http/10=a:1",
 			checked + running("a "+failing), ""},
+		"the previous task failed": {checked + running(`a , "healthCheckResults": [{"alive": true},
+			{"consecutiveFailures": 3, "lastFailure": "2020-01-01T00:00:00.000Z"}]`), "http/10=a:1"},
 		"a new leader has no results": {checked + running("a "+alive, "b"), "http/10=a:1",
 			checked + running("a "+pending, "b"), "http/10=a:1"},
 		"nor has a new follower": {checked + running("a"), "http/10=a:1", checked + running("a", "b"), "http/10=a:1"},
