@@ -28,10 +28,10 @@ type DeclaredAgents struct {
 	anyClusterD bool
 }
 
-// DeclaredGroup is the agents of one block, which differ only in their names.
+// DeclaredGroup is the agents of one block that differ only in their names.
 type DeclaredGroup struct {
-	Hostnames []string
-	Runtimes  workload.Runtimes
+	Hosts, Hostnames []string
+	Runtimes         workload.Runtimes
 	// Agent is each of them as masters would list it, with more of what it measures itself than any task needs.
 	Agent workload.Agent
 }
@@ -39,28 +39,38 @@ type DeclaredGroup struct {
 // DeclaredAgents describes the agents of all groups.
 func (h *Handle) DeclaredAgents() DeclaredAgents { return h.agents }
 
-func declaredAgents(c *cluster.Cluster) (out DeclaredAgents) {
+// reservations are amounts by role.
+type reservations = map[string]map[string]float64
+
+func declaredAgents(c *cluster.Cluster, reserved map[string]reservations) (out DeclaredAgents) {
 	for _, g := range c.Groups {
 		if len(g.Nodes) == 0 {
 			continue
 		}
 		flags, _ := c.CommandLine(&g.Daemons, g.Nodes[0])
-		group := DeclaredGroup{Runtimes: workload.RuntimesOf(flags), Agent: asListed(flags)}
+		runtimes, alike := workload.RuntimesOf(flags), map[string]int{} // indexes of groups, by their reservations
 		for _, n := range g.Nodes {
-			out.Hosts, group.Hostnames = append(out.Hosts, n.Host.Name), append(group.Hostnames, n.Hostname)
+			own := reserved[n.Host.Name]
+			at, known := alike[fmt.Sprint(own)]
+			if !known {
+				at, alike[fmt.Sprint(own)] = len(out.Groups), len(out.Groups)
+				out.Groups = append(out.Groups, DeclaredGroup{Runtimes: runtimes, Agent: asListed(flags, own)})
+			}
+			group := &out.Groups[at]
+			group.Hosts, group.Hostnames = append(group.Hosts, n.Host.Name), append(group.Hostnames, n.Hostname)
+			out.Hosts = append(out.Hosts, n.Host.Name)
 		}
 		_, isFork := release.OfClusterD(g.Version)
-		out.Groups = append(out.Groups, group)
-		out.Runtimes |= group.Runtimes
+		out.Runtimes |= runtimes
 		out.Cgroup2 = out.Cgroup2 || g.From.Family() == source.ClusterD
 		out.anyClusterD = out.anyClusterD || isFork
 	}
 	return out
 }
 
-// asListed returns an agent with these flags. It fills in the resources that they don't name
+// asListed returns an agent with these flags and reservations. It fills in the resources that they don't name
 // (Containerizer::resources).
-func asListed(flags map[string]string) workload.Agent {
+func asListed(flags map[string]string, dynamic reservations) workload.Agent {
 	const plenty = "1000000000"
 	defaults := map[string]string{"cpus": plenty, "mem": plenty, "disk": plenty, "ports": "[31000-32000]"}
 	if slices.Contains(strings.Split(flags["isolation"], ","), "gpu/nvidia") {
@@ -74,20 +84,31 @@ func asListed(flags map[string]string) workload.Agent {
 		resources[name] = amount.Parse(value)
 	}
 
-	// A resource without a role counts for all roles, even if default_role reserves it.
 	all, byRole := map[string]amount.Value{}, map[string]map[string]amount.Value{}
 	for key, value := range resources {
 		withRole, _, _ := strings.Cut(key, " at ") // the place of a disk
 		name, role, _ := strings.Cut(strings.TrimSuffix(withRole, ")"), "(")
+		role = cmp.Or(role, flags["default_role"], "*")
 		if byRole[role] == nil {
 			byRole[role] = map[string]amount.Value{}
 		}
 		all[name], byRole[role][name] = amount.Plus(all[name], value), amount.Plus(byRole[role][name], value)
 	}
 	a := workload.Agent{Attributes: listed(message.ParsePairs(flags["attributes"])), Resources: listed(all),
-		Unreserved: listed(byRole[""]), Reserved: map[string]map[string]any{}}
+		Unreserved: listed(byRole["*"]), Reserved: map[string]map[string]any{}}
+	delete(byRole, "*")
 	for role, values := range byRole {
 		a.Reserved[role] = listed(values)
+	}
+	for role, amounts := range dynamic {
+		if a.Reserved[role] == nil {
+			a.Reserved[role] = map[string]any{}
+		}
+		for name, n := range amounts {
+			free, _ := a.Unreserved[name].(float64)
+			had, _ := a.Reserved[role][name].(float64)
+			a.Unreserved[name], a.Reserved[role][name] = amount.Rounded(max(0, free-n)), had+n
+		}
 	}
 	return a
 }

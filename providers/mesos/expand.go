@@ -122,7 +122,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	x.Aliases, x.Interleaved = c.Aliases(), c.engineBlocks()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps, declared: &c.declared}
-	h.installations, h.agents = c.installations, declaredAgents(c.Cluster)
+	h.installations, h.agents = c.installations, declaredAgents(c.Cluster, b.Parts.Reserved())
 	h.limits = state.NewLimits(c.RunningLeader(), release.QuotaLimits.In(c.Version), b.Parts)
 	if c.Election.Clients != nil && c.AcceptsOperator() {
 		if len(c.Election.Servers) == 1 {

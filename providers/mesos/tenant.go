@@ -28,6 +28,14 @@ func (h *Handle) Tenant(addr, principal, role, user string) *Tenant {
 	return &Tenant{h.cluster, addr, principal, role, user, h.limits, h.agents, map[acl.Need]string{}}
 }
 
+// Agents returns the declared agents of its cluster, and the role of the tasks that name none.
+func (t *Tenant) Agents() (_ DeclaredAgents, role string) {
+	if t == nil {
+		return DeclaredAgents{}, ""
+	}
+	return t.agents, cmp.Or(t.role, "*")
+}
+
 // Listed reports whether the access rules show the framework to clusterform.
 func (t *Tenant) Listed() bool { return t.cluster.ListsFrameworks(t.user) }
 

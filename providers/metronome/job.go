@@ -2,6 +2,8 @@ package metronome
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -10,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -42,7 +45,28 @@ func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, dia
 	user, _ := run["user"].(string)
 	tasks := mesos.Tasks{Of: string(in.Addr), At: in.Range, Users: []string{user},
 		Image: run["docker"] != nil || run["ucr"] != nil}
-	return j, append(w.Diags, h.tenant.CheckTasks(tasks)...)
+	agents, role := h.tenant.Agents()
+	misfit := mesos.MisfitWarning(in, agents.Misfit(shapeOf(run, role), 1, nil))
+	return j, slices.Concat(w.Diags, h.tenant.CheckTasks(tasks), misfit)
+}
+
+// shapeOf returns what a run needs of its agent.
+func shapeOf(run definition.JSON, role string) workload.Shape {
+	s := workload.Shape{Role: role, Amounts: map[string]float64{}, Runtime: workload.Commands}
+	for _, resource := range workload.Scalars {
+		s.Amounts[resource], _ = run[resource].(float64)
+	}
+	if run["docker"] != nil {
+		s.Runtime = workload.Docker
+	} else if run["ucr"] != nil {
+		s.Runtime = workload.Images
+	}
+	for _, c := range definition.Objects(definition.Member(run, "placement")["constraints"]) {
+		text := func(name string) string { v, _ := c[name].(string); return v }
+		operator := strings.Replace(text("operator"), "EQ", "IS", 1)
+		s.Constraints = append(s.Constraints, []string{text("attribute"), operator, text("value")})
+	}
+	return s
 }
 
 var _ app.JobComparer = Job{}

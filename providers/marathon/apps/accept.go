@@ -88,11 +88,8 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if other := p.seen.ring(a); other != "" && !w.Diags.HasErrors() {
 		w.Say("dependencies", "has %s, which depends on this app. Remove one of the two dependencies", other)
 	}
-	if why := a.misfit(); why != "" {
-		w.Diags = append(w.Diags, diag.Advisef(in.Range, "No declared agent can run the app",
-			"The agents of %s can't run %s: %s.\n\nChange the app or the agents, unless other agents are declared "+
-				"elsewhere.", s.Platform.V.Refers("mesos"), a.id, why)...)
-	}
+	a.misfit = a.findMisfit()
+	w.Diags = append(w.Diags, mesos.MisfitWarning(in, a.misfit)...)
 	if !minimum.WriteApps.Met(p.Version) {
 		w.Diags = append(w.Diags, diag.Advisef(s.Platform.At, "Marathon is too old to create apps",
 			"clusterform creates and changes apps from Marathon %s on, and %s is %s. Unless the app exists already, "+

@@ -42,7 +42,9 @@ type Marathons struct {
 	apps map[string]App
 	// needs has the dependencies of each declared app, by the address of its marathon block.
 	needs map[string]map[string][]string
-	lists map[string]overview // the last answers about all apps, by question
+	// claimed has what the declared apps need, by Marathon and thing.
+	claimed map[[2]string]*claims
+	lists   map[string]overview // the last answers about all apps, by question
 	// answers has the last decoded form of other answers; see decoded.
 	answers sync.Map
 }
@@ -181,6 +183,8 @@ type App struct {
 	was       string    // address of its Marathon's block, as its claim has it
 	agents    steps.Ask // see agentsOf
 	declared  mesos.DeclaredAgents
+	// misfit says why it has no place on them; "" if it may.
+	misfit string
 	// restores is the version that def was copied from, "" for a declared one. fallback says that
 	// it takes the place of a deployment that has failed.
 	restores string

@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos"
@@ -29,87 +26,6 @@ func agentsOf(in *providers.Instance, s *app.Spec) (ask steps.Ask, declared meso
 }
 
 type agent = workload.Agent
-
-// anyRole stands for a role that may use all resources.
-const anyRole = ""
-
-// pools returns the resources of an agent that tasks of a role can use.
-func pools(g agent, role string) (common, own map[string]any) {
-	if role == anyRole {
-		return g.Resources, nil
-	}
-	return g.Unreserved, g.Reserved[role]
-}
-
-// amount is how much of a resource the apps of a role could use on an agent.
-func amount(g agent, resource, role string) float64 {
-	common, own := pools(g, role)
-	n, _ := common[resource].(float64)
-	more, _ := own[resource].(float64)
-	return n + more
-}
-
-// offersPort reports whether tasks of a role can use a port of the agent.
-func offersPort(g agent, port int, role string) bool {
-	common, own := pools(g, role)
-	return inRanges(port, fmt.Sprint(common["ports"], own["ports"]))
-}
-
-// inRanges reports whether a port is in a text such as [80-80, 31000-32000].
-func inRanges(port int, ranges string) bool {
-	for _, m := range portRange.FindAllStringSubmatch(ranges, -1) {
-		low, _ := strconv.Atoi(m[1])
-		high, _ := strconv.Atoi(m[2])
-		if low <= port && port <= high {
-			return true
-		}
-	}
-	return false
-}
-
-var portRange = lazy.Compile(`(\d+)-(\d+)`)
-
-// fieldOf is what a constraint looks at; ok is false where the agent doesn't have it.
-func fieldOf(g agent, name string) (value string, ok bool) {
-	switch {
-	case isHostname(name):
-		return g.Hostname, true
-	case name == "@region", name == "@zone":
-		var domain struct {
-			Fault map[string]struct{ Name string } `json:"fault_domain"`
-		}
-		_ = json.Unmarshal(g.Domain, &domain) // most agents have none
-		value = domain.Fault[name[1:]].Name
-		return value, value != ""
-	}
-	v, ok := g.Attributes[name]
-	if n, isNumber := v.(float64); isNumber {
-		return strconv.FormatFloat(n, 'f', -1, 64), ok
-	}
-	return fmt.Sprint(v), ok
-}
-
-func isHostname(field string) bool { return field == "hostname" || field == "@hostname" }
-
-// fulfils reports whether a constraint lets a task run on the agent.
-func fulfils(g agent, c []string) bool { return testOf(c)(fieldOf(g, c[0])) }
-
-// testOf returns what a constraint asks of an agent's field, as far as that doesn't depend on other tasks
-// (Constraints.scala).
-func testOf(c []string) func(v string, has bool) bool {
-	value := append(c, "")[2]
-	switch c[1] {
-	case "LIKE", "UNLIKE":
-		re, err := regexp.Compile("^(?:" + value + ")$")
-		if err != nil { // Java may accept it
-			return func(string, bool) bool { return true }
-		}
-		return func(v string, has bool) bool { return (has && re.MatchString(v)) == (c[1] == "LIKE") }
-	case "CLUSTER", "IS":
-		return func(v string, has bool) bool { return has && (value == "" || v == value) }
-	}
-	return func(_ string, has bool) bool { return has }
-}
 
 // infoPath is where Marathon shows its flags.
 const infoPath = "/v2/info"
@@ -164,7 +80,7 @@ func (a App) info(f plan.Facts) *config {
 	return view.Config
 }
 
-var resources = []string{"cpus", "mem", "disk", "gpus"}
+var resources = workload.Scalars
 
 // hostPorts are the ports that each task needs on its agent.
 func hostPorts(def object) (out []int) {
@@ -244,7 +160,7 @@ func (a App) excludesVolumes(f plan.Facts, now shown) string {
 			continue
 		}
 		for _, g := range list.Slaves {
-			if g.hasVolumeOf(a.id) && !fulfils(g.agent, c) {
+			if g.hasVolumeOf(a.id) && !workload.Fulfils(g.agent, c) {
 				return fmt.Sprintf("The constraint %s excludes the agent %s, which has a persistent volume of %s. "+
 					"Its task would end, and could start nowhere else. Allow that agent, or declare a new app in "+
 					"another block and move the data.", encoded(c), g.Hostname, a.id)

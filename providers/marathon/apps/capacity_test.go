@@ -41,7 +41,7 @@ func TestCapacity(t *testing.T) {
 		`{"id":"/a","cmd":"xx","instances":5,"constraints":[["hostname","MAX_PER","2"]]}`:               "there is room for 4",
 		`{"id":"/a","cmd":"xx","constraints":[["hostname","LIKE","(?!a1).*"]]}`:                         "",
 		`{"id":"/a","cmd":"xx","constraints":[["rack","GROUP_BY"]]}`:                                    "",
-		`{"id":"/a","cmd":"xx","mem":9000}`:                                                             "9000 of mem",
+		`{"id":"/a","cmd":"xx","mem":9000}`:                                                             "9000 MB of mem",
 		`{"id":"/a","cmd":"xx","portDefinitions":[{"port":80}]}`:                                        "",
 		`{"id":"/a","cmd":"xx","requirePorts":true,"portDefinitions":[{"port":80}]}`:                    "offers the host port 80",
 		`{"id":"/shop/a","cmd":"xx","role":"shop","requirePorts":true,"portDefinitions":[{"port":80}]}`: "",
@@ -100,7 +100,7 @@ func TestRoom(t *testing.T) {
 		{`"cpus":0.5,"instances":13`, ""},
 		{`"cpus":0.5,"instances":14`, "each task needs 0.5 of cpus, so there is room for 13"},
 		{`"role":"shop",` + volume, ""},
-		{`"role":"shop","disk":1,` + volume, "a task needs 1001 of disk"},
+		{`"role":"shop","disk":1,` + volume, "a task needs 1001 MB of disk"},
 	} {
 		a, f := onAgents(t, `{"id":"/shop/a","cmd":"xx",`+c.settings+"}", agents, mesos.DeclaredAgents{})
 		if got := (app.Resource{App: a}).State(plan.Input{Facts: f}).Impossible; !says(got, c.want) {
@@ -252,5 +252,16 @@ func TestConstraintKeepsTheAgentOfAVolume(t *testing.T) {
 		if got := (app.Resource{App: a}).State(plan.Input{Facts: f}).Impossible; !says(got, want) {
 			t.Errorf("%s: %q", rack, got)
 		}
+	}
+}
+
+func TestHealthCheckNeedsCurl(t *testing.T) {
+	declared := mesos.DeclaredAgents{Groups: []mesos.DeclaredGroup{{Hosts: []string{"a1"}}, {Hosts: []string{"b1"}}}}
+	curl := steps.File{Path: "/usr/bin/curl"}.Key()
+	q := &plan.Inquiry{Hosts: []string{"a1", "b1"}, Known: map[string]plan.Facts{
+		"a1": {curl: steps.FileFact{Kind: steps.Regular}}, "b1": {curl: steps.FileFact{Kind: steps.Absent}}}}
+	got := curlOfAgents{"/web", declared}.Effects(q, "m1")
+	if len(got) != 1 || !strings.HasSuffix(got[0].Detail, "such as b1") {
+		t.Errorf("%+v", got)
 	}
 }

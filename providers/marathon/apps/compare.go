@@ -284,6 +284,9 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	if c.Unchecked == noAgents && !s.Exists && in.Owned == nil {
 		c.Effects = a.misfitEffects()
 	}
+	if c.Unchecked != noAgents && needsCurl(a.def) && !needsCurl(now.def) {
+		c.Finders = append(c.Finders, curlOfAgents{a.id, a.declared})
+	}
 	// A new cluster can't have the app yet, so no answer of Marathon would change this.
 	c.Certain = a.unwritable() != "" && a.Mesos != nil && a.Mesos.IsNew(in.Lanes)
 	return c

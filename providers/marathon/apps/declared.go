@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"math"
 	"path"
 	"slices"
 
@@ -63,6 +64,31 @@ func (m *Marathons) ring(a App) string {
 	}
 	id, _ := providers.First(needs[a.id], leads)
 	return id
+}
+
+// claims are amounts of something. An app may be evaluated again, so each keeps the sum that it had at first.
+type claims struct {
+	total  float64
+	before map[string]float64 // by id of the app
+}
+
+// claim adds what an app needs of something, and returns the sum with the apps that were declared before it.
+func (m *Marathons) claim(a App, what string, amount float64) float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	key := [2]string{a.Platform.Name, what}
+	if m.claimed == nil {
+		m.claimed = map[[2]string]*claims{}
+	}
+	if m.claimed[key] == nil {
+		m.claimed[key] = &claims{before: map[string]float64{}}
+	}
+	c := m.claimed[key]
+	if _, again := c.before[a.id]; !again {
+		c.before[a.id] = c.total
+		c.total += amount
+	}
+	return math.Round((c.before[a.id]+amount)*1000) / 1000
 }
 
 // declares reports whether an app that is to be removed is declared on a Marathon whose block has

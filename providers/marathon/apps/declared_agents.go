@@ -4,79 +4,95 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // Before the masters list any agents, the files tell whether an app has a place. That is only a warning: further
 // agents may be declared elsewhere.
 
 var noDeclaredAgent = plan.Rule{Kind: plan.Breaks,
-	When:      "The declared agents can't run a new app, and the masters list no agents yet.",
+	When:      "A new app doesn't fit on the declared agents or into its quota, and the masters list no agents yet.",
 	Unchecked: "resources that agents measure themselves, `@region` and `@zone`, and agents that aren't declared"}
 
-// misfit says why the declared agents can't run all tasks of the app, as the end of a sentence; "" if they may.
-func (a App) misfit() string {
+// findMisfit says why the app has no place, alone or with the apps that are declared before it; "" if it may.
+func (a App) findMisfit() string {
 	def := normal(a.def, a.Version)
-	instances := int(number(def["instances"], 1))
-	if instances == 0 || len(a.declared.Hosts) == 0 {
-		return ""
+	role, instances := cmp.Or(text(def["role"]), a.role()), number(def["instances"], 1)
+	listed, _ := def["acceptedResourceRoles"].([]any)
+	why := a.declared.Misfit(shapeOf(def, role), int(instances), providers.Map(listed, text))
+	if why != "" || len(a.declared.Hosts) == 0 {
+		return why
 	}
-	if needed := runtimeOf(def); a.declared.Runtimes&needed == 0 {
-		return "no agents block has " + needed.Setting()
-	}
-	known := providers.Filter(constraintsOf(def), func(c []string) bool { return c[0] != "@region" && c[0] != "@zone" })
-	def["constraints"] = known
-	var agents []agent
-	for _, g := range a.declared.Groups {
-		if g.Runtimes&runtimeOf(def) != 0 {
-			agents = append(agents, sample(g, known, instances)...)
+	var shortages []string
+	// claim notes a shortage only for the app with which it begins.
+	claim := func(what string, amount, most float64, limit string) {
+		if total := a.seen.claim(a, what, amount*instances); total > most && total-amount*instances <= most {
+			shortage := fmt.Sprintf("with it, the apps need %v %s, and %s %v", total, what, limit, most)
+			shortages = append(shortages, shortage)
 		}
 	}
-	switch r := room(agents, def, cmp.Or(text(def["role"]), a.role()), instances); {
-	case r.unsuitable != "":
-		return r.unsuitable
-	case r.tasks < instances:
-		return fmt.Sprintf("%s there is room for %d of its %d instances", r.limit, r.tasks, instances)
-	}
-	return ""
-}
-
-// sample returns the agents of a group whose names fulfil the constraints, but at most one for each instance: further
-// ones add nothing. If there is none, it returns one that doesn't fulfil them.
-func sample(g mesos.DeclaredGroup, constraints [][]string, instances int) (agents []agent) {
-	var tests []func(string, bool) bool
-	for _, c := range constraints {
-		if isHostname(c[0]) {
-			tests = append(tests, testOf(c))
+	quota := a.Tenant.Limits(nil, a.topRole(def))
+	for _, resource := range resources {
+		most, reserved, limit := 0.0, 0.0, "the agents have"
+		for _, g := range a.declared.Groups {
+			most += workload.Amount(g.Agent, resource, role) * float64(len(g.Hosts))
+			reserved += reservedFor([]agent{g.Agent}, a.topRole(def), resource) * float64(len(g.Hosts))
 		}
-	}
-	named := func(hostname string) agent {
-		g.Agent.Hostname = hostname
-		return g.Agent
-	}
-	for _, hostname := range g.Hostnames {
-		if slices.ContainsFunc(tests, func(passes func(string, bool) bool) bool { return !passes(hostname, true) }) {
-			continue
+		if allowed, limited := quota[resource]; limited && max(allowed, reserved) < most {
+			most, limit = max(allowed, reserved), "its quota allows"
 		}
-		if agents = append(agents, named(hostname)); len(agents) == instances {
-			break
-		}
+		claim(workload.UnitOf(resource)+" in the role "+role, takes(def, resource), most, limit)
 	}
-	if agents == nil {
-		return []agent{named(g.Hostnames[0])}
+	for _, port := range hostPorts(def) {
+		claim(fmt.Sprint("agents with the port ", port), 1, float64(len(a.declared.Hosts)), "there are")
 	}
-	return agents
+	return cmp.Or(shortages...)
 }
 
 // misfitEffects warns of a new app that has no place on the declared agents.
 func (a App) misfitEffects() []plan.Effect {
-	why := a.misfit()
-	if why == "" {
+	if a.misfit == "" {
 		return nil
 	}
-	return []plan.Effect{noDeclaredAgent.On("the app "+a.id, "the declared agents can't run it: "+why,
+	return []plan.Effect{noDeclaredAgent.On("the app "+a.id, "it doesn't fit on the declared agents: "+a.misfit,
 		"Change the app or the agents.")}
+}
+
+var checkLacksCurl = plan.Rule{Kind: plan.Breaks,
+	When:      "An app gets an HTTP health check that Mesos runs, and agents have no `curl`.",
+	Unchecked: "more than one agent of each group"}
+
+// curlOfAgents finds the agents that can't run an app's HTTP health check.
+type curlOfAgents struct {
+	id       string
+	declared mesos.DeclaredAgents
+}
+
+func (c curlOfAgents) Effects(q *plan.Inquiry, _ string) []plan.Effect {
+	var hosts []string
+	for _, g := range c.declared.Groups {
+		if slices.Contains(q.Hosts, g.Hosts[0]) && process.LacksCurl(q, g.Hosts[0]) {
+			hosts = append(hosts, g.Hosts[0])
+		}
+	}
+	if hosts == nil {
+		return nil
+	}
+	return []plan.Effect{checkLacksCurl.On("the app "+c.id,
+		"its health check can't pass on agents without curl, such as "+diag.Listed(hosts, 3),
+		"Add a package block for curl.")}
+}
+
+// needsCurl reports whether agents run an HTTP health check of a definition.
+func needsCurl(def object) bool {
+	return slices.ContainsFunc(objects(def["healthChecks"]), func(c object) bool {
+		return strings.HasPrefix(text(c["protocol"]), "MESOS_HTTP")
+	})
 }

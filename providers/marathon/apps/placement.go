@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // Marathon accepts an app that it can never place, and waits for offers without limit. A plan
@@ -68,39 +67,27 @@ func (a App) unplaceable(in plan.Input, now shown, kept int) (why, unknown strin
 		return fmt.Sprintf("No agent could ever run %s: it has an image, and no agents block has %s. Add that first.",
 			a.id, lacks), ""
 	}
-	switch r := room(left, def, role, n); {
-	case r.unsuitable != "":
-		return fmt.Sprintf("No agent could ever run %s: %s.%s", a.id, r.unsuitable, addAgents), ""
-	case r.tasks < n:
+	switch r := shapeOf(def, role).Room(left, n); {
+	case r.Unsuitable != "":
+		return fmt.Sprintf("No agent could ever run %s: %s.%s", a.id, r.Unsuitable, addAgents), ""
+	case r.Tasks < n:
 		return fmt.Sprintf("The cluster could never run all %d instances of %s: %s there is room for %d. "+
-			"Lower instances, or give the agents more room and apply that first.", n, a.id, r.limit, r.tasks), ""
+			"Lower instances, or give the agents more room and apply that first.", n, a.id, r.Limit, r.Tasks), ""
 	case len(hostPorts(def)) == 0:
 		return "", ""
 	}
-	left, _ = suitable(left, def, role)
+	left, _ = shapeOf(def, role).Suitable(left)
 	return a.portsTaken(in, now, left, n, kept), ""
 }
 
-// space is how many tasks of an app fit. unsuitable says why no agent can run one, and limit what
-// keeps the agents from running more.
-type space struct {
-	tasks             int
-	unsuitable, limit string
-}
-
-// room returns how many tasks of an app the agents could run if they ran nothing else, but no more
-// than enough. It looks at no more agents than it needs to: a large cluster has room for most apps.
-func room(agents []agent, def object, role string, enough int) (s space) {
-	for size := 8; ; size *= 4 {
-		var left []agent
-		if left, s.unsuitable = suitable(agents[:min(size, len(agents))], def, role); len(left) > 0 {
-			s.tasks, s.limit = capacity(left, def, role)
-		}
-		if s.tasks >= enough || size >= len(agents) {
-			s.tasks = min(s.tasks, enough)
-			return s
-		}
+// shapeOf returns what each task of a definition needs of its agent.
+func shapeOf(def object, role string) workload.Shape {
+	s := workload.Shape{Role: role, Amounts: map[string]float64{}, Constraints: constraintsOf(def),
+		Ports: hostPorts(def), Runtime: runtimeOf(def)}
+	for _, resource := range resources {
+		s.Amounts[resource] = takes(def, resource)
 	}
+	return s
 }
 
 // takes returns how much of a resource an instance takes, with its persistent volumes.
@@ -120,80 +107,14 @@ func constraintsOf(def object) (out [][]string) {
 	return out
 }
 
-// suitable returns the agents that could run one task, or why none could.
-func suitable(all []agent, def object, role string) ([]agent, string) {
-	left := slices.Clone(all)
-	none := func(fails func(agent) bool) bool {
-		left = slices.DeleteFunc(left, fails)
-		return len(left) == 0
-	}
-	for _, resource := range resources {
-		need, most := takes(def, resource), 0.0
-		for _, g := range left {
-			most = max(most, amount(g, resource, role))
-		}
-		if none(func(g agent) bool { return amount(g, resource, role) < need }) {
-			return nil, fmt.Sprintf("a task needs %v of %s, and the largest suitable agent has %v",
-				need, resource, most)
-		}
-	}
-	for _, c := range constraintsOf(def) {
-		passes := testOf(c)
-		if none(func(g agent) bool { return !passes(fieldOf(g, c[0])) }) {
-			return nil, fmt.Sprintf("none of those that are large enough fulfils the constraint %s", encoded(c))
-		}
-	}
-	for _, port := range hostPorts(def) {
-		if none(func(g agent) bool { return !offersPort(g, port, role) }) {
-			return nil, fmt.Sprintf("none of the suitable ones offers the host port %d. "+
-				"Choose one of the ports in resources of the agents (31000-32000 unless set)", port)
-		}
-	}
-	return left, ""
-}
-
-// capacity returns how many tasks suitable agents could run if they ran nothing else, and what
-// sets that limit.
-func capacity(agents []agent, def object, role string) (room int, because string) {
-	room = math.MaxInt
-	limit := func(n int, format string, arg any) {
-		if n < room {
-			room, because = n, fmt.Sprintf(format, arg)
-		}
-	}
-	for _, port := range hostPorts(def) {
-		limit(len(agents), "each task needs the port %d of its agent, so", port)
-	}
-	for _, c := range constraintsOf(def) {
-		values := map[string]bool{}
-		for _, g := range agents {
-			v, _ := fieldOf(g, c[0])
-			values[v] = true
-		}
-		if c[1] == "UNIQUE" {
-			limit(len(values), "with the constraint %s", encoded(c))
-		} else if per, err := strconv.Atoi(c[len(c)-1]); c[1] == "MAX_PER" && err == nil {
-			limit(len(values)*per, "with the constraint %s", encoded(c))
-		}
-	}
-	for _, resource := range resources {
-		if need, n := takes(def, resource), 0; need > 0 {
-			for _, g := range agents {
-				n += int(amount(g, resource, role)/need + 1e-9)
-			}
-			limit(n, "each task needs %s, so", fmt.Sprint(need, " of ", resource))
-		}
-	}
-	return room, because
-}
-
 // portsTaken says that running tasks hold a fixed host port on too many of the suitable agents:
 // those of other apps, or old ones of this app that are kept until a new one is healthy. Nothing
 // else makes old tasks take room: constraints count only new ones (ResourceMatcher.scala).
 func (a App) portsTaken(in plan.Input, now shown, agents []agent, instances, kept int) string {
 	all := a.overview(in.Facts, a.all())
 	for _, port := range hostPorts(normal(a.def, a.Version)) {
-		own, held := 0, len(providers.Filter(agents, func(g agent) bool { return inRanges(port, g.Used.Ports) }))
+		holds := func(g agent) bool { return workload.InRanges(port, g.Used.Ports) }
+		own, held := 0, len(providers.Filter(agents, holds))
 		if slices.Contains(hostPorts(now.def), port) {
 			own = now.TasksRunning + now.TasksStaged
 		}

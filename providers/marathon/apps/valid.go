@@ -188,7 +188,9 @@ func validateRoles(o object, role string, say definition.Say) {
 		say("role", "must be %s: the role of Marathon, or the name of the top group", allowed)
 	}
 	if hasPersistent(o) && (own == "*" || !set && role == "*") {
-		say("role", "must be set for an app with a persistent volume, and can't be *, because that role has no reservations. Put the app into a group of that name")
+		say("role", "must be set for an app with a persistent volume, and can't be *, because that role "+
+			"has no reservations. Set role in the top-level marathon block, or put the app into a group with the name "+
+			"of its role")
 	}
 	accepted, given := o["acceptedResourceRoles"].([]any)
 	switch {

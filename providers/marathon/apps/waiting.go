@@ -13,6 +13,7 @@ import (
 	mesosagent "github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/offers"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // waiting is an app with tasks that have yet to start, as /v2/queue lists it.
@@ -114,7 +115,7 @@ func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 		_, _ = operator.Read(f, a.agents, &view) // the masters have a report of their own
 		return view.Slaves
 	})
-	fitting, unsuitable := suitable(agents, now.def, role)
+	fitting, unsuitable := shapeOf(now.def, role).Suitable(agents)
 	demand := offers.Demand{Role: role, Agents: map[string]bool{}, Needs: map[string]float64{}}
 	for _, r := range resources {
 		demand.Needs[r] = takes(now.def, r)
@@ -151,13 +152,13 @@ func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 
 // excludes reports whether a fixed port or a constraint UNIQUE keeps another task of the app off an agent.
 func (s shown) excludes(g agent, all []agent) bool {
-	if slices.ContainsFunc(hostPorts(s.def), func(port int) bool { return inRanges(port, g.Used.Ports) }) {
+	if slices.ContainsFunc(hostPorts(s.def), func(port int) bool { return workload.InRanges(port, g.Used.Ports) }) {
 		return true
 	}
 	for _, c := range constraintsOf(s.def) {
-		own, _ := fieldOf(g, c[0])
+		own, _ := workload.FieldOf(g, c[0])
 		shares := func(other agent) bool {
-			value, _ := fieldOf(other, c[0])
+			value, _ := workload.FieldOf(other, c[0])
 			return value == own && slices.ContainsFunc(s.Tasks, func(t task) bool {
 				return t.SlaveID == other.ID && t.State == "TASK_RUNNING" && !s.isOld(t.Version)
 			})

@@ -116,17 +116,23 @@ type missingCurl struct{}
 var curl = steps.File{Path: "/usr/bin/curl"}
 
 func (missingCurl) Notes(q *plan.Inquiry, lane string) []string {
+	if !LacksCurl(q, lane) {
+		return nil
+	}
+	return []string{"HTTP health checks of tasks need curl, which this host lacks. Add a package block for it"}
+}
+
+// LacksCurl reports whether a host is known to have no curl after the plan.
+func LacksCurl(q *plan.Inquiry, lane string) bool {
 	comes := slices.ContainsFunc(q.PlannedOn(lane), func(c plan.Planned) bool {
 		return slices.ContainsFunc(c.Change.Ops, installsCurl)
 	})
 	if comes {
-		return nil
+		return false
 	}
 	facts, _ := q.Facts(lane, curl)
-	if have, read := curl.In(facts); !read || have.Kind != steps.Absent {
-		return nil
-	}
-	return []string{"HTTP health checks of tasks need curl, which this host lacks. Add a package block for it"}
+	have, read := curl.In(facts)
+	return read && have.Kind == steps.Absent
 }
 
 func installsCurl(op plan.Operation) bool {

@@ -27,6 +27,26 @@ func NewLimits(masters operator.Masters, v1 bool, b Parts) Limits {
 	return l
 }
 
+// Reserved returns the amounts of the declared reservations, by host and role.
+func (b Parts) Reserved() map[string]map[string]map[string]float64 {
+	byHost := map[string]map[string]map[string]float64{}
+	for _, r := range b.Reservations {
+		amounts, _ := scalarsOf(r.Resources) // it leaves out ranges
+		for _, h := range r.Hosts.V {
+			if byHost[h] == nil {
+				byHost[h] = map[string]map[string]float64{}
+			}
+			if byHost[h][r.Role.V] == nil {
+				byHost[h][r.Role.V] = map[string]float64{}
+			}
+			for name, n := range amounts {
+				byHost[h][r.Role.V][name] += n
+			}
+		}
+	}
+	return byHost
+}
+
 // Query asks for the limits that aren't declared.
 func (l Limits) Query() plan.Query { return quota{Masters: l.masters}.query() }
 

@@ -18,7 +18,7 @@ const (
 )
 
 var runtimeSettings = map[Runtimes]string{Commands: `"mesos" in containerizers`, Docker: `"docker" in containerizers`,
-	Images: `"mesos" in containerizers, and image_providers`}
+	Images: `image_providers for the containerizer mesos`}
 
 // Setting names what an agents block needs for one runtime.
 func (r Runtimes) Setting() string { return runtimeSettings[r] }
