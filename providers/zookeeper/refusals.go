@@ -66,7 +66,7 @@ func (e *ensemble) empties(host string, facts map[string]plan.Facts) string {
 
 func (e *ensemble) othersServing(host string, facts map[string]plan.Facts) (others int) {
 	for _, s := range e.servers {
-		if f := facts[s.host]; s.host != host && f != nil && e.serving(f) {
+		if f := facts[s.host]; s.host != host && f != nil && e.serving(f) && e.beside(s.host, facts) == "" {
 			others++
 		}
 	}

@@ -62,7 +62,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		minimum.ZooKeeper.Guard(cfg, pkg)
 	}
 	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir),
-		copies: e.copies(me, cfg.Key())}
+		copies: e.copies(me, cfg.Key()), rejoin: e.rejoin(host.Name)}
 	if !e.unit {
 		role.scripted = &d.Service.Service
 	}
@@ -83,8 +83,8 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.",
 			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
 	}
-	d.Gate("gate", gate{own: srvr(me.client), others: e.rejoined(me), ensemble: e, ports: e.ports(me), wait: wait,
-		stores: given}, string(in.Addr)+".ready")
+	d.Gate("gate", gate{host: host.Name, own: srvr(me.client), others: e.rejoined(me), ensemble: e,
+		ports: e.ports(me), wait: wait, stores: given}, string(in.Addr)+".ready")
 	return d.Resources()
 }
 
@@ -172,6 +172,7 @@ WantedBy=multi-user.target
 // gate waits for the ensemble and its clients after a server changed. A plan asks a server about
 // itself only; the wait asks all of them.
 type gate struct {
+	host string
 	own  steps.TCP
 	wait steps.WaitFor
 	// others waits for the rest of the ensemble, as far as it served when the lanes were

@@ -62,6 +62,13 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	r.Service, r.Serves = g.ensemble.addr, mode != ""
 	r.Leads = mode == Leader || mode == Standalone
 	switch mode {
+	case Standalone:
+		if len(g.ensemble.formerPeers(g.host, in.Lanes)) > 0 {
+			r.Serves, r.Leads = false, false
+			r.Findings = append(r.Findings, plan.Finding{
+				Problem: "it runs standalone, outside its ensemble, so its clients see other data",
+				Remedy:  "Bring it back: clusterform apply"})
+		}
 	case "":
 		r.Facts[0].Text = "down"
 		g.ensemble.daemon().Diagnose(&r, in.Facts, "it doesn't serve: "+lastSeen(have))

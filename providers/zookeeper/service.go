@@ -24,6 +24,8 @@ type voter struct {
 	dirs  string // as declared, see dataDirs
 	// copies checks the data in directories that are new to the server.
 	copies func(plan.Input) []plan.EffectFinder
+	// rejoin completes the start of a server that has left its ensemble.
+	rejoin func(*plan.Change, plan.Input)
 	// scripted is the service if it may be an init script, which systemd keeps active after its server has died.
 	scripted *linux.Service
 }
@@ -56,6 +58,9 @@ func (v voter) Weigh(c *plan.Change, in plan.Input) {
 	}
 	if v.copies != nil && c.IsChange() {
 		c.Finders = append(c.Finders, v.copies(in)...)
+	}
+	if v.rejoin != nil && daemon.Starts(c.Ops) {
+		v.rejoin(c, in)
 	}
 	own, _ := v.own.In(in.Facts)
 	votes := slices.Contains([]Mode{Leader, Follower, Silent}, ParseMode(own.Answer))
@@ -141,6 +146,7 @@ func (e *ensemble) canSpare(s member, f plan.Facts) (bool, string) {
 		switch {
 		case m.host == s.host:
 			own = mode
+		case mode == Standalone: // it has no vote
 		case mode.serves():
 			others++
 			running++

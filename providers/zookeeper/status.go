@@ -138,7 +138,7 @@ func (e *ensemble) fault(host string, lanes map[string]plan.Facts) string {
 	case ParseMode(a.Answer) == Follower:
 		return e.uncounted(lanes[host])
 	}
-	return ""
+	return e.beside(host, lanes)
 }
 
 // hasData reports whether a server keeps transactions or a snapshot of some. A server that
