@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,20 @@ service "ticker" {
   on         = host.a
   restart_on = [file.unit]
 }`
+
+func TestRemovalOfAServiceIsChecked(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, hosts)
+		service := strings.Replace(tickerService, "restart_on", "rollout { max_unavailable = 1 }\n restart_on", 1)
+		w.output(add(service)(w.start), "apply", "-auto-approve")
+		without := remove(`service "ticker"`)(add(service)(w.start))
+		out := w.output(without, "apply", "-auto-approve")
+		if !regexp.MustCompile(`service.ticker +a1, a2 +one at a time: .*check`).MatchString(out) {
+			t.Errorf("the run says:\n%s", out)
+		}
+	})
+}
 
 // A service without a rollout still restarts in stages on the hosts of serving members.
 func TestEffectOfAStagedRestartAgreesWithTheOrder(t *testing.T) {

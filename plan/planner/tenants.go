@@ -118,7 +118,7 @@ func (p *draft) markGated() {
 		case len(serving) == 0 || !it.ChangesHost():
 		case it.Ungated:
 			it.Change.Notes = append(slices.Clip(it.Change.Notes), ungatedNote(it))
-		case it.harmAccepted(), it.departs:
+		case it.harmAccepted():
 		case slices.ContainsFunc(it.Groups(), func(group string) bool { return gates[group] }):
 		case it.reachesMember:
 			it.Gated = true
