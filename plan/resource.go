@@ -184,6 +184,9 @@ type Resource struct {
 	// Follows are keys of resources that also come first, unless other dependencies demand the
 	// opposite: a file comes after its directory.
 	Follows []string
+	// Watchers are keys of resources that have to see its change, as the proxies of an app do. Their own changes come
+	// first, unless they depend on it. A plan that leaves them out, or can't reach them, still changes this one.
+	Watchers []string
 	// In names the barriers this resource belongs to: a barrier is done
 	// when all its members are. The address of the block and of its
 	// instance are always among them.

@@ -249,6 +249,8 @@ func TestUnusualPlans(t *testing.T) {
 			in(`job "report"`, "0 2 *", "0 3 *")))
 		plan("a first acl", in(`mesos "prod"`, "\n",
 			"\n acl \"register_frameworks\" {\n principals = [\"spark\"]\n roles = [\"batch\"]\n}\n"))
+		plan("the password of the API, and a release", both(in("", "first-api-secret", "second-api-secret"),
+			in(`app "web"`, "site:1.0", "site:1.1")))
 		plan("a route goes", in(`app "web"`, `route { host = "www.example.com" }`, ""))
 		plan("another first port", in(`app "web"`, `port "http" {`, "port \"metrics\" {}\n port \"http\" {"))
 		plan("remove Metronome", both(remove(`metronome "main"`), remove(`job "report"`)))

@@ -206,6 +206,7 @@ func (p *draft) prove(disturbed disturbances, ds diag.List) diag.List {
 		}
 	}
 	p.departuresFirst()
+	p.watchersFirst()
 	p.repairsFirst()
 	ds = append(ds, p.rollouts()...)
 	ds = append(ds, p.unmatchedConsents()...)

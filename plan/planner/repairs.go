@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -51,6 +52,30 @@ func (p *draft) departuresFirst() {
 				p.ix.Edges.Edge(member, n)
 			}
 		}
+	}
+}
+
+// watchersFirst orders changes after those of their Watchers.
+func (p *draft) watchersFirst() {
+	changes := func(key string) (int, bool) {
+		n, planned := p.ix.Node[key]
+		return int(n), planned && p.item[n].Change.IsChange()
+	}
+	watched := map[int][]int{} // by watcher
+	for _, n := range p.nodes(func(_ int, it *Item) bool { return it.Change.IsChange() }) {
+		for _, key := range p.item[n].Watchers {
+			if watcher, found := changes(key); found {
+				watched[watcher] = append(watched[watcher], n)
+			}
+		}
+	}
+	if len(watched) == 0 {
+		return
+	}
+	watchers := slices.Sorted(maps.Keys(watched))
+	earlier := p.ix.Edges.Reversed().Reach(watchers...)
+	for _, watcher := range watchers {
+		p.tie([]int{watcher}, slices.DeleteFunc(watched[watcher], func(n int) bool { return earlier[n] }))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 // checkDeployments makes the deployments of routed apps wait until each host of the proxy can connect to their new
 // tasks. A platform checks a task from its own host, so it also calls one healthy that listens only on loopback.
+// The followers change first: with an old password, they wouldn't learn of the new tasks.
 func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 	routed := map[string][]int{} // indexes of ports, by ID of an app
 	for _, r := range declared {
@@ -46,6 +47,7 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 		slices.Sort(ports)
 		for _, t := range p.tables {
 			s = s.Reached(awaitReached(t.Lane, a, slices.Compact(slices.Clone(ports))))
+			res.Watchers = append(res.Watchers, p.follower(t.Lane))
 		}
 		res.Spec = s
 	}

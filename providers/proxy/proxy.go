@@ -128,13 +128,16 @@ func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expa
 	})
 	for _, host := range hosts {
 		r := in.Resource("routes", host, routes{proxy: p})
-		r.Needs = append([]string{plan.Key(in.Addr+".follower", host), p.routedApps()}, p.needs...)
+		r.Needs = append([]string{p.follower(host), p.routedApps()}, p.needs...)
 		p.tables = append(p.tables, r)
 	}
 	x.Resources, x.Groups = slices.Concat(feeds.Resources, x.Resources, p.tables), append(x.Groups, feeds.Groups...)
 	x.Resources = append(x.Resources, p.nameResources(in, hosts)...)
 	return x, append(ds, more...)
 }
+
+// follower returns the key of that service on a host.
+func (p *proxy) follower(host string) string { return plan.Key(p.addr+".follower", host) }
 
 // routedApps names the barrier of the apps that the proxy serves.
 func (p *proxy) routedApps() string { return "apps of " + string(p.addr) }
