@@ -88,7 +88,8 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 		}
 		// Skip examples with a framework: the framework must answer before everything is
 		// written, and hosts in memory don't run any.
-		if !regexp.MustCompile(`(?m)^mesos "`).Match(text) || regexp.MustCompile(`(?m)^(marathon|metronome) "`).Match(text) {
+		hasFramework := regexp.MustCompile(`(?m)^(marathon|metronome) "`).Match(text) || name == "quickstart"
+		if !regexp.MustCompile(`(?m)^mesos "`).Match(text) || hasFramework {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

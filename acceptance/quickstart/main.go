@@ -69,6 +69,9 @@ func (q *quickstart) run(ctx context.Context) (err error) {
 	if err := q.choose(ctx); err != nil {
 		return err
 	}
+	if text := q.standIns(); text != "" {
+		fmt.Println(text)
+	}
 	q.docker = q.clusterD || lab.HasCgroup1()
 	if err := q.prepare(ctx); errors.Is(err, errNoHosts) && ctx.Err() == nil {
 		return errors.Join(err, q.preview(ctx, nil))

@@ -23,6 +23,9 @@ func NewRecentLab(t *testing.T, spec lab.Spec) *lab.State {
 	t.Helper()
 	spec.Base.Suite = "trixie"
 	spec.Base.Packages = append(slices.Clone(spec.Base.Packages), "rust-coreutils", "sudo-rs")
+	if slices.Contains(spec.Base.Packages, "docker.io") {
+		spec.Base.Packages = append(spec.Base.Packages, "docker-cli")
+	}
 	s := newLab(t, spec)
 	for _, h := range s.Hosts {
 		On(t, s, h.Name, useRust)

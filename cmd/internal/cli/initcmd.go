@@ -88,8 +88,7 @@ Next:
 		}
 		images := len(run.Images(res))
 		onlyImages := images > 0 && images == len(res.Desired.Resources)
-		contents := providers.Count(len(res.Hosts), "host") + ", " +
-			providers.Count(len(res.Desired.Resources), "resource")
+		contents := providers.Count(len(res.Hosts), "host")
 		if onlyImages {
 			contents = providers.Count(images, "image")
 		}
@@ -109,7 +108,8 @@ func nextCommands(dir string, onlyImages bool) string {
 	if onlyImages {
 		return "  clusterform" + chdir + " image build     build, test and deliver\n"
 	}
-	return "  clusterform plan" + at + "      show what would change\n  clusterform apply" + at + "     change it\n"
+	return "  clusterform plan" + at + "      show what would change; with -imaginary, without any hosts\n" +
+		"  clusterform apply" + at + "     change it\n"
 }
 
 const variablesFile = "my.auto.cfvars.hcl"

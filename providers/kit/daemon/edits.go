@@ -194,12 +194,24 @@ func ExplainCredential(attribute, principal string) plan.Explainer {
 // explainVersion explains the change of a package by the version that the block declares, "" for none.
 func explainVersion(pkg linux.Package, declared string) plan.Explainer {
 	return func(in plan.Input, d plan.Delta) ([]plan.Edit, bool) {
-		installed := linux.UpstreamVersion(pkg.Installed(in.Facts))
+		installed := spelledLike(declared, pkg.Installed(in.Facts))
 		if d.Field != "version" || declared == "" || installed == declared {
 			return nil, false
 		}
 		return plan.Edited("version", installed, declared), true
 	}
+}
+
+// spelledLike returns the version of a package, with as much of its revision as the declared one has.
+func spelledLike(declared, packaged string) string {
+	upstream := linux.UpstreamVersion(packaged)
+	_, wanted, hasRevision := strings.Cut(declared, "-")
+	_, revision, found := strings.Cut(packaged, "-")
+	if !hasRevision || !found {
+		return upstream
+	}
+	parts := strings.Split(revision, ".")
+	return upstream + "-" + strings.Join(parts[:min(len(parts), strings.Count(wanted, ".")+1)], ".")
 }
 
 // ExplainPackage explains a package by the attributes package and version, after a prefix.

@@ -45,6 +45,7 @@ func (m *Swarms) Of(p providers.Provider) providers.Provider {
 				m.probed.Delete(s.Name) // its apps are evaluated after it
 				for _, n := range s.Nodes {
 					r := in.Resource(fmt.Sprintf("probe[%q]", n.Name), n.Name, probe{probeFile, Platform{s, m}})
+					r.Words.Explain = explainProbe
 					x.Resources = append(x.Resources, r)
 				}
 			}
@@ -71,6 +72,11 @@ var probeFile = onhost.File{Path: probePath}
 type probe struct {
 	onhost.File
 	Platform
+}
+
+func explainProbe(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	edit := plan.Delta{Field: "probe", After: "clusterform's program for health checks"}
+	return []plan.Edit{{Delta: edit, Public: true}}, d.Field == "content"
 }
 
 // needed is known when all apps are evaluated.
