@@ -292,6 +292,10 @@ func (s *Spec) describe(d *description) {
 		g.describe(d)
 	}
 	d.add(d.moves && s.Sticky(), PinnedRoute, "route", d.block)
+	if d.moves && !s.Overlap.Or(true) && !slices.ContainsFunc(s.Volumes, Volume.Copied) {
+		stopsFirst := Equal{Fit: Differs, Says: "It has downtime during the move, because it must not run twice."}
+		d.settings = append(d.settings, Setting{Name: "overlap", At: s.Overlap.Place(d.block)}.Judged(stopsFirst))
+	}
 	for _, v := range s.Volumes {
 		name := fmt.Sprintf("volume %q", v.Path)
 		d.add(v.Copied(), Copied, name, v.Range)
