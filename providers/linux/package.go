@@ -166,7 +166,10 @@ func (s Package) Diff(in plan.Input) plan.Change {
 			shown = s.build()
 		case shown == "":
 			shown = "what the repositories offer"
-			if s.Version != "" {
+			if allTooNew(have.Available, s.Version) && len(in.Changed) == 0 {
+				c.Notes = append(c.Notes, fmt.Sprintf("apply fails unless an earlier step adds a repository: this "+
+					"host has no version before %s, and %q is declared", s.Oldest(in.Facts), s.Version))
+			} else if s.Version != "" {
 				c.Notes = append(c.Notes,
 					fmt.Sprintf("apply installs the newest version that matches %q, or none", s.Version))
 			}
@@ -243,7 +246,8 @@ func (s Package) decide(have steps.PackageFact, in plan.Input) (wanted, why, bad
 	if len(have.Available) == 0 && len(have.Providers) > 0 && len(in.Changed)+len(in.Earlier) == 0 {
 		return "", "", fmt.Sprintf("%s is a virtual package: the package manager would install another package for it. Declare one that provides it: %s.", s.Name, strings.Join(have.Providers[:min(len(have.Providers), 5)], ", "))
 	}
-	if len(in.Changed)+len(in.Earlier) > 0 || have.NoLists || !listsFresh(in.Facts) {
+	listsMayHelp := !listsFresh(in.Facts) && !allTooNew(have.Available, s.Version)
+	if len(in.Changed)+len(in.Earlier) > 0 || have.NoLists || listsMayHelp {
 		return exactOf(s.Version), why, ""
 	}
 	if len(have.Available) == 0 {

@@ -42,6 +42,16 @@ func Newest(offered []string, want string) string {
 	return ""
 }
 
+// allTooNew reports whether an upper bound of the declaration excludes all offered versions. Newer lists won't help.
+func allTooNew(offered []string, want string) bool {
+	for bound := range strings.SplitSeq(want, ",") {
+		if strings.Contains(bound, "<") && len(offered) > 0 && Newest(offered, bound) == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // exactOf returns the version of a declaration that allows only one, and "" for
 // constraints.
 func exactOf(want string) string {

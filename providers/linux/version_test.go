@@ -41,3 +41,13 @@ func TestSatisfies(t *testing.T) {
 		}
 	}
 }
+
+func TestAllTooNew(t *testing.T) {
+	offered := []string{"27.1.0-1", "26.1.5+dfsg1-9"}
+	for declared, want := range map[string]bool{"< 26": true, ">= 20, <= 25": true, "< 27": false, ">= 28": false,
+		"28.0.0": false, "": false} {
+		if got := allTooNew(offered, declared); got != want {
+			t.Errorf("%q: %v", declared, got)
+		}
+	}
+}

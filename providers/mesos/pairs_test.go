@@ -60,7 +60,7 @@ func TestDocker26OnHosts(t *testing.T) {
 
 	s = dockerSite(t, args{"version": str("< 26")})
 	s.w.hosts["a1"].Offers["docker.io"] = []string{docker26}
-	s.refused(needsOlder, "no version before 26.1.5")
+	s.refused(needsOlder, "no version before 26.1.5, so remove the declared one")
 
 	s = dockerSite(t, args{})
 	s.w.hosts["a1"].Offers["docker.io"] = []string{docker26, "20.10.24+dfsg1-1"}

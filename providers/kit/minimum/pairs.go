@@ -230,8 +230,11 @@ func (l limit) refuse(facts map[string]plan.Facts) *plan.Refusal {
 	case l.broken(f):
 	case l.exceeds(oldest) && (v == "" || l.exceeds(v)):
 		l.Pin = ""
-		return plan.Impossible(l.Refusal("This host's repositories have no version before " +
-			linux.UpstreamVersion(oldest) + "."))
+		cause := "This host's repositories have no version before " + linux.UpstreamVersion(oldest)
+		if v == "" {
+			cause += ", so remove the declared one"
+		}
+		return plan.Impossible(l.Refusal(cause + "."))
 	case l.exceeds(v):
 		return plan.Impossible(l.Refusal("This host has or would get version " + linux.UpstreamVersion(v) + "."))
 	}
