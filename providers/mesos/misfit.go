@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
@@ -80,4 +81,19 @@ func MisfitWarning(in *providers.Instance, why string) diag.List {
 	}
 	return diag.Advisef(in.Range, "Tasks don't fit on the declared agents", "%s doesn't fit: %s.\n\n"+
 		"Change it or the agents, unless other agents are declared elsewhere.", in.Addr, why)
+}
+
+var noDeclaredAgent = plan.Rule{Kind: plan.Breaks,
+	When: "A new job doesn't fit on the declared agents. Or a new app doesn't fit on them or into its quota, and the " +
+		"masters list no agents yet.",
+	Unchecked: "resources that agents measure themselves, networks, `@region` and `@zone`, and agents that aren't " +
+		"declared"}
+
+// MisfitEffects are those of a plan for a result of Misfit.
+func MisfitEffects(object, why string) []plan.Effect {
+	if why == "" {
+		return nil
+	}
+	return []plan.Effect{noDeclaredAgent.On(object, "it doesn't fit on the declared agents: "+why,
+		"Change it or the agents.")}
 }

@@ -24,6 +24,8 @@ type Job struct {
 	def   definition.JSON
 	// hidden are the sensitive environment variables, which def has by name.
 	hidden map[string]secret.Text
+	// misfit says why its runs have no place on the declared agents; "" if they may.
+	misfit string
 	// was is the id of its claim if its block is gone. abandoned says that the block of its
 	// Metronome is gone, too.
 	was       string
@@ -46,8 +48,8 @@ func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, dia
 	tasks := mesos.Tasks{Of: string(in.Addr), At: in.Range, Users: []string{user},
 		Image: run["docker"] != nil || run["ucr"] != nil}
 	agents, role := h.tenant.Agents()
-	misfit := mesos.MisfitWarning(in, agents.Misfit(shapeOf(run, role), 1, nil))
-	return j, slices.Concat(w.Diags, h.tenant.CheckTasks(tasks), misfit)
+	j.misfit = agents.Misfit(shapeOf(run, role), 1, nil)
+	return j, slices.Concat(w.Diags, h.tenant.CheckTasks(tasks), mesos.MisfitWarning(in, j.misfit))
 }
 
 // shapeOf returns what a run needs of its agent.

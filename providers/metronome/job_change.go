@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -26,6 +27,9 @@ func (j Job) Compare(in plan.Input) app.State {
 	}
 	if out.Deltas = j.differs(s, in.Owned); len(out.Deltas) > 0 {
 		out.Consequences.Effects = out.Takeover(in, app.Jobs, j.id)
+	}
+	if !out.Exists && in.Owned == nil {
+		out.Consequences.Effects = append(out.Consequences.Effects, mesos.MisfitEffects("the job "+j.id, j.misfit)...)
 	}
 	if next := j.upcoming(in.Facts); next != "" {
 		out.Notes = []string{next}

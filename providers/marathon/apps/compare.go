@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/providers/mesos"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -282,7 +283,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	c.Impossible, c.Unchecked = a.unplaceable(in, now, kept)
 	c.Impossible = cmp.Or(refused, c.Impossible)
 	if c.Unchecked == noAgents && !s.Exists && in.Owned == nil {
-		c.Effects = a.misfitEffects()
+		c.Effects = mesos.MisfitEffects("the app "+a.id, a.misfit)
 	}
 	if c.Unchecked != noAgents && needsCurl(a.def) && !needsCurl(now.def) {
 		c.Finders = append(c.Finders, curlOfAgents{a.id, a.declared})

@@ -14,13 +14,6 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
-// Before the masters list any agents, the files tell whether an app has a place. That is only a warning: further
-// agents may be declared elsewhere.
-
-var noDeclaredAgent = plan.Rule{Kind: plan.Breaks,
-	When:      "A new app doesn't fit on the declared agents or into its quota, and the masters list no agents yet.",
-	Unchecked: "resources that agents measure themselves, `@region` and `@zone`, and agents that aren't declared"}
-
 // findMisfit says why the app has no place, alone or with the apps that are declared before it; "" if it may.
 func (a App) findMisfit() string {
 	def := normal(a.def, a.Version)
@@ -54,15 +47,6 @@ func (a App) findMisfit() string {
 		claim(fmt.Sprint("agents with the port ", port), 1, float64(len(a.declared.Hosts)), "there are")
 	}
 	return cmp.Or(shortages...)
-}
-
-// misfitEffects warns of a new app that has no place on the declared agents.
-func (a App) misfitEffects() []plan.Effect {
-	if a.misfit == "" {
-		return nil
-	}
-	return []plan.Effect{noDeclaredAgent.On("the app "+a.id, "it doesn't fit on the declared agents: "+a.misfit,
-		"Change the app or the agents.")}
 }
 
 var checkLacksCurl = plan.Rule{Kind: plan.Breaks,

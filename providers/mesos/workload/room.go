@@ -205,8 +205,16 @@ func TestOf(c []string) func(v string, has bool) bool {
 			return func(string, bool) bool { return true }
 		}
 		return func(v string, has bool) bool { return (has && re.MatchString(v)) == (c[1] == "LIKE") }
-	case "CLUSTER", "IS":
+	case "IS":
+		return func(v string, has bool) bool { return has && (value == "" || v == value || sameNumber(v, value)) }
+	case "CLUSTER":
 		return func(v string, has bool) bool { return has && (value == "" || v == value) }
 	}
 	return func(_ string, has bool) bool { return has }
+}
+
+func sameNumber(a, b string) bool {
+	x, errA := strconv.ParseFloat(a, 64)
+	y, errB := strconv.ParseFloat(b, 64)
+	return errA == nil && errB == nil && x == y
 }
