@@ -115,6 +115,8 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.Unknown, Notes: []string{fmt.Sprintf(
 			"%s doesn't answer, so the %s keeps running until an apply that reaches it: %s",
 			s.PlatformName(), m.kind, s.Unread)}}
+	case s.Ending:
+		return plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s), Why: []string{"its tasks haven't ended yet"}}
 	case !s.Exists:
 		return plan.NoChange()
 	case m.Foreign(s):

@@ -17,6 +17,8 @@ type State struct {
 	// Object is the id of a workload without an owner, if it has one; see plan.Change.Object.
 	Object string
 	Exists bool
+	// Ending says that it has been deleted, but that its tasks may still run.
+	Ending bool
 	// Owner is the configuration that it is marked with, "" for none.
 	Owner string
 	// Deltas are the differences from the declaration. One of them is for Instances, if that differs from Wanted.

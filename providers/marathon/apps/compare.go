@@ -32,7 +32,7 @@ func (p Platform) all() steps.Ask {
 
 func (a App) Queries() []plan.Query {
 	out := []plan.Query{a.all()}
-	if isPod(a.def) {
+	if isPod(a.def) || a.left {
 		out = append(out, a.deployments())
 	}
 	if len(a.agents.API.Servers) > 0 {
@@ -209,6 +209,8 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Replacing = slices.ContainsFunc(in.Predecessors, func(c plan.Orphan) bool { return !a.is(c.Claim) })
 	if !out.Exists { // or nothing is known of it
 		out.Deltas = a.differs(shown{}, in)
+		all, _ := a.underWay(in.Facts) // none where that isn't known
+		out.Ending = a.left && why == "" && slices.ContainsFunc(all, a.isIn)
 		if why == "" && !out.Replacing {
 			out.Consequences.Finders = []plan.EffectFinder{strayTasks{a}}
 		}

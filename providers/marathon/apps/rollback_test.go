@@ -438,5 +438,11 @@ func TestRemovalWaitsForTasks(t *testing.T) {
 		if m := a.remove(app.State{}).Next(f, steps.Turn{Sent: 1, Stalled: true}); m.Done != want || m.Try != nil {
 			t.Errorf("with the deployments %s: %+v", deployments, m)
 		}
+		// The next run waits too.
+		a.left = true
+		f[a.all().Key()] = listed()[a.all().Key()]
+		if s := a.Compare(plan.Input{Facts: f}); s.Ending == want {
+			t.Errorf("with the deployments %s: %+v", deployments, s)
+		}
 	}
 }

@@ -92,6 +92,10 @@ func (a App) underWay(f plan.Facts) (all []deployment, err error) {
 	return all, err
 }
 
+func (a App) isIn(d deployment) bool {
+	return slices.Contains(d.Apps, a.id) || slices.Contains(d.Pods, a.id)
+}
+
 // lingers says why tasks of the app may still run; "" if all have ended. Marathon stops listing a deleted app and its
 // tasks at once, but the deployment lasts until they have ended (DeploymentActor.stopRunnable).
 func (a App) lingers(now shown, f plan.Facts) string {
@@ -102,8 +106,7 @@ func (a App) lingers(now shown, f plan.Facts) string {
 	if err != nil {
 		return err.Error()
 	}
-	affects := func(d deployment) bool { return slices.Contains(d.Apps, a.id) || slices.Contains(d.Pods, a.id) }
-	if len(now.Deployments) > 0 || slices.ContainsFunc(all, affects) {
+	if len(now.Deployments) > 0 || slices.ContainsFunc(all, a.isIn) {
 		return "Marathon is still ending its tasks"
 	}
 	return ""
