@@ -32,7 +32,9 @@ func TestAcceptanceStrayServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		_, _ = conn.Create("/kept", nil, 0, zk.WorldACL(zk.PermAll)) // it may exist
+		for _, node := range []string{"/kept", "/" + text} {
+			_, _ = conn.Create(node, nil, 0, zk.WorldACL(zk.PermAll)) // it may exist
+		}
 		if _, err := conn.Set("/kept", []byte(text), -1); err != nil {
 			t.Fatal(err)
 		}
@@ -62,8 +64,7 @@ func TestAcceptanceStrayServer(t *testing.T) {
 	suite.On(t, s, "z3", "systemctl stop zookeeper")
 	suite.Until(t, s, "z2", "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep 'not currently serving' <&3")
 	suite.Want(t, suite.Must(t, d, 7, "plan").Stderr, "the others have no quorum")
-	suite.On(t, s, "z3", "systemctl start zookeeper")
-	serves("z2", "z3")
+	suite.Must(t, d, 0, "apply", "-auto-approve", "-limit=z2,z3")
 
 	// The other change must wait until z1 counts again.
 	suite.Edit(t, d, "main.cf.hcl", "64MB", "80MB")
@@ -73,9 +74,35 @@ func TestAcceptanceStrayServer(t *testing.T) {
 	suite.On(t, s, "z1", "grep -q alone /var/lib/zookeeper/version-2.standalone-*/log.*")
 	suite.Must(t, d, 0, "status")
 
+	suite.Want(t, suite.Must(t, d, 7, "plan", "-rollback").Stderr, "would leave its ensemble again")
+
+	t.Log("somebody has put its file back by hand")
+	suite.On(t, s, "z1", "cp /etc/zookeeper/conf/zoo.cfg /root")
+	leave()
+	suite.On(t, s, "z1", "cp /root/zoo.cfg /etc/zookeeper/conf")
+	suite.Want(t, suite.Must(t, d, 1, "reboot", "-auto-approve", "-limit=z1").Stderr, "runs standalone")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+
+	t.Log("and has restarted it")
+	const empty = "systemctl stop zookeeper && rm -r /var/lib/zookeeper/version-2"
+	suite.On(t, s, "z1", "systemctl restart zookeeper")
+	serves("z1", "z2", "z3")
+	write("z1", "of the ensemble")
+	leave()
+	write("z1", "alone again")
+	for range 3 {
+		write("z2", "of the ensemble")
+	}
+	suite.On(t, s, "z1", "cp /root/zoo.cfg /etc/zookeeper/conf && systemctl restart zookeeper")
+	serves("z1")
+	suite.Want(t, suite.Must(t, d, 2, "status").Stdout, "z1: .*other data than the leader")
+	suite.On(t, s, "z1", empty)
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+	write("z1", "of the ensemble")
+	suite.Must(t, d, 0, "status")
+
 	t.Log("the others have started again without data")
 	leave()
-	const empty = "systemctl stop zookeeper && rm -r /var/lib/zookeeper/version-2"
 	for _, command := range []string{empty, "systemctl start zookeeper"} {
 		suite.On(t, s, "z2", command)
 		suite.On(t, s, "z3", command)

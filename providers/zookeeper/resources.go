@@ -62,7 +62,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		minimum.ZooKeeper.Guard(cfg, pkg)
 	}
 	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir),
-		copies: e.copies(me, cfg.Key()), rejoin: e.rejoin(host.Name)}
+		copies: e.copies(me, cfg.Key()), ensemble: e, host: host.Name}
 	if !e.unit {
 		role.scripted = &d.Service.Service
 	}

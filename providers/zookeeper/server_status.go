@@ -73,6 +73,11 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Facts[0].Text = "down"
 		g.ensemble.daemon().Diagnose(&r, in.Facts, "it doesn't serve: "+lastSeen(have))
 	case Follower, Observer:
+		if why := g.ensemble.diverges(have.Answer, in.Lanes); why != "" {
+			r.Findings = append(r.Findings, plan.Finding{Problem: why, Symptom: plan.Advisory,
+				Remedy: "If the leader's data is right, stop this server and move " +
+					strings.Join(g.ensemble.dirs(), " and ") + " away. Then: clusterform apply"})
+		}
 		if n, known := g.ensemble.lag(have.Answer, in.Lanes); known {
 			r.Facts = append(r.Facts, plan.ReportField{Name: "transactions_behind", Value: n})
 			if n > 0 {

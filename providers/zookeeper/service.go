@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -24,8 +25,9 @@ type voter struct {
 	dirs  string // as declared, see dataDirs
 	// copies checks the data in directories that are new to the server.
 	copies func(plan.Input) []plan.EffectFinder
-	// rejoin completes the start of a server that has left its ensemble.
-	rejoin func(*plan.Change, plan.Input)
+	// ensemble and host tell whether the server has left its ensemble.
+	ensemble *ensemble
+	host     string
 	// scripted is the service if it may be an init script, which systemd keeps active after its server has died.
 	scripted *linux.Service
 }
@@ -59,8 +61,8 @@ func (v voter) Weigh(c *plan.Change, in plan.Input) {
 	if v.copies != nil && c.IsChange() {
 		c.Finders = append(c.Finders, v.copies(in)...)
 	}
-	if v.rejoin != nil && daemon.Starts(c.Ops) {
-		v.rejoin(c, in)
+	if v.ensemble != nil && daemon.Starts(c.Ops) {
+		v.ensemble.rejoin(v.host, c, in)
 	}
 	own, _ := v.own.In(in.Facts)
 	votes := slices.Contains([]Mode{Leader, Follower, Silent}, ParseMode(own.Answer))
@@ -84,7 +86,21 @@ func (v voter) paired(f plan.Facts) bool {
 // notedDirs is the key under which the ledger records the directories of a server before a change.
 const notedDirs = "directories"
 
-var _ daemon.Returner = voter{}
+// notedStray is set if the server ran outside its ensemble before a change.
+const notedStray = "stray"
+
+var (
+	_ daemon.Returner   = voter{}
+	_ minimum.Dependent = voter{}
+)
+
+// RefuseStart implements minimum.Dependent. Only apply sets the data of a standalone server aside.
+func (v voter) RefuseStart(f plan.Facts) string {
+	if e := v.ensemble; e == nil || len(e.servers) == 1 || e.mode(f) != Standalone || !e.hasList(f) {
+		return ""
+	}
+	return "Its ZooKeeper server runs standalone, and would join its ensemble with other data. Apply first."
+}
 
 // Note implements daemon.Returner.
 func (v voter) Note(in plan.Input) map[string]string {
@@ -93,12 +109,20 @@ func (v voter) Note(in plan.Input) map[string]string {
 	if keys["dataDir"] == "" {
 		return nil
 	}
-	return map[string]string{notedDirs: dataDirs(keys["dataDir"], keys["dataLogDir"])}
+	noted := map[string]string{notedDirs: dataDirs(keys["dataDir"], keys["dataLogDir"])}
+	if v.ensemble != nil && v.ensemble.ranAlone(in.Facts) && len(v.ensemble.formerPeers(v.host, in.Lanes)) > 0 {
+		noted[notedStray] = "true"
+	}
+	return noted
 }
 
 // Return implements daemon.Returner. The previous directories lack everything that was written since,
 // and a server doesn't start with logs among its snapshots if it has a directory for logs.
 func (v voter) Return(past plan.Snapshot) (daemon.Role, string) {
+	if past.Noted[notedStray] != "" {
+		return v, "This server ran standalone before the last rollout. With its previous settings, it would leave " +
+			"its ensemble again."
+	}
 	if was := past.Noted[notedDirs]; was != "" && was != v.dirs && !past.Alone {
 		return v, fmt.Sprintf("This server had its data in %s before the last rollout, and has it in %s now. "+
 			"A rollback doesn't move data: the previous directories are out of date.", was, v.dirs)

@@ -174,7 +174,7 @@ func (e *ensemble) healthy(s member) (qs []plan.Query, until func(plan.Facts) (b
 			if mode.serves() {
 				up++
 			}
-			if mode == Leader || mode == Standalone {
+			if mode == Leader || mode == Standalone && m.host == s.host {
 				leaders++
 			}
 			silent = silent || mode == Silent

@@ -31,6 +31,18 @@ func (e *ensemble) beside(host string, lanes map[string]plan.Facts) string {
 	return ""
 }
 
+// diverges says that a follower has other data than the leader at the same transaction; "" if not, or unknown.
+func (e *ensemble) diverges(answer []byte, lanes map[string]plan.Facts) string {
+	for _, s := range e.servers {
+		leader, _ := srvr(s.client).In(lanes[s.host])
+		own, theirs := said(answer, "Node count: "), said(leader.Answer, "Node count: ")
+		if ParseMode(leader.Answer) == Leader && zxid(answer) == zxid(leader.Answer) && own != theirs {
+			return fmt.Sprintf("it has other data than the leader: %s nodes instead of %s", own, theirs)
+		}
+	}
+	return ""
+}
+
 // ranAlone reports whether a server may have written to its declared directory without an ensemble.
 func (e *ensemble) ranAlone(f plan.Facts) bool {
 	data, unread := hasData(f, e.dirs())
@@ -73,35 +85,33 @@ var strayData = plan.Rule{Kind: plan.LeavesBehind,
 		"copies that of the leader."}
 
 // rejoin completes the start of a server that has run outside its ensemble.
-func (e *ensemble) rejoin(host string) func(*plan.Change, plan.Input) {
-	return func(c *plan.Change, in plan.Input) {
-		if !e.ranAlone(in.Facts) {
-			return
-		}
-		peers := e.formerPeers(host, in.Lanes)
-		if len(peers) == 0 {
-			return
-		}
-		voters := providers.Filter(peers, func(peer string) bool { return e.votes(in.Lanes[peer]) })
-		if len(voters) < rolling.Quorum(len(e.servers)) {
-			c.Refusal = e.refuseReturn("the others have no quorum", "Start the others first, or decide")
-			return
-		}
-		c.Wants = map[string][]plan.Query{}
-		var theirs []transaction
-		for _, lane := range append(voters, host) {
-			c.Wants[lane] = []plan.Query{e.logStarts()}
-			if lane != host {
-				theirs = append(theirs, e.transactions(in.Lanes[lane])...)
-			}
-		}
-		own := e.transactions(in.Facts)
-		if len(own) == 0 || !sharesHistory(theirs, own) {
-			c.Refusal = e.refuseReturn("the data of the others doesn't come from the same history", "Decide")
-			return
-		}
-		e.setAside(c, ".standalone-"+strings.TrimLeft(own[len(own)-1].zxid, "0"))
+func (e *ensemble) rejoin(host string, c *plan.Change, in plan.Input) {
+	if !e.ranAlone(in.Facts) {
+		return
 	}
+	peers := e.formerPeers(host, in.Lanes)
+	if len(peers) == 0 {
+		return
+	}
+	voters := providers.Filter(peers, func(peer string) bool { return e.votes(in.Lanes[peer]) })
+	if len(voters) < rolling.Quorum(len(e.servers)) {
+		c.Refusal = e.refuseReturn("the others have no quorum", "Start the others first, or decide")
+		return
+	}
+	c.Wants = map[string][]plan.Query{}
+	var theirs []transaction
+	for _, lane := range append(voters, host) {
+		c.Wants[lane] = []plan.Query{e.logStarts()}
+		if lane != host {
+			theirs = append(theirs, e.transactions(in.Lanes[lane])...)
+		}
+	}
+	own := e.transactions(in.Facts)
+	if len(own) == 0 || !sharesHistory(theirs, own) {
+		c.Refusal = e.refuseReturn("the data of the others doesn't come from the same history", "Decide")
+		return
+	}
+	e.setAside(c, ".standalone-"+strings.TrimLeft(own[len(own)-1].zxid, "0"))
 }
 
 func (e *ensemble) refuseReturn(why, decide string) *plan.Refusal {

@@ -63,7 +63,7 @@ func TestStandaloneServerReturns(t *testing.T) {
 			}
 		}
 		host, change := e.servers[0].host, plan.Change{}
-		e.rejoin(host)(&change, plan.Input{Facts: lanes[host], Lanes: lanes})
+		e.rejoin(host, &change, plan.Input{Facts: lanes[host], Lanes: lanes})
 		got := change.Problem()
 		for _, effect := range change.Effects {
 			got += effect.Object
