@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 const tickerService = `file "unit" {
@@ -28,6 +30,26 @@ func TestRemovalOfAServiceIsChecked(t *testing.T) {
 		if !regexp.MustCompile(`service.ticker +a1, a2 +one at a time: .*check`).MatchString(out) {
 			t.Errorf("the run says:\n%s", out)
 		}
+	})
+}
+
+func TestTasksArentReplacedWhileTheProxyHasAnOldLogin(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, hosts)
+		w.output(w.start, "apply", "-auto-approve")
+		password, release := in("", "first-api-secret", "second-api-secret"), in(`app "web"`, "site:1.0", "site:1.1")
+		w.output(release(w.start), "plan", "-target=app.web")
+		w.output(both(password, release)(w.start), "plan", "-target=app.web", "-target=proxy.edge")
+		refused := func(change edit, remedy string, args ...string) {
+			var out strings.Builder
+			code := w.Run(world.Command{Name: "test", HCL: both(password, change)(w.start), Args: args}, nil, &out)
+			if code == 0 || !strings.Contains(out.String(), remedy) {
+				t.Errorf("exit code %d:\n%s", code, &out)
+			}
+		}
+		refused(release, "Include proxy.edge in the plan", "plan", "-target=app.web")
+		refused(in(`marathon "main"`, "\n", "\n role = \"apps\"\n former_role = \"*\"\n"), "new login first", "plan")
 	})
 }
 

@@ -26,6 +26,11 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 		}
 	}
 	for _, res := range rs {
+		for _, platform := range p.platforms {
+			if res.Group == "" && strings.HasPrefix(string(res.Addr), platform+".") {
+				staleAccess{proxy: p, platform: platform, early: true}.guard(res)
+			}
+		}
 		s, isApp := res.Spec.(app.Resource)
 		a, _ := app.DeployedBy(res.Spec)
 		if !isApp || !slices.Contains(p.platforms, a.Platform) {
@@ -44,6 +49,7 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 		if ports == nil {
 			continue
 		}
+		staleAccess{proxy: p, platform: a.Platform}.guard(res)
 		slices.Sort(ports)
 		for _, t := range p.tables {
 			s = s.Reached(awaitReached(t.Lane, a, slices.Compact(slices.Clone(ports))))
