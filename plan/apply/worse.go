@@ -64,6 +64,9 @@ func (w *walker) explain(harms []harm, blocks, hosts []string) string {
 	}
 	if w.p.Options.Maintenance == "" {
 		b.WriteString("If you intend this, set lifecycle { gate = false } in the block. ")
+		if slices.ContainsFunc(w.p.Items, func(it *planner.Item) bool { return it.Gated && it.Removal }) {
+			b.WriteString("A removal is always checked, so first stop or delete the thing in such a block. ")
+		}
 	}
 	return b.String() + Advice
 }
