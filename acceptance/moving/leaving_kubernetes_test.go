@@ -109,7 +109,7 @@ func TestAcceptanceLeavingForKubernetes(t *testing.T) {
 		fmt.Sprintf("mesos_deb = %q\nmarathon_deb = \"\"\n", mesostest.PackageOf(t, "1.12.0")))
 	l.Apply()
 	l.Ask("blog", "search", "shop")
-	suite.Want(t, l.Run(0, "app", "check-move", "-to=kubernetes"), `moves as it is: 4`, `needs work: 0`)
+	suite.Want(t, l.Run(0, "app", "check-move", "-to=kubernetes"), `moves as it is: 5`, `needs work: 0`)
 
 	t.Log("two agents become workers")
 	suite.Write(t, l.Dir, "kubernetes.cf.hcl", kubetest.NodeLocals(l.Registry)+
