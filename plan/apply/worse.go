@@ -65,7 +65,8 @@ func (w *walker) explain(harms []harm, blocks, hosts []string) string {
 	if w.p.Options.Maintenance == "" {
 		b.WriteString("If you intend this, set lifecycle { gate = false } in the block. ")
 		if slices.ContainsFunc(w.p.Items, func(it *planner.Item) bool { return it.Gated && it.Removal }) {
-			b.WriteString("A removal is always checked, so first stop or delete the thing in such a block. ")
+			b.WriteString("For a removal, restore the block with that setting, make it stop or delete its " +
+				"object, and apply. Then remove the block. ")
 		}
 	}
 	return b.String() + Advice

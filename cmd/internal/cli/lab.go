@@ -138,7 +138,8 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	if ds := f.vm.of(&spec); ds.HasErrors() {
 		return spec, ds
 	}
-	switch spec.Cgroup1 = f.cgroups == "v1"; {
+	spec.Cgroup1 = f.cgroups == "v1"
+	switch {
 	case f.cgroups != "" && f.cgroups != "v1" && f.cgroups != "v2":
 		return spec, problem("Invalid flag value", "-cgroups takes v1 or v2, not %q.", f.cgroups)
 	case spec.Cgroup1 && !spec.VM && !lab.HasCgroup1():

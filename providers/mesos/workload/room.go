@@ -197,7 +197,10 @@ func Fulfils(g Agent, c []string) bool { return TestOf(c)(FieldOf(g, c[0])) }
 // TestOf returns what a constraint asks of an agent's field, as far as that doesn't depend on other tasks
 // (Constraints.scala).
 func TestOf(c []string) func(v string, has bool) bool {
-	value := append(c, "")[2]
+	value := ""
+	if len(c) > 2 {
+		value = c[2]
+	}
 	switch c[1] {
 	case "LIKE", "UNLIKE":
 		re, err := regexp.Compile("^(?:" + value + ")$")
