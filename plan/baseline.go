@@ -73,11 +73,11 @@ func (r *Resource) secretsDigest() string {
 type Revised interface{ AsReleased() Spec }
 
 // baselined returns the change of a resource, or none if the baseline covers the difference.
-// Reactions to other changes are never left alone, and neither is anything that an apply has
+// Reactions to other changes are never left alone, and neither is a process that hangs, or anything that an apply has
 // begun to change.
 func (r *Resource) baselined(in Input) Change {
 	c := r.Spec.Diff(in)
-	if r.Baseline == "" || len(in.Changed) > 0 || in.Owned != nil && !in.Owned.Adopted {
+	if r.Baseline == "" || len(in.Changed) > 0 || in.Hung != "" || in.Owned != nil && !in.Owned.Adopted {
 		return c
 	}
 	if c.Blind && in.Found { // its operations would also remove the differences that the baseline covers

@@ -13,22 +13,15 @@ import (
 type Group struct {
 	Name   string // as shown: zookeeper.main, mesos.prod.masters
 	Source diag.Range
-	// Serving reads from a member's facts whether it serves now.
-	Serving func(Facts) bool
-	// Fault says why the peers of a member don't count it, or why it doesn't do its job although it serves by its own
-	// word; "" if nothing speaks against it. lanes has the facts of the member, and those of Shared. May be nil.
-	Fault func(lane string, lanes map[string]Facts) string
-	// Restarts reads how often the service manager has restarted a member's process. If that has happened since its
-	// change, the member no longer serves, even if it runs at the moment. May be nil.
-	Restarts func(Facts) int
-	// Ask returns the queries of a member that these functions need. With it, the walk checks the members again
+	// Health judges a member. It is a pure function. lanes has the member's own facts, and may have those of Shared
+	// and of its peers.
+	Health func(lane string, lanes map[string]Facts) Health
+	// Ask returns the queries of a member that Health needs. With it, the walk checks the members again
 	// before each batch but the first, and those that it has changed once more before it ends. May be nil.
 	Ask func(lane string) []Query
 	// Test returns operations that have a serving member do its job once, and disturb nothing. A run tries them before
 	// and after other blocks change the member's host. It has the facts of Ask and Shared. May be nil.
 	Test func(lane string, in Input) []Operation
-	// MayLead reads whether a member leads, or doesn't tell. It is set if members serve without a leader too.
-	MayLead func(Facts) bool
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
 	// masters know about agents. A plan that disturbs no member doesn't read them.
 	Shared []*Resource
@@ -59,15 +52,12 @@ type Group struct {
 	Pause time.Duration
 }
 
-// Serves reports whether a member serves by its own word, and nothing speaks against it. fault is what Fault says.
-func (g *Group) Serves(lane string, lanes map[string]Facts) (serves bool, fault string) {
-	if g.Serving == nil || lanes[lane] == nil {
-		return false, ""
+// HealthOf returns the verdict on a member. One that wasn't read is down.
+func (g *Group) HealthOf(lane string, lanes map[string]Facts) Health {
+	if g.Health == nil || lanes[lane] == nil {
+		return Health{}
 	}
-	if g.Fault != nil {
-		fault = g.Fault(lane, lanes)
-	}
-	return fault == "" && g.Serving(lanes[lane]), fault
+	return g.Health(lane, lanes)
 }
 
 // Decision is what the rules of a group make of the state of its members.

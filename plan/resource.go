@@ -125,6 +125,8 @@ type Input struct {
 	// Earlier lists, of the resource's Needs, those that this plan changes:
 	// what they bring is not in the facts yet.
 	Earlier []string
+	// Hung is Health.Hung of the resource's member.
+	Hung string
 	// Force: the run may cancel a change that somebody else is making to the object.
 	Force bool
 	// Ignored are the resource's IgnoreChanges; see Ignores.

@@ -457,8 +457,10 @@ type TCPFact struct {
 	// Refused: the machine at the address answers, but nothing listens on the port, or a
 	// firewall rejects the connection.
 	Refused bool
-	Answer  []byte
-	Error   string
+	// Late: the time was up before any answer, or before the connection.
+	Late   bool `json:",omitempty"`
+	Answer []byte
+	Error  string
 }
 
 // Clock asks what time the host thinks it is.

@@ -70,32 +70,19 @@ func (w *walker) reader(ctx context.Context, ok func(lane string) bool) plan.Rea
 	}
 }
 
-// check queues work that examines hosts. It begins when they are idle, and has all lanes that are idle by then.
+// check queues work that examines hosts.
 func (w *walker) check(ctx context.Context, hosts []string, work func(plan.Reader) []harm, then func([]harm)) {
-	w.queue = append(w.queue, func() bool {
-		if w.noting > 0 || slices.ContainsFunc(hosts, func(lane string) bool { return w.s.Busy[lane] }) {
-			return false
+	var harms []harm
+	w.occupy(ctx, hosts, func(taken map[string]bool) {
+		harms = work(w.reader(ctx, func(lane string) bool {
+			_, answered := slices.BinarySearch(w.checks.lanes, lane)
+			return taken[lane] && (answered || slices.Contains(hosts, lane))
+		}))
+	}, func() {
+		if ctx.Err() != nil {
+			harms = nil
 		}
-		taken := map[string]bool{}
-		for _, lane := range slices.Concat(hosts, w.checks.lanes) {
-			if !w.s.Busy[lane] {
-				taken[lane], w.s.Busy[lane] = true, true
-			}
-		}
-		w.running++
-		go func() {
-			harms := work(w.reader(ctx, func(lane string) bool { return taken[lane] }))
-			w.results <- batchResult{then: func() {
-				for lane := range taken {
-					w.s.Busy[lane] = false
-				}
-				if ctx.Err() != nil {
-					w.res.Stopped, harms = true, nil
-				}
-				then(harms)
-			}}
-		}()
-		return true
+		then(harms)
 	})
 }
 

@@ -228,7 +228,7 @@ func TestHostChangeIsNotRefusedWithoutAQuorum(t *testing.T) {
 	w := newExamined(t, 3)
 	w.edit = func(d *Desired) {
 		d.Groups[0].Together = true
-		d.Groups[0].Serving = func(f Facts) bool { return f["svcm1"] != nil }
+		d.Groups[0].Health = ServesIf(func(f Facts) bool { return f["svcm1"] != nil })
 	}
 	if ds := w.apply(t); ds.HasErrors() || w.values("kernel") != "222" {
 		t.Errorf("the hosts have %s: %v", w.values("kernel"), ds)
@@ -260,7 +260,13 @@ func TestWithoutALeaderAllChangedMembersGoBack(t *testing.T) {
 			w := newExamined(t, 3)
 			w.kernel, w.value, w.fail = "1", "2", map[string]string{"m3": "svc"}
 			w.edit = func(d *Desired) {
-				d.Groups[0].Together, d.Groups[0].MayLead = true, func(Facts) bool { return leads }
+				own := d.Groups[0].Health
+				d.Groups[0].Together, d.Groups[0].Health = true, func(lane string, lanes map[string]Facts) Health {
+					if h := own(lane, lanes); leads || !h.Counts() {
+						return h
+					}
+					return Health{State: Waits}
+				}
 			}
 			if ds := w.apply(t); w.values("fileHOST") != files {
 				t.Errorf("a leader: %t; the files are %s: %v", leads, w.values("fileHOST"), ds)

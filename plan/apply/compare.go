@@ -8,16 +8,9 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/fleet"
 )
 
-// A finding stops a run if it is new, concerns a changed host, and lasts this long. Requests fail while something is
-// unreachable. After a restart, daemons may have to elect a leader, and their clients may restart too.
-const (
-	unreachableLasts = 8 * time.Second
-	faultLasts       = 20 * time.Second
-	restartLasts     = 2 * time.Minute
-)
+// A finding stops a run if it is new, concerns a changed host, and lasts.
 
 // subject is what a report is about.
 type subject struct {
@@ -43,6 +36,7 @@ func subjectOf(r plan.Report) subject { return subject{r.Of, r.Kind, r.Name, r.H
 
 // harm is something that worked before a change of these hosts, and no longer does.
 type harm struct {
+	subject subject
 	hosts   []string
 	text    string
 	symptom plan.Symptom
@@ -60,28 +54,19 @@ type comparison struct {
 }
 
 // lasting examines the hosts until nothing is worse than before, or something has stayed so for too long.
-func (c comparison) lasting(ctx context.Context, read plan.Reader, waiting func(harm)) []harm {
-	since := map[subject]time.Time{}
-	for began := time.Now(); ; {
-		asked := time.Now()
-		subjects, harms := c.worse(read)
-		still, lasts := map[subject]time.Time{}, time.Since(began) > 2*restartLasts
-		for i, s := range subjects {
-			if still[s] = since[s]; since[s].IsZero() {
-				still[s] = asked
-			} else if time.Since(since[s]) >= c.patience(harms[i].symptom) {
-				lasts = true
-			}
+func (c comparison) lasting(ctx context.Context, read plan.Reader, waiting func(harm)) (harms []harm) {
+	poll(ctx, func(lasts func(subject, time.Duration) bool) (done bool) {
+		harms = c.worse(read)
+		done = len(harms) == 0
+		for _, h := range harms {
+			done = lasts(h.subject, c.patience(h.symptom)) || done
 		}
-		if len(harms) == 0 || lasts {
-			return harms
+		if !done {
+			waiting(harms[0])
 		}
-		since = still
-		waiting(harms[0])
-		if !fleet.Sleep(ctx, lookAgain, nil) {
-			return nil
-		}
-	}
+		return done
+	})
+	return harms
 }
 
 func (c comparison) patience(s plan.Symptom) time.Duration {
@@ -95,7 +80,7 @@ func (c comparison) patience(s plan.Symptom) time.Duration {
 }
 
 // worse returns the subjects that have more findings than before. Texts can't tell: they have numbers and times.
-func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
+func (c comparison) worse(read plan.Reader) (harms []harm) {
 	told := map[string]bool{}
 	for _, r := range c.examine(read, c.hosts) {
 		was, known := c.before[subjectOf(r)]
@@ -116,9 +101,9 @@ func (c comparison) worse(read plan.Reader) (subjects []subject, harms []harm) {
 			continue // one address has several names
 		}
 		told[r.Host+f.Problem] = true
-		subjects, harms = append(subjects, subjectOf(r)), append(harms, harm{hosts, describe(r, f), f.Symptom})
+		harms = append(harms, harm{subjectOf(r), hosts, describe(r, f), f.Symptom})
 	}
-	return subjects, harms
+	return harms
 }
 
 // faults returns the findings of a report that can stop this run.

@@ -63,14 +63,14 @@ func (f fleet) desired() (*Desired, []string) {
 	g := d.Groups[0]
 	amend(g, func(_ []Member, d *Decision) { d.Need = f.need })
 	g.Budget, g.Pause, g.What = f.budget, f.pause, "available agents"
-	g.Serving = func(facts Facts) bool {
+	g.Health = ServesIf(func(facts Facts) bool {
 		for k, v := range facts {
 			if strings.HasPrefix(k, "svc") && v == "on" {
 				return true
 			}
 		}
 		return false
-	}
+	})
 	return d, lanes
 }
 
@@ -332,7 +332,7 @@ func TestRestoredMemberThatServesMayBeDrained(t *testing.T) {
 	f.value, f.fail = "2", map[string]string{"m1": "svc"}
 	d, _ = f.desired()
 	d.Groups[0].Ask = func(string) []Query { return nil }
-	d.Groups[0].Serving = func(Facts) bool { return true }
+	d.Groups[0].Health = ServesIf(func(Facts) bool { return true })
 	_, ds := apply.Walk(context.Background(), MustMake(t, d, w, Options{}), w, apply.Options{})
 	if len(ds) == 0 || !strings.Contains(ds[0].Detail, "it stays drained") {
 		t.Errorf("got %v", ds)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,31 +22,15 @@ import (
 // nothing else is left to do. A member that this run changed and that no longer serves has failed, and is restored.
 // Any other member that doesn't serve only leaves less room for the next batch.
 
-// A member that doesn't serve is asked again, so that a slow answer doesn't stop a rollout. A changed member gets more
-// time, since it is restored otherwise. That of a quorum may have to wait for an election.
-const (
-	lookTries    = 5
-	changedTries = 15
-	quorumTries  = 30
-	lookAgain    = time.Second
-)
-
 type member struct{ group, lane string }
 
-// look asks members whether they serve. Each try is one round trip, however many groups it concerns.
-type look struct {
-	tries  map[member]int // that are left
-	then   func(map[member]verdict)
-	seen   map[member]verdict
-	silent map[string]bool // lanes that didn't answer the queries of Shared resources
-	wait   time.Duration   // before the next try
-}
+// look has the members to ask whether they serve, with the patience for each.
+type look map[member]time.Duration
 
 // verdict is what a look found of a member.
 type verdict struct {
-	serves bool
-	fault  string // see Group.Fault
-	err    error  // of its lane
+	plan.Health
+	err error // of its lane
 }
 
 // because completes a sentence that says that the member doesn't serve.
@@ -53,8 +38,8 @@ func (v verdict) because() string {
 	switch {
 	case v.err != nil:
 		return ": " + strings.TrimSuffix(fleet.ReasonOf(v.err), ".")
-	case v.fault != "":
-		return ": " + v.fault
+	case v.Why != "":
+		return ": " + v.Why
 	}
 	return ""
 }
@@ -72,11 +57,12 @@ func (w *walker) pass(it *planner.Item, after plan.Facts) {
 		if c := w.s.Group(group); c == nil || !c.Watched {
 			continue
 		}
-		g, m := w.p.Rules(group), member{group, it.Lane}
-		if !it.Gate && g.Restarts != nil {
-			w.restarts[m] = g.Restarts(after)
+		m := member{group, it.Lane}
+		h := w.p.Rules(group).HealthOf(it.Lane, map[string]plan.Facts{it.Lane: after})
+		if !it.Gate {
+			w.restarts[m] = h.Restarts
 		}
-		if serves, _ := g.Serves(it.Lane, map[string]plan.Facts{it.Lane: after}); serves || it.Gate {
+		if h.Counts() || it.Gate {
 			w.passed[m] = it
 		} else {
 			delete(w.passed, m)
@@ -93,149 +79,131 @@ func (w *walker) mustServe(m member) bool {
 // lookBetween checks the members of a group whose lanes aren't busy. Then the next batch may start, for the members
 // without which enough others serve.
 func (w *walker) lookBetween(ctx context.Context, c *rollout.State, barrier int) {
-	tries := map[member]int{}
+	l := look{}
 	for _, lane := range c.Counted() {
-		tries[member{c.Name, lane}] = lookTries
+		l[member{c.Name, lane}] = slowAnswerLasts
 	}
-	w.addChanged(tries, c)
-	maps.DeleteFunc(tries, func(m member, _ int) bool { return w.s.Busy[m.lane] })
+	w.addChanged(l, c)
+	maps.DeleteFunc(l, func(m member, _ time.Duration) bool { return w.s.Busy[m.lane] })
 	w.looking[barrier] = true
-	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) {
+	w.ask(ctx, l, plan.Health.Counts, func(seen map[member]verdict) {
 		w.judge(ctx, seen)
 		w.checkMembers(ctx, c, func() {
 			delete(w.looking, barrier)
 			w.s.Resume(barrier)
 		})
-	}})
+	})
 }
 
 // lookLast checks the changed members of all groups, also after a failure: its cause may be an earlier member. In a
 // quorum it also checks the others, which the last change may have locked out.
 func (w *walker) lookLast(ctx context.Context) {
 	var peers []member
-	tries := map[member]int{}
+	l := look{}
 	for _, c := range w.s.Groups {
-		if !w.addChanged(tries, c) || !c.Together || w.ds.HasErrors() {
+		if !w.addChanged(l, c) || !c.Together || w.ds.HasErrors() {
 			continue
 		}
 		for _, lane := range c.Counted() {
-			if len(c.Member(lane).Items) == 0 {
-				tries[member{c.Name, lane}], peers = quorumTries, append(peers, member{c.Name, lane})
+			if m := (member{c.Name, lane}); len(c.Member(lane).Items) == 0 {
+				l[m], peers = electionLasts, append(peers, m)
 			}
 		}
 	}
-	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) {
+	w.ask(ctx, l, plan.Health.Counts, func(seen map[member]verdict) {
 		w.judge(ctx, seen)
 		for _, m := range peers {
-			if v := seen[m]; !v.serves && ctx.Err() == nil {
+			if v := seen[m]; !v.Counts() && ctx.Err() == nil {
 				w.peerLost(m, v)
 			}
 		}
 		w.checkLast(ctx)
-	}})
+	})
 }
 
 // addChanged adds the members of a group that must serve, and reports whether there are any.
-func (w *walker) addChanged(tries map[member]int, c *rollout.State) (some bool) {
-	n := changedTries
+func (w *walker) addChanged(l look, c *rollout.State) (some bool) {
+	patience := faultLasts
 	if c.Together {
-		n = quorumTries
+		patience = electionLasts
 	}
 	for _, x := range c.Members {
 		if m := (member{c.Name, x.Lane}); w.mustServe(m) {
-			tries[m], some = n, true
+			l[m], some = patience, true
 		}
 	}
 	return some
 }
 
-// ask queues the next try of a look, or ends it.
-func (w *walker) ask(ctx context.Context, l *look) {
-	if l.seen == nil {
-		l.seen, l.silent = map[member]verdict{}, map[string]bool{}
-	}
-	if len(l.tries) == 0 {
-		l.then(l.seen)
+// ask repeats a look until each member is well, or the patience with it is over.
+func (w *walker) ask(ctx context.Context, l look, well func(plan.Health) bool, then func(map[member]verdict)) {
+	seen, restarts := map[member]verdict{}, map[member]int{}
+	if len(l) == 0 {
+		then(seen)
 		return
 	}
-	w.queue = append(w.queue, func() bool { return w.try(ctx, l) })
-}
-
-// try starts the next try of a look, unless one of its lanes is busy.
-func (w *walker) try(ctx context.Context, l *look) (started bool) {
-	reads, shared := w.queriesOfLook(l)
-	if !w.idle(reads) {
-		return false
+	var lanes []string
+	for m := range l {
+		if before, counted := w.restarts[m]; counted && w.mustServe(m) {
+			restarts[m] = before
+		}
+		lanes = append(lanes, m.lane)
+		for _, r := range w.p.Rules(m.group).Shared {
+			idle := func(lane string) bool { return w.answers(lane) && !w.s.Busy[lane] }
+			if lane := cmp.Or(r.FirstLane(idle), r.FirstLane(w.answers)); lane != "" {
+				lanes = append(lanes, lane)
+			}
+		}
 	}
-	w.readAll(ctx, reads, l.wait, func(facts map[string]plan.Facts, errs map[string]error) {
-		if !l.lost(shared, errs) {
-			w.tried(l, facts, errs)
-		}
-		if ctx.Err() != nil {
-			clear(l.tries)
-		}
-		w.ask(ctx, l)
-	})
-	return true
+	w.occupy(ctx, lanes, func(taken map[string]bool) {
+		poll(ctx, func(lasts func(member, time.Duration) bool) (done bool) {
+			for m, v := range w.verdicts(ctx, l, taken) {
+				before, counted := restarts[m]
+				crashed := counted && v.Restarts > before
+				if crashed {
+					v.Health = v.As(plan.Down, "its process has ended since, and the service manager restarted it")
+				}
+				if seen[m] = v; well(v.Health) || crashed || lasts(m, l[m]) {
+					delete(l, m)
+				}
+			}
+			return len(l) == 0
+		})
+	}, func() { then(seen) })
 }
 
-// queriesOfLook returns the queries of a try by lane, and the lanes that are asked for Shared resources.
-func (w *walker) queriesOfLook(l *look) (reads map[string][]plan.Query, shared []string) {
-	reads = map[string][]plan.Query{}
-	groups := map[*plan.Group]bool{}
-	for m := range l.tries {
+// verdicts asks the members of a look once, in one round trip. If a lane doesn't answer the queries of Shared
+// resources, it is removed from taken, and the next one is asked.
+func (w *walker) verdicts(ctx context.Context, l look, taken map[string]bool) map[member]verdict {
+	reads, groups := map[string][]plan.Query{}, map[*plan.Group]bool{}
+	for m := range l {
 		g := w.p.Rules(m.group)
 		reads[m.lane], groups[g] = append(reads[m.lane], g.Ask(m.lane)...), true
 	}
-	answers := func(lane string) bool { return w.answers(lane) && !l.silent[lane] }
-	ready := func(lane string) bool { return answers(lane) && !w.s.Busy[lane] }
+	var shared []string
 	for g := range groups {
-		if g.Fault == nil {
-			continue
-		}
 		for _, r := range g.Shared {
-			if lane := cmp.Or(r.FirstLane(ready), r.FirstLane(answers)); lane != "" {
+			if lane := r.FirstLane(func(lane string) bool { return taken[lane] }); lane != "" {
 				reads[lane], shared = append(reads[lane], r.Spec.Queries()...), append(shared, lane)
 			}
 		}
 	}
-	return reads, shared
-}
-
-// lost notes the lanes that didn't answer for Shared resources, and reports whether there are any. The try is then
-// repeated on the next lanes.
-func (l *look) lost(shared []string, errs map[string]error) (some bool) {
-	for _, lane := range shared {
-		if errs[lane] != nil {
-			l.silent[lane], some = true, true
-		}
+	facts, errs := w.readLanes(ctx, reads)
+	if i := slices.IndexFunc(shared, func(lane string) bool { return errs[lane] != nil }); i >= 0 {
+		delete(taken, shared[i])
+		return w.verdicts(ctx, l, taken)
 	}
-	return some
-}
-
-// tried takes the answers of a try.
-func (w *walker) tried(l *look, facts map[string]plan.Facts, errs map[string]error) {
-	l.wait = lookAgain
-	for m := range l.tries {
-		g, v := w.p.Rules(m.group), verdict{err: errs[m.lane]}
-		v.serves, v.fault = g.Serves(m.lane, facts)
-		v.fault = strings.TrimSuffix(v.fault, ".")
-		before, counted := w.restarts[m]
-		crashed := counted && w.mustServe(m) && g.Restarts(facts[m.lane]) > before
-		if crashed {
-			v.serves, v.fault = false, "its process has ended since, and the service manager restarted it"
-		}
-		l.seen[m] = v
-		if l.tries[m]--; v.serves || crashed || l.tries[m] == 0 {
-			delete(l.tries, m)
-		}
+	seen := map[member]verdict{}
+	for m := range l {
+		h := w.p.Rules(m.group).HealthOf(m.lane, facts)
+		seen[m] = verdict{h.As(h.State, strings.TrimSuffix(h.Why, ".")), errs[m.lane]}
 	}
+	return seen
 }
 
 // judge records which members serve, and gives up the changed ones that don't.
 func (w *walker) judge(ctx context.Context, seen map[member]verdict) {
 	if ctx.Err() != nil {
-		w.res.Stopped = true
 		return
 	}
 	for _, c := range w.s.Groups {
@@ -243,10 +211,10 @@ func (w *walker) judge(ctx context.Context, seen map[member]verdict) {
 			m := member{c.Name, x.Lane}
 			switch v, asked := seen[m]; {
 			case !asked:
-			case !v.serves && w.mustServe(m):
+			case !v.Counts() && w.mustServe(m):
 				w.relapsed(m, v)
 			default:
-				c.Seen(m.lane, v.serves)
+				c.Seen(m.lane, v.Counts())
 			}
 		}
 	}

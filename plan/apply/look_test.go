@@ -41,11 +41,12 @@ func (w *watched) declared() *Desired {
 	g := d.Groups[0]
 	g.Shared = []*Resource{master}
 	g.Ask = func(lane string) []Query { return []Query{Get{Name: "svc" + lane}} }
-	g.Fault = func(lane string, lanes map[string]Facts) string {
+	own := g.Health
+	g.Health = func(lane string, lanes map[string]Facts) Health {
 		if strings.Contains(fmt.Sprint(lanes["p1"]["lacks"], lanes["p2"]["lacks"]), lane) {
-			return "the master doesn't list it"
+			return Health{State: Uncounted, Why: "the master doesn't list it"}
 		}
-		return ""
+		return own(lane, lanes)
 	}
 	return d
 }

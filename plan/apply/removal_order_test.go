@@ -74,9 +74,9 @@ func TestSuccessorsOfTwoGroups(t *testing.T) {
 		}
 		d := Declare(rs...)
 		for _, name := range []string{"one", "two"} {
-			d.Groups = append(d.Groups, &Group{Name: name, Serving: func(Facts) bool {
+			d.Groups = append(d.Groups, &Group{Name: name, Health: ServesIf(func(Facts) bool {
 				return true
-			}, Decide: FixedRule(0, OneByOne)})
+			}), Decide: FixedRule(0, OneByOne)})
 		}
 		return d
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -49,33 +48,23 @@ func (w *walker) renew(ctx context.Context, batches []*rollout.Batch) {
 	if len(r.items) == 0 {
 		return
 	}
-	w.readAll(ctx, r.reads, 0, func(facts map[string]plan.Facts, errs map[string]error) {
-		r.facts, r.errs = facts, errs
-		w.renewed(ctx, r)
-	})
-}
-
-func (w *walker) idle(reads map[string][]plan.Query) bool {
-	return !slices.ContainsFunc(slices.Collect(maps.Keys(reads)), func(lane string) bool { return w.s.Busy[lane] })
-}
-
-// readAll reads idle lanes at the same time, after a delay. then runs in the walker's goroutine.
-func (w *walker) readAll(ctx context.Context, reads map[string][]plan.Query, delay time.Duration,
-	then func(map[string]plan.Facts, map[string]error)) {
-	for lane := range reads {
+	for lane := range r.reads {
 		w.s.Busy[lane] = true
 	}
 	w.running++
 	go func() {
-		fleet.Sleep(ctx, delay, nil)
-		facts, errs := w.readLanes(ctx, reads)
+		r.facts, r.errs = w.readLanes(ctx, r.reads)
 		w.results <- batchResult{then: func() {
-			for lane := range reads {
+			for lane := range r.reads {
 				w.s.Busy[lane] = false
 			}
-			then(facts, errs)
+			w.renewed(ctx, r)
 		}}
 	}()
+}
+
+func (w *walker) idle(reads map[string][]plan.Query) bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(reads)), func(lane string) bool { return w.s.Busy[lane] })
 }
 
 // readLanes reads lanes at the same time.
@@ -108,6 +97,9 @@ func (w *walker) queriesOf(b *rollout.Batch) map[string][]plan.Query {
 			continue
 		}
 		out[it.Lane] = append(out[it.Lane], it.Spec.Queries()...)
+		if g := w.p.Rules(it.Group); it.Input().Hung != "" {
+			out[it.Lane] = slices.Concat(out[it.Lane], g.Ask(it.Lane), g.HealthOf(it.Lane, w.p.Read.Facts).Wants)
+		}
 		if it.Weigh != nil {
 			out[it.Lane] = append(out[it.Lane], it.Asks...)
 		}

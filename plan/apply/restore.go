@@ -258,31 +258,31 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 		w.tellRestore(r, lane+" was restored, as far as this run's changes can be undone.")
 		return
 	}
-	l := &look{tries: map[member]int{}, then: func(seen map[member]verdict) {
+	l := look{}
+	if r.NoGates {
+		l[m] = electionLasts
+	} else if w.s.Group(group).Watched && (r.down || w.out(lane)) {
+		l[m] = 0
+	}
+	w.ask(ctx, l, plan.Health.Counts, func(seen map[member]verdict) {
 		state := " and runs again." + w.standing(m, seen[m])
-		if r.NoGates && !seen[m].serves {
+		if r.NoGates && !seen[m].Counts() {
 			state = ", but doesn't serve yet."
 		}
 		w.tellRestore(r, lane+" was restored to its last working configuration"+state)
-	}}
-	if r.NoGates {
-		l.tries[m] = quorumTries
-	} else if w.s.Group(group).Watched && (r.down || w.out(lane)) {
-		l.tries[m] = 1
-	}
-	w.ask(ctx, l)
+	})
 }
 
 // standing says whether a restored member is in service; "" if nothing speaks against that.
 func (w *walker) standing(m member, v verdict) string {
-	switch {
-	case !w.out(m.lane) && v.fault != "":
-		return " It still doesn't serve: " + v.fault + "."
+	switch fault := !v.Counts() && v.Why != ""; {
+	case !w.out(m.lane) && fault:
+		return " It still doesn't serve: " + v.Why + "."
 	case !w.out(m.lane):
 		return ""
-	case v.fault != "":
-		return " It stays out of service until a run succeeds there: " + v.fault + "."
-	case v.serves || v.err != nil || w.p.Rules(m.group).Fault != nil:
+	case fault:
+		return " It stays out of service until a run succeeds there: " + v.Why + "."
+	case w.s.Group(m.group).Watched:
 		// A drained manager still votes, and a drain that failed may have left the member in service.
 		return " If this run drained " + m.lane + ", it stays drained until a run succeeds there."
 	}

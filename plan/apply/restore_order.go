@@ -81,28 +81,32 @@ func (w *walker) quorumOf(r *restore) *rollout.State {
 
 // proveRestore counts the members that serve now, and leaves the member alone if the quorum depends on it.
 func (w *walker) proveRestore(ctx context.Context, r *restore, c *rollout.State) {
-	tries := map[member]int{}
-	for _, m := range c.Members {
-		if !m.Lost && !m.Leaving {
-			tries[member{c.Name, m.Lane}] = lookTries
-		}
-	}
-	w.ask(ctx, &look{tries: tries, then: func(seen map[member]verdict) {
+	w.ask(ctx, lookAtAll(c, slowAnswerLasts), plan.Health.Counts, func(seen map[member]verdict) {
 		serving := 0
 		for _, v := range seen {
-			if v.serves {
+			if v.Counts() {
 				serving++
 			}
 		}
 		lane := r.failed.Lane
-		if !r.urgent && seen[member{c.Name, lane}].serves && serving == c.Need && c.Need < c.Size {
+		if !r.urgent && seen[member{c.Name, lane}].Counts() && serving == c.Need && c.Need < c.Size {
 			w.account(r.diag, fmt.Sprintf("%s wasn't restored: only %d of %d members serve, so its restart would cost "+
 				"the quorum. Repair the others, then run clusterform apply -rollback.", lane, serving, c.Size))
 			w.endRestore(r)
 			return
 		}
 		w.readWayBack(ctx, r)
-	}})
+	})
+}
+
+func lookAtAll(c *rollout.State, patience time.Duration) look {
+	l := look{}
+	for _, m := range c.Members {
+		if !m.Lost && !m.Leaving {
+			l[member{c.Name, m.Lane}] = patience
+		}
+	}
+	return l
 }
 
 // readWayBack reads the host of a restore, if it has a working state to return to.
@@ -141,8 +145,8 @@ func (w *walker) suspectPeers(ctx context.Context, failed *planner.Item, diag in
 			}
 		}
 	}
-	if g := w.p.Rules(c.Name); g.MayLead != nil && w.addChanged(map[member]int{}, c) {
-		w.awaitLeader(ctx, c, failed.Lane, quorumTries, func() {
+	if c.Together && w.addChanged(look{}, c) {
+		w.awaitLeader(ctx, c, failed.Lane, electionLasts, func() {
 			w.account(diag, c.Name+" has no leader, so all its changed members go back.")
 			restoreAll()
 			for _, r := range w.restores {
@@ -155,34 +159,25 @@ func (w *walker) suspectPeers(ctx context.Context, failed *planner.Item, diag in
 	}
 }
 
-// awaitLeader calls otherwise if no member of a group comes to lead. The failed one is asked only if its lane is idle.
-func (w *walker) awaitLeader(ctx context.Context, c *rollout.State, failed string, tries int, otherwise func()) {
-	g, delay := w.p.Rules(c.Name), time.Duration(0)
-	if tries < quorumTries {
-		delay = lookAgain
+// awaitLeader calls otherwise if members of a group keep waiting for a leader. The failed one is asked only if its lane
+// is idle.
+func (w *walker) awaitLeader(ctx context.Context, c *rollout.State, failed string, patience time.Duration,
+	otherwise func()) {
+	l, omitted := lookAtAll(c, patience), w.s.Busy[failed]
+	if omitted {
+		delete(l, member{c.Name, failed})
 	}
-	w.queue = append(w.queue, func() bool {
-		reads := map[string][]plan.Query{}
-		for _, m := range c.Members {
-			if !m.Lost && !m.Leaving && (m.Lane != failed || !w.s.Busy[failed]) {
-				reads[m.Lane] = g.Ask(m.Lane)
-			}
+	w.ask(ctx, l, func(h plan.Health) bool { return h.State != plan.Waits }, func(seen map[member]verdict) {
+		waits, led := false, false
+		for _, v := range seen {
+			waits, led = waits || v.State == plan.Waits, led || v.Led() || v.err != nil
 		}
-		if !w.idle(reads) {
-			return false
+		switch {
+		case !waits || led || ctx.Err() != nil:
+		case omitted && !w.s.Busy[failed]:
+			w.awaitLeader(ctx, c, failed, 0, otherwise)
+		default:
+			otherwise()
 		}
-		w.readAll(ctx, reads, delay, func(facts map[string]plan.Facts, _ map[string]error) {
-			for lane := range reads {
-				if facts[lane] == nil || g.MayLead(facts[lane]) {
-					return
-				}
-			}
-			if tries == 1 {
-				otherwise()
-			} else {
-				w.awaitLeader(ctx, c, failed, tries-1, otherwise)
-			}
-		})
-		return true
 	})
 }

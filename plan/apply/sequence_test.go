@@ -34,7 +34,7 @@ func twoPasses(lanes ...string) *Desired {
 		}
 		return out
 	}
-	d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }, Decide: FixedRule(len(lanes)-1, oneByOne),
+	d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true }), Decide: FixedRule(len(lanes)-1, oneByOne),
 		Size: len(lanes)}}
 	d.Sequences = []*Sequence{{Block: "block.a", Passes: func(facts map[string]Facts) ([]Pass, diag.List) {
 		for _, f := range facts {

@@ -152,7 +152,7 @@ type walker struct {
 	returned            map[string]bool // see planner.WayBack.Returned
 
 	passed   map[member]*planner.Item // with which a changed member was seen to work
-	restarts map[member]int           // Group.Restarts after the change of its process
+	restarts map[member]int           // Health.Restarts after the change of its process
 	failures map[member]int           // the index of its diagnostic
 	progress map[int]plan.Progress    // by node: the last that its lane sent
 }

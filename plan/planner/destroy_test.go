@@ -41,7 +41,7 @@ func TestDestroyPartOfGroup(t *testing.T) {
 	}
 	w := NewWorld("a", "b")
 	d := Declare(member("a"), member("b"), NewThing("b", "own", "1"))
-	d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }}}
+	d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true })}}
 	MustWalk(t, MustMake(t, d, w, Options{}), w)
 	for _, c := range []struct {
 		name    string

@@ -22,12 +22,11 @@ type members struct {
 
 type member struct {
 	plan.Member
-	nodes []int // of the items that change or wait
-	stays bool  // some of its resources are still declared
-	away  bool  // it is no member any more, and was not reached
-	lost  bool  // it was not reached
-	// fault is set if it serves only by its own word; see Group.Fault.
-	fault string
+	nodes  []int // of the items that change or wait
+	stays  bool  // some of its resources are still declared
+	away   bool  // it is no member any more, and was not reached
+	lost   bool  // it was not reached
+	health plan.Health
 	// shared: a change takes it down together with members of other groups.
 	shared bool
 }
@@ -127,11 +126,9 @@ func (p *draft) groupMembers() map[string]*members {
 	for _, ms := range groups {
 		for lane, m := range ms.lane {
 			_, lost := p.Read.Errs[lane]
-			if !lost && !p.Read.Drained[lane] && m.Facts != nil {
-				m.Serving, m.fault = ms.Serves(lane, p.Read.Facts)
-			}
-			if m.fault != "" && !ms.Serving(m.Facts) {
-				m.fault = "" // its own resources tell
+			if !lost && !p.Read.Drained[lane] {
+				m.health = ms.HealthOf(lane, p.Read.Facts)
+				m.Serving = m.health.Counts()
 			}
 			m.Leaving = m.away || len(m.nodes) > 0 && !m.stays
 			m.lost = lost && !m.away
@@ -203,8 +200,8 @@ func (ms *members) decide(lanes map[string]plan.Facts) plan.Decision {
 func (ms *members) faults() diag.List {
 	var list []string
 	for _, lane := range ms.names {
-		if m := ms.lane[lane]; m.fault != "" && !m.Changing {
-			list = append(list, fmt.Sprintf("%s (%s)", lane, strings.TrimSuffix(m.fault, ".")))
+		if m := ms.lane[lane]; m.health.State == plan.Uncounted && !m.Changing {
+			list = append(list, fmt.Sprintf("%s (%s)", lane, strings.TrimSuffix(m.health.Why, ".")))
 		}
 	}
 	if list == nil {
@@ -218,7 +215,7 @@ func (ms *members) faults() diag.List {
 // turn makes the rollout of a group from the decision of its rules.
 func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 	g := &rollout.Group{Name: ms.Name, Source: ms.Source, Need: d.Need, Size: ms.Size, What: ms.What,
-		Together: ms.Together, Budget: ms.Budget, Pause: ms.Pause, Watched: ms.Ask != nil && ms.Serving != nil}
+		Together: ms.Together, Budget: ms.Budget, Pause: ms.Pause, Watched: ms.Ask != nil && ms.Health != nil}
 	var changing []string
 	for _, lane := range ms.names {
 		m, effect := ms.lane[lane], d.Impacts[lane]

@@ -44,7 +44,7 @@ func TestDataStayWithTheirMember(t *testing.T) {
 	} {
 		w := NewWorld("a")
 		for _, d := range []*Desired{c.before, c.after} {
-			d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }}}
+			d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true })}}
 			MustWalk(t, MustMake(t, d, w, Options{}), w)
 		}
 		if w.Lanes["a"].Values["old"] != "" != c.stays {

@@ -178,6 +178,9 @@ func (p *Plan) Renew(it *Item) string {
 	}
 	in := *it.input
 	in.Facts, in.Lanes = p.Read.Facts[it.Lane], p.Read.Facts
+	if in.Hung != "" { // an earlier step may have been the cure
+		in.Hung = p.Rules(it.Group).HealthOf(it.Lane, p.Read.Facts).Hung
+	}
 	now := it.Compare(in)
 	unannounced := p.unannounced(it, now.Effects)
 	switch {

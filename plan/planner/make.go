@@ -75,6 +75,7 @@ type draft struct {
 	*Plan
 	stay          map[string]bool          // groups that nobody leaves in this pass
 	silent        map[string]string        // the reasons that unanswered has reported
+	hung          map[string]string        // Health.Hung, by member
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
 	laterRefusals []laterRefusal
@@ -278,7 +279,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 		return
 	}
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
-		Successor: it.Replacement, Removals: p.removals}
+		Successor: it.Replacement, Removals: p.removals, Hung: p.hungService(it)}
 	it.Predecessors = p.predecessors[it.Key()]
 	in.Predecessors, in.Partial = it.Predecessors, !p.whole()
 	l := p.Read.Ledgers[it.Lane]

@@ -130,7 +130,7 @@ func TestGroupSeesTheRemovalOfAMember(t *testing.T) {
 		for _, r := range d.Resources {
 			r.Group = "g"
 		}
-		d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true },
+		d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true }),
 			Decide: func(ms []Member, _ map[string]Facts) Decision {
 				var d Decision
 				for _, m := range ms {

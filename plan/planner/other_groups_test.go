@@ -42,7 +42,7 @@ func twoQuorums(runtime, failing string) *Desired {
 	}
 	for g, order := range map[string]func([]Member) [][]string{"zk": OneByOne, "masters": backward} {
 		d.Groups = append(d.Groups, &Group{Name: g, Size: 3, What: "quorum", Decide: FixedRule(2, order),
-			Serving: func(f Facts) bool { return f[g] == "on" && f["runtime"] != nil }})
+			Health: ServesIf(func(f Facts) bool { return f[g] == "on" && f["runtime"] != nil })})
 	}
 	slices.SortFunc(d.Groups, func(a, b *Group) int { return strings.Compare(b.Name, a.Name) })
 	return d
@@ -80,7 +80,7 @@ func TestChangeInTwoQuorumsPassesTheGatesOfBoth(t *testing.T) {
 
 func TestChangeInTwoQuorumsNeedsRoomInBoth(t *testing.T) {
 	w, d := servingQuorums(), twoQuorums("2", "")
-	d.Groups[1].Serving = func(f Facts) bool { return f["masters"] == "on" }
+	d.Groups[1].Health = ServesIf(func(f Facts) bool { return f["masters"] == "on" })
 	w.Lanes["c"].Values["masters"] = "broken"
 	_, ds := planner.Make(t.Context(), d, w, Options{Limit: []string{"a"}})
 	if !strings.Contains(ds.Error(), "masters: in step 1 a would be down") {

@@ -22,7 +22,7 @@ func daemons(configuration, group, value string) *Desired {
 	d.Name = configuration
 	if group != "" {
 		d.Groups = []*Group{{Name: group, Size: 3, Decide: FixedRule(2, OneByOne),
-			Serving: func(f Facts) bool { return f["daemon"] != nil }}}
+			Health: ServesIf(func(f Facts) bool { return f["daemon"] != nil })}}
 	}
 	return d
 }

@@ -48,7 +48,7 @@ func TestAdoptedByAnotherConfiguration(t *testing.T) {
 	declare := func(name string) *Desired {
 		d := Declare(NewThing("a", "x", "1"))
 		d.Name, d.Resources[0].Group = name, "g"
-		d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }}}
+		d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true })}}
 		return d
 	}
 	l := w.Lanes["a"]
@@ -97,7 +97,7 @@ func TestRemovingTheDaemonOfAnotherConfigurationNeedsConsent(t *testing.T) {
 	w := neighbourly(t, func(name string, things ...string) *Desired {
 		d := declareThings(name, things...)
 		d.Resources[0].Group = "g"
-		d.Groups = []*Group{{Name: "g", Serving: func(Facts) bool { return true }}}
+		d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true })}}
 		return d
 	})
 	_, ds := planner.Make(context.Background(), declareThings("prod", "y"), w, Options{})

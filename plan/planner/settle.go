@@ -3,6 +3,7 @@ package planner
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -22,7 +23,7 @@ const (
 // settle reads unsettled groups again until they settle or the time is up, and warns of those
 // that don't settle.
 func (p *draft) settle(ctx context.Context) diag.List {
-	var ds diag.List
+	ds := p.findHung(ctx)
 	for _, g := range p.declared.Groups {
 		if g.Decide == nil || g.Ask == nil {
 			continue
@@ -51,20 +52,59 @@ func (p *draft) settle(ctx context.Context) diag.List {
 	return ds
 }
 
-// readMembers are the declared members of a group that were read.
-func (p *draft) readMembers(g *plan.Group) []plan.Member {
-	var out []plan.Member
+// findHung asks the silent members a second time, and notes those that hang.
+func (p *draft) findHung(ctx context.Context) diag.List {
+	silent, again := map[*plan.Group][]string{}, map[string][]plan.Query{}
+	for _, g := range p.declared.Groups {
+		if g.Ask == nil {
+			continue
+		}
+		for _, lane := range p.readLanes(g) {
+			if wants := g.HealthOf(lane, p.Read.Facts).Wants; wants != nil {
+				silent[g], again[lane] = append(silent[g], lane), slices.Concat(again[lane], g.Ask(lane), wants)
+			}
+		}
+	}
+	if len(silent) == 0 {
+		return nil
+	}
+	ds := p.Read.ReadAlso(ctx, again)
+	p.hung = map[string]string{}
+	for g, lanes := range silent {
+		for _, lane := range lanes {
+			p.hung[plan.MemberKey(g.Name, lane)] = g.HealthOf(lane, p.Read.Facts).Hung
+		}
+	}
+	return ds
+}
+
+// hungService returns Input.Hung of an item.
+func (p *draft) hungService(it *Item) string {
+	if len(p.hung) == 0 || !it.IsProcess() {
+		return ""
+	}
+	return p.hung[plan.MemberKey(it.Group, it.Lane)]
+}
+
+// readLanes returns the lanes of the declared members of a group that were read.
+func (p *draft) readLanes(g *plan.Group) (lanes []string) {
 	seen := map[string]bool{}
 	for _, r := range p.declared.Resources {
-		f := p.Read.Facts[r.Lane]
-		if r.Group != g.Name || seen[r.Lane] || f == nil {
+		if r.Group != g.Name || seen[r.Lane] {
 			continue
 		}
 		seen[r.Lane] = true
-		if _, lost := p.Read.Errs[r.Lane]; !lost {
-			serves, _ := g.Serves(r.Lane, p.Read.Facts)
-			out = append(out, plan.Member{Lane: r.Lane, Facts: f, Serving: serves})
+		if _, lost := p.Read.Errs[r.Lane]; !lost && p.Read.Facts[r.Lane] != nil {
+			lanes = append(lanes, r.Lane)
 		}
+	}
+	return lanes
+}
+
+func (p *draft) readMembers(g *plan.Group) (out []plan.Member) {
+	for _, lane := range p.readLanes(g) {
+		serves := g.HealthOf(lane, p.Read.Facts).Counts()
+		out = append(out, plan.Member{Lane: lane, Facts: p.Read.Facts[lane], Serving: serves})
 	}
 	return out
 }

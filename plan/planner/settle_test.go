@@ -55,8 +55,8 @@ func TestUnsettledGroupIsLookedAtAgain(t *testing.T) {
 				d := Declare(rs...)
 				d.Groups = []*Group{{
 					Name: "g", Size: 3, What: "quorum",
-					Serving: func(f Facts) bool { return f["mode"] == "serves" },
-					Ask:     func(string) []Query { return asks{}.Queries() },
+					Health: ServesIf(func(f Facts) bool { return f["mode"] == "serves" }),
+					Ask:    func(string) []Query { return asks{}.Queries() },
 					Decide: func(ms []Member, _ map[string]Facts) Decision {
 						if !slices.ContainsFunc(ms, func(m Member) bool { return m.Serving }) {
 							return Decision{Need: 2, Unsettled: "They elect.", Batches: [][]string{{"a", "b", "c"}}}

@@ -57,7 +57,7 @@ func (p *draft) findTenants(ctx context.Context) (found tenants, ds diag.List) {
 			continue
 		}
 		seen[member] = true
-		if serves, _ := g.Serves(r.Lane, p.Read.Facts); serves {
+		if g.HealthOf(r.Lane, p.Read.Facts).Counts() {
 			found[r.Lane] = append(found[r.Lane], tenant{group: g.Name, rules: g,
 				part: r.Words.Part, hasGates: gates[g.Name], quorum: g.Together})
 		}

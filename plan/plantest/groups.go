@@ -48,7 +48,7 @@ func Agents(value string) *plan.Desired {
 	}
 	d := Declare(rs...)
 	d.Groups = []*plan.Group{{Name: "agents", Size: 3, What: "agents", Shared: []*plan.Resource{master},
-		Decide: FixedRule(2, OneByOne), Serving: func(f plan.Facts) bool { return f["agent"] != nil }}}
+		Decide: FixedRule(2, OneByOne), Health: plan.ServesIf(func(f plan.Facts) bool { return f["agent"] != nil })}}
 	return d
 }
 
@@ -74,14 +74,14 @@ func Quorum(n int, value string, order Order) (*plan.Desired, []string) {
 	}
 	d := Declare(rs...)
 	d.Groups = []*plan.Group{{Name: "g", Size: n, What: "quorum", Decide: FixedRule(n/2+1, order),
-		Serving: func(f plan.Facts) bool {
+		Health: plan.ServesIf(func(f plan.Facts) bool {
 			for k, v := range f {
 				if strings.HasPrefix(k, "svc") && v == "on" {
 					return true
 				}
 			}
 			return false
-		}}}
+		})}}
 	return d, lanes
 }
 

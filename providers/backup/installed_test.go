@@ -30,7 +30,7 @@ func server(settings string) *plan.Desired {
 	service := &plan.Resource{Addr: "db.main.service", Spec: s, Triggers: []string{plan.Key(file.Addr, "m1")}}
 	d := &plan.Desired{Name: "prod", Resources: []*plan.Resource{file, service},
 		Members: map[string]plan.MemberRef{"m1": {}}, Groups: []*plan.Group{
-			{Name: "db.main", Size: 1, Serving: func(plan.Facts) bool { return true }}}}
+			{Name: "db.main", Size: 1, Health: plan.ServesIf(func(plan.Facts) bool { return true })}}}
 	for _, res := range d.Resources {
 		res.Lane = "m1"
 		res.Group = "db.main"

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/lazy"
@@ -120,7 +121,7 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 		minimum.DockerOptions.Guard(unit, pkg)
 		d.Service.UnitFiles = true
 	}
-	d.Service.Name, d.Service.Role = e.service, restart{e, d.Host}
+	d.Service.Name, d.Service.Role, d.Service.Provides = e.service, restart{e, d.Host}, daemon.Engine(d.Host)
 	r := d.Run("")
 	all := d.Resources()
 	e.services[d.Host], e.parts[d.Host] = r, slices.Clone(all[slices.Index(all, pkg):])
@@ -161,7 +162,7 @@ func (e *Engine) query(arguments string) string {
 
 // info prints a field of docker info.
 func (e *Engine) info(field string) steps.Output {
-	return steps.Output{Script: e.query("info --format '{{." + field + "}}'")}
+	return steps.Output{Script: e.query("info --format '{{." + field + "}}'"), Timeout: 3 * answersWithin}
 }
 
 func (e *Engine) running() string {
@@ -170,7 +171,15 @@ func (e *Engine) running() string {
 
 // check passes when the engine answers. The answer lists the running containers.
 func (e *Engine) check() daemon.Check {
-	return daemon.Check{Command: e.query("ps --format '{{.Names}}'"), What: "the engine answers"}
+	return daemon.Check{Command: e.query("ps --format '{{.Names}}'"), What: "the engine answers", Limit: answersWithin}
+}
+
+// answersWithin is how long a busy engine may take to list its containers.
+const answersWithin = 10 * time.Second
+
+// ping is silent only if the engine is stuck: it answers this request without looking at any container.
+func (e *Engine) ping() steps.Output {
+	return steps.Output{Script: e.query("version --format '{{.Server.Version}}'"), Timeout: answersWithin / 2}
 }
 
 // swarmTask matches the names of a swarm's containers, which end with the id of their task.
@@ -180,6 +189,16 @@ var swarmTask = lazy.Compile(`\.[a-z0-9]{25}$`)
 type restart struct {
 	*Engine
 	host string
+}
+
+// Probe implements daemon.Watchdog.
+func (r restart) Probe() plan.Query { return r.ping() }
+
+// Stuck implements daemon.Watchdog.
+func (r restart) Stuck(f plan.Facts) bool {
+	listed, _ := r.check().Output().In(f)
+	pinged, _ := r.ping().In(f)
+	return listed.Late && pinged.Late
 }
 
 // live asks whether the running engine has live-restore. The restart that switches it on still ends
@@ -216,7 +235,7 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 	} else if have.Running() {
 		c.Finders = append(c.Finders, liveRestart{r})
 	}
-	listed, _ := steps.Output{Script: r.check().Command}.In(in.Facts)
+	listed, _ := r.check().Output().In(in.Facts)
 	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {
 		return clients[n] != nil || swarmTask.MatchString(n) || mesosContainer.MatchString(n)
 	})

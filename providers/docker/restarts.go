@@ -92,7 +92,8 @@ done`
 
 // Strays lists the containers of Mesos that run without a task.
 func (e *Engine) Strays() steps.Output {
-	return steps.Output{Script: fmt.Sprintf(listStrays, e.check().Command, mesosContainer, e.client())}
+	return steps.Output{Script: fmt.Sprintf(listStrays, e.check().Command, mesosContainer, e.client()),
+		Timeout: answersWithin / 3}
 }
 
 // StopStrays stops these containers.

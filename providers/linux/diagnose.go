@@ -16,6 +16,8 @@ import (
 // Daemon is what a diagnosis knows about the program of a service.
 type Daemon struct {
 	Unit string
+	// Start is how long it may take to answer after its start.
+	Start time.Duration
 	// Needs are the services without which it runs, but doesn't work; see plan.Report.Service.
 	Needs []string
 	// Errors are those that its provider knows. The first row that the log matches counts.
@@ -36,6 +38,17 @@ var commonErrors = []LoggedError{
 	{Pattern: `Address already in use`, Remedy: "Stop the program that has its port. To find it: sudo ss -ltnp"},
 	{Pattern: `killed by the OOM killer|OOM killer killed`,
 		Remedy: "Give it more memory. To see its limit: sudo dmesg | tail"},
+}
+
+// Report sets the finding of a member from its verdict.
+func (d Daemon) Report(r *plan.Report, f plan.Facts, h plan.Health) {
+	r.Wants = append(r.Wants, h.Wants...)
+	if h.Hung != "" {
+		r.Findings = []plan.Finding{{Problem: "the service " + h.Hung + " hangs: " + h.Why,
+			Remedy: "Restart it: clusterform apply"}}
+	} else if h.Why != "" {
+		d.Diagnose(r, f, h.Why)
+	}
 }
 
 // Diagnose sets the finding of a daemon that doesn't work. why says what was observed, "" for nothing. If its service

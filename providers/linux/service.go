@@ -285,6 +285,9 @@ func (s Service) react(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	if s.stale(have) {
 		why = append(why, "the rollout being undone started its process")
 	}
+	if in.Hung == s.Name {
+		why = append(why, "it hangs: its process runs, but doesn't answer")
+	}
 	if len(restart) > 0 {
 		why = append(why, triggered(restart, in.Late))
 	}

@@ -350,12 +350,15 @@ func (h *host) guarded(in plan.Input, c plan.Change) plan.Change {
 		return c
 	}
 	for _, g := range h.declared.Groups {
-		if !isQuorum(g) || g.Size < 3 || !slices.Contains(h.groups, g.Name) || !g.Serving(in.Facts) {
+		if !isQuorum(g) || g.Size < 3 || !slices.Contains(h.groups, g.Name) {
+			continue
+		}
+		if g.HealthOf(h.name, map[string]plan.Facts{h.name: in.Facts}).State == plan.Down {
 			continue
 		}
 		others := 0
 		for _, lane := range h.members[g.Name] {
-			if serves, _ := g.Serves(lane, in.Lanes); serves && lane != h.name {
+			if lane != h.name && g.HealthOf(lane, in.Lanes).Counts() {
 				others++
 			}
 		}

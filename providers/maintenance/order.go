@@ -11,12 +11,12 @@ import (
 // other too: no agent may be drained while Marathon restarts. So all groups follow one order of the
 // hosts. It is made of the orders that they would choose themselves.
 
-func isQuorum(g *plan.Group) bool { return g.Together && g.Ask != nil && g.Serving != nil }
+func isQuorum(g *plan.Group) bool { return g.Together && g.Ask != nil && g.Health != nil }
 
 // groups returns the declared groups with that order, after the group of all hosts.
 func (j *job) groups() []*plan.Group {
 	all := &plan.Group{Name: allHosts, Size: len(j.Hosts), What: "hosts", First: true,
-		Serving: func(plan.Facts) bool { return true }}
+		Health: plan.ServesIf(func(plan.Facts) bool { return true })}
 	all.Decide = func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 		var changing []string
 		for _, m := range ms {
@@ -138,7 +138,7 @@ func (j *job) placeIn(index int, g *plan.Group, places map[string]*place, lanes 
 	for _, lane := range j.members[g.Name] {
 		p, f := places[lane], lanes[lane]
 		m := plan.Member{Lane: lane, Facts: f, Changing: p != nil, Disruptive: p != nil}
-		m.Serving, _ = g.Serves(lane, lanes)
+		m.Serving = g.HealthOf(lane, lanes).Counts()
 		if ms = append(ms, m); p != nil {
 			some, p.down, p.quorum = true, p.down || !m.Serving, p.quorum || isQuorum(g)
 		}

@@ -15,29 +15,28 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// agentsRules are the rules for the agents. An agent that a run drained and did not bring back is
-// registered but gets no tasks, so it doesn't count as serving. While no master answers, an agent that runs
-// tasks does.
+// agentsRules are the rules for the agents.
 func (c *deployment) agentsRules() *plan.Group {
 	agents, marker := c.Agents(), agent.MarkerOf(c.in.World.Name)
 	ask := c.askOne(agents)
 	healthIn := c.ownHealthOf(agents)
-	connections := map[string]agent.Connection{}
+	members := map[string]agentMember{}
 	for _, g := range c.Groups {
 		for _, n := range g.Nodes {
-			connections[n.Host.Name] = c.connection(g, n)
+			members[n.Host.Name] = agentMember{g, n, c.connection(g, n)}
 		}
 	}
 	out := &plan.Group{
 		Name: c.agentsGroup(), Source: c.Groups[0].At,
-		Serving: func(f plan.Facts) bool {
-			h, ok := healthIn(f)
-			out, _ := marker.In(f)
-			return ok && (h.Up || h.Hidden) && (h.FoundLeader() || h.Tasks() > 0) && out.Kind != steps.Regular
+		Health: func(lane string, lanes map[string]plan.Facts) plan.Health {
+			if m, declared := members[lane]; declared {
+				return c.agentHealth(m, lanes)
+			}
+			return plan.Health{}
 		},
 		Ask: func(lane string) []plan.Query {
 			if qs := ask(lane); qs != nil {
-				return append(qs, marker, connections[lane].Latest)
+				return append(qs, marker, members[lane].connection.Latest)
 			}
 			return nil
 		},
@@ -50,15 +49,41 @@ func (c *deployment) agentsRules() *plan.Group {
 	}
 	if c.view != nil {
 		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view), c.kept("apps", c.apps)}
-		out.Fault = func(lane string, lanes map[string]plan.Facts) string {
-			connection, declared := connections[lane]
-			if !declared {
-				return ""
-			}
-			return c.agentFault(connection, lanes[lane], lanes)
-		}
 	}
 	return out
+}
+
+type agentMember struct {
+	group      *cluster.Group
+	node       cluster.Node
+	connection agent.Connection
+}
+
+// agentHealth judges an agent. One that a run drained and did not bring back is registered but gets no tasks. While no
+// master answers, an agent counts if it runs tasks.
+func (c *deployment) agentHealth(m agentMember, lanes map[string]plan.Facts) plan.Health {
+	const leaderless = "it finds no leading master"
+	f, metrics := lanes[m.node.Host.Name], c.Metrics(m.node)
+	own := operator.HealthOf(f, metrics)
+	h := plan.Health{State: plan.Serves, Tasks: own.Tasks()}
+	marker, _ := agent.MarkerOf(c.in.World.Name).In(f)
+	switch fault := c.agentFault(m.connection, f, lanes); {
+	case !own.Up && !own.Hidden:
+		return h.As(plan.Down, own.Last)
+	case marker.Kind == steps.Regular:
+		h = h.As(plan.Out, fault)
+	case !own.FoundLeader() && h.Tasks == 0:
+		h = h.As(plan.Down, leaderless)
+	case fault != "":
+		h = h.As(plan.Uncounted, fault)
+	case !own.FoundLeader():
+		h = h.As(plan.Waits, leaderless)
+	case own.Hidden:
+		h = h.As(plan.Unclear, own.Last)
+	case own.Closed:
+		h.State = plan.Unclear
+	}
+	return unlessHung(h, &m.group.Daemons, metrics, f)
 }
 
 // testInService returns the test tasks of the agent on a host, unless somebody has deactivated it.
@@ -79,6 +104,9 @@ func (c *deployment) testInService(host string, in plan.Input) (ops []plan.Opera
 // agentFault says why an agent is of no use: the leading master doesn't count it, a run has left it out of service, or
 // tasks fail there. A master that was elected just now still lacks most agents, which says nothing about any.
 func (c *deployment) agentFault(connection agent.Connection, own plan.Facts, lanes map[string]plan.Facts) string {
+	if c.view == nil {
+		return ""
+	}
 	listing, known := connection.Listing(own, lanes)
 	if !known || listing.Returning && c.view.Electing(lanes) {
 		return ""

@@ -91,33 +91,34 @@ func TestDrainedAgentDoesNotServe(t *testing.T) {
 	c := &deployment{in: in, Cluster: &cluster.Cluster{Groups: []*cluster.Group{{Daemons: cluster.Daemons{Nodes: []cluster.Node{a}}}}}}
 	marker := agent.MarkerOf("x")
 	g := c.agentsRules()
+	counts := func(f plan.Facts) bool { return g.HealthOf("a1", map[string]plan.Facts{"a1": f}).Counts() }
 	f := plan.Facts{c.Metrics(a).Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"slave/registered":1}`)}}
-	if !g.Serving(f) {
+	if !counts(f) {
 		t.Error("a registered agent does not serve")
 	}
 	for _, hidden := range []steps.HTTPFact{{Error: "no answer", Late: true}, {Error: "x509", Untrusted: true}, {Error: "connection reset", Taken: true}, {Status: 503}} {
-		if f := (plan.Facts{c.Metrics(a).Key(): hidden}); !g.Serving(f) {
+		if f := (plan.Facts{c.Metrics(a).Key(): hidden}); !counts(f) {
 			t.Errorf("an agent that cannot be heard is taken for one that is down: %+v", hidden)
 		}
 	}
 	for body, serves := range map[string]bool{`{"slave/registered":0,"slave/tasks_running":2}`: true, `{"slave/registered":0}`: false} {
 		f := plan.Facts{c.Metrics(a).Key(): steps.HTTPFact{Status: 200, Body: []byte(body)}}
-		if g.Serving(f) != serves || g.Decide([]plan.Member{{Lane: "a1", Facts: f}}, nil).Unsettled == "" {
+		if counts(f) != serves || g.Decide([]plan.Member{{Lane: "a1", Facts: f}}, nil).Unsettled == "" {
 			t.Errorf("while no master leads, %s: it serves, or this is taken for how things are", body)
 		}
 	}
 	if why := g.Decide([]plan.Member{{Lane: "a1", Facts: f}}, nil).Unsettled; why != "" {
 		t.Errorf("registered: %s", why)
 	}
-	if g.Serving(plan.Facts{c.Metrics(a).Key(): steps.HTTPFact{Error: "connection refused"}}) {
+	if counts(plan.Facts{c.Metrics(a).Key(): steps.HTTPFact{Error: "connection refused"}}) {
 		t.Error("an agent that is down serves")
 	}
 	f[marker.Key()] = steps.FileFact{Kind: steps.Absent}
-	if !g.Serving(f) {
+	if !counts(f) {
 		t.Error("a registered agent without a marker does not serve")
 	}
 	f[marker.Key()] = steps.FileFact{Kind: steps.Regular, Content: []byte("drained S1\n")}
-	if g.Serving(f) {
+	if counts(f) {
 		t.Error("an agent that is out of service serves")
 	}
 	asked := false

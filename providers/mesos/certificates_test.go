@@ -91,7 +91,7 @@ func TestExpiredCertificateOfAnotherAuthority(t *testing.T) {
 	w.declare(w.issue(other, 9), w.ca.PEM+other.PEM)
 	w.refuses("-allow=kills")
 	p, ds := w.plan(nil, plan.Options{Allow: []string{"kills"}})
-	if serves, _ := p.Rules("mesos.prod.masters").Serves("m1", p.Read.Facts); serves || ds.HasErrors() || p.Later() {
+	if p.Rules("mesos.prod.masters").HealthOf("m1", p.Read.Facts).Counts() || ds.HasErrors() || p.Later() {
 		t.Errorf("the masters must restart together: %v\n%s", ds, conformance.Render(p))
 	}
 }

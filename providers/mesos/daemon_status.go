@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -20,6 +21,7 @@ import (
 // watch is what status and doctor ask of a daemon besides its metrics.
 type watch struct {
 	of        release.Component
+	health    func(lanes map[string]plan.Facts) plan.Health
 	version   steps.HTTP // of masters; those know the versions of agents
 	marker    steps.File // of agents that a run took out of service
 	agent     agent.Connection
@@ -38,7 +40,14 @@ var (
 )
 
 func (c *deployment) watched(ro role, host *process.Preflight) watch {
-	return watch{host: host, of: ro.Of, agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
+	health := func(lanes map[string]plan.Facts) plan.Health {
+		if ro.Of == release.Master {
+			return c.masterHealth(ro.node.Host.Name, lanes)
+		}
+		g, _ := providers.First(c.Groups, func(g *cluster.Group) bool { return &g.Daemons == ro.Daemons })
+		return c.agentHealth(agentMember{g, ro.node, ro.connection}, lanes)
+	}
+	return watch{health: health, host: host, of: ro.Of, agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
 		view: c.view, cluster: string(c.in.Addr), ensemble: c.block.ZooKeeper.V.ID,
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
@@ -102,10 +111,11 @@ var loggedErrors = []linux.LoggedError{
 // Status reports one daemon. The masters tell what an agent offers; see agent.MastersView.
 func (g gate) Status(in plan.Input) []plan.Report {
 	well, last := g.wait.Until(in.Facts)
+	verdict := g.watch.health(in.Lanes)
 	r := plan.Report{Kind: string(g.watch.of), Service: g.watch.cluster}
 	d := linux.Daemon{Unit: g.wait.Logs, Needs: []string{g.watch.ensemble, g.watch.cluster}, Errors: loggedErrors}
 	if !well {
-		d.Diagnose(&r, in.Facts, last)
+		d.Report(&r, in.Facts, verdict.As(verdict.State, last))
 	}
 	h := operator.HealthOf(in.Facts, g.own)
 	if g.watch.of != release.Master {
@@ -120,12 +130,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		return []plan.Report{r}
 	}
 	r.Leads, r.Serves = h.Leads(), h.Leads() && h.HasRegistry()
-	if well && !r.Serves && g.watch.view.Leaderless(in.Lanes) {
-		why := "it runs, but no master leads"
-		if h.Leads() {
-			why = "it is elected, but can't read its registry: fewer masters answer than its quorum needs"
-		}
-		d.Diagnose(&r, in.Facts, why)
+	if verdict.State == plan.Waits && g.watch.view.Leaderless(in.Lanes) {
+		d.Report(&r, in.Facts, verdict)
 		r.Findings[0].Symptom = plan.Advisory // the report of the cluster stops a run
 	}
 	r.Findings = append(r.Findings, g.watch.whitelist.findings(in)...)

@@ -9,8 +9,10 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/master"
+	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -19,7 +21,7 @@ import (
 func (c *deployment) mastersRules() *plan.Group {
 	return &plan.Group{
 		Name: c.mastersGroup(), Source: c.Masters.At,
-		Serving: c.masterServes, Ask: c.askMaster, Decide: c.decideMasters, MayLead: c.mayLead,
+		Health: c.masterHealth, Ask: c.askMaster, Decide: c.decideMasters,
 		Size: len(c.Masters.Nodes), What: "quorum", Together: true, Outage: "but tasks keep running",
 	}
 }
@@ -54,7 +56,7 @@ func (c *deployment) leaderless(ms []plan.Member, servers []rolling.Server) bool
 		!slices.ContainsFunc(ms, func(m plan.Member) bool { return c.mayLead(m.Facts) || c.otherQuorum(m) })
 }
 
-// mayLead implements plan.Group.MayLead.
+// mayLead reads whether a master leads, or doesn't tell.
 func (c *deployment) mayLead(f plan.Facts) bool {
 	h, asked := c.ownHealth(c.Masters.Nodes, f)
 	return !asked || h.Closed || h.Hidden || h.Leads() && h.HasRegistry()
@@ -67,20 +69,48 @@ func (c *deployment) otherQuorum(m plan.Member) bool {
 	return ok && !m.Leaving && running["quorum"] != strconv.Itoa(c.Masters.Quorum)
 }
 
-// masterServes reports whether a master takes part. A master that is being removed isn't asked; the
-// state of its service decides.
-func (c *deployment) masterServes(f plan.Facts) bool {
-	if h, ok := c.ownHealth(c.Masters.Nodes, f); ok {
-		return h.Recovered() && !c.cutOff(&c.Masters.Daemons, f)
+// masterHealth judges a master. One that is being removed isn't asked; the state of its service decides.
+func (c *deployment) masterHealth(lane string, lanes map[string]plan.Facts) plan.Health {
+	f := lanes[lane]
+	n, asked := providers.First(c.Masters.Nodes, func(n cluster.Node) bool { return f[c.Metrics(n).Key()] != nil })
+	if service, _ := (steps.Service{Name: c.Masters.Service}).In(f); !asked && service.Running() {
+		return plan.Health{State: plan.Serves}
+	} else if !asked {
+		return plan.Health{}
 	}
-	service, _ := steps.Service{Name: c.Masters.Service}.In(f)
-	return service.Running()
+	own := operator.HealthOf(f, c.Metrics(n))
+	h := plan.Health{State: plan.Serves, Leads: own.Leads()}
+	led := slices.ContainsFunc(c.Masters.Nodes, func(m cluster.Node) bool {
+		peer := lanes[m.Host.Name]
+		return peer[c.Metrics(m).Key()] != nil && c.mayLead(peer)
+	})
+	switch well, why := masterWell(f, c.Metrics(n)); {
+	case !well:
+		return unlessHung(h.As(plan.Down, why), &c.Masters.Daemons, c.Metrics(n), f)
+	case c.cutOff(&c.Masters.Daemons, f):
+		h.State = plan.Down // the report of its certificate tells why
+	case own.Closed:
+		h.State = plan.Unclear
+	case !led && h.Leads:
+		return h.As(plan.Waits, "it is elected, but can't read its registry: fewer masters answer than its quorum needs")
+	case !led:
+		return h.As(plan.Waits, "it runs, but no master leads")
+	}
+	return h
+}
+
+// unlessHung probes a daemon whose metrics didn't come in time.
+func unlessHung(h plan.Health, d *cluster.Daemons, metrics steps.HTTP, f plan.Facts) plan.Health {
+	if answer, _ := metrics.In(f); !answer.Late {
+		return h
+	}
+	return linux.Daemon{Unit: d.Service, Start: d.Start}.Silent(h, f, linux.Probe(metrics, f))
 }
 
 // othersServe is how many masters besides n take part.
 func (c *deployment) othersServe(n cluster.Node, facts map[string]plan.Facts) int {
 	return len(providers.Filter(c.Masters.Nodes, func(m cluster.Node) bool {
-		return m != n && facts[m.Host.Name] != nil && c.masterServes(facts[m.Host.Name])
+		return m != n && facts[m.Host.Name] != nil && c.masterHealth(m.Host.Name, facts).Counts()
 	}))
 }
 
@@ -93,7 +123,7 @@ func (c *deployment) tooOld(facts map[string]plan.Facts) string {
 	return master.TooOld(c.Version, c.view.Facts(facts, q), q)
 }
 
-// askMaster returns the queries that masterServes needs.
+// askMaster returns the queries that masterHealth needs.
 func (c *deployment) askMaster(lane string) []plan.Query {
 	if qs := c.askOne(c.Masters.Nodes)(lane); qs != nil {
 		return append(qs, c.askTLS()...)

@@ -105,7 +105,8 @@ func TestMastersOnAnotherPort(t *testing.T) {
 		var ms []plan.Member
 		for _, n := range c.Masters.Nodes {
 			f := lanes[n.Host.Name]
-			ms = append(ms, plan.Member{Lane: n.Host.Name, Facts: f, Serving: c.masterServes(f), Changing: true})
+			h := c.masterHealth(n.Host.Name, map[string]plan.Facts{n.Host.Name: f})
+			ms = append(ms, plan.Member{Lane: n.Host.Name, Facts: f, Serving: h.Counts(), Changing: true})
 		}
 		if got := text(master.Order(c.masterServers(ms))); got != "m1 m2 m0" {
 			t.Errorf("%d have moved: the order is %q", moved, got)

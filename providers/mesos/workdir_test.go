@@ -52,8 +52,8 @@ func TestAgentInAnotherDirectory(t *testing.T) {
 	// The directory may name an agent that ran there earlier.
 	w.link("a1", "/data/mesos/meta/slaves/latest", "/data/mesos/meta/slaves/earlier")
 	p, _ = w.plan(declare("drain"), plan.Options{})
-	if serves, fault := p.Rules("mesos.prod.agents").Serves("a1", p.Read.Facts); !serves {
-		t.Errorf("the agent counts as down: %s", fault)
+	if h := p.Rules("mesos.prod.agents").HealthOf("a1", p.Read.Facts); !h.Counts() {
+		t.Errorf("the agent counts as down: %s", h.Why)
 	}
 
 	w.walk(declare("replace"), plan.Options{})

@@ -16,9 +16,22 @@ import (
 // fails reaches only one of them.
 type besideHAProxy struct{ proxy *proxy }
 
-var _ daemon.Evacuator = besideHAProxy{}
+var (
+	_ daemon.Evacuator = besideHAProxy{}
+	_ daemon.Watchdog  = besideHAProxy{}
+)
 
 func (besideHAProxy) Queries() []plan.Query { return []plan.Query{statusFile} }
+
+// Probe implements daemon.Watchdog.
+func (besideHAProxy) Probe() plan.Query { return statusFile }
+
+// Stuck implements daemon.Watchdog: a follower writes its status at every heartbeat, whatever its platforms do.
+func (besideHAProxy) Stuck(f plan.Facts) bool {
+	status, written := statusIn(f)
+	clock, _ := steps.Clock{}.In(f)
+	return written && clock.Now.Sub(status.At) > 12*table.Heartbeat
+}
 
 func (r besideHAProxy) Weigh(c *plan.Change, in plan.Input) {
 	if c.Risk.Level != plan.Restart {

@@ -13,18 +13,31 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 	policy = policy.For(size)
 	shared := []*plan.Resource{tasks}
 	managers := &plan.Group{Name: s.managersGroup(), Source: in.Range, What: "quorum", Size: len(s.Managers),
-		Shared: shared, First: true, Together: true, Pause: policy.Pause, Serving: s.manages, Decide: s.orderManagers,
-		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(true) },
+		Shared: shared, First: true, Together: true, Pause: policy.Pause, Decide: s.orderManagers,
+		Health: s.health(s.manages), Ask: func(string) []plan.Query { return s.ask(true) },
 		Outage: "but the tasks of other nodes keep running"}
 	workers := &plan.Group{Name: s.workersGroup(), Source: in.Range, What: "available workers", Size: size,
 		Shared: shared, First: true, Reads: []string{managers.Name}, Pause: policy.Pause, Budget: policy.Failures,
-		Fault: s.fault, Ask: func(string) []plan.Query { return s.ask(false) }}
-	workers.Serving = func(f plan.Facts) bool {
+		Ask: func(string) []plan.Query { return s.ask(false) }}
+	workers.Health = s.health(func(f plan.Facts) bool {
 		own, _ := Read[info](f, s.local("/info"))
 		return isActive(own)
-	}
+	})
 	workers.Decide = rolling.Workers(policy, size)
 	return []*plan.Group{managers, workers}
+}
+
+// health judges a node by its own word, and by that of the managers.
+func (s *Swarm) health(serves func(plan.Facts) bool) func(string, map[string]plan.Facts) plan.Health {
+	return func(host string, lanes map[string]plan.Facts) plan.Health {
+		h := plan.Health{State: plan.Serves, Why: s.fault(host, lanes)}
+		if !serves(lanes[host]) {
+			h.State = plan.Down
+		} else if h.Why != "" {
+			h.State = plan.Uncounted
+		}
+		return h
+	}
 }
 
 // manages reports whether a host is a manager with a quorum: no other engine lists the nodes.

@@ -59,8 +59,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		{Name: "mode", Value: string(mode), Text: string(mode)},
 		{Name: "version", Value: release(have.Answer), Text: release(have.Answer)},
 	}}
-	r.Service, r.Serves = g.ensemble.addr, mode != ""
-	r.Leads = mode == Leader || mode == Standalone
+	h := g.ensemble.health(g.host, in.Lanes)
+	r.Service, r.Serves, r.Leads = g.ensemble.addr, h.Counts(), h.Leads
 	switch mode {
 	case Standalone:
 		if len(g.ensemble.formerPeers(g.host, in.Lanes)) > 0 {
@@ -71,7 +71,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		}
 	case "":
 		r.Facts[0].Text = "down"
-		g.ensemble.daemon().Diagnose(&r, in.Facts, "it doesn't serve: "+lastSeen(have))
+		h.Why = "it doesn't serve: " + lastSeen(have)
+		g.ensemble.daemon().Report(&r, in.Facts, h)
 	case Follower, Observer:
 		if why := g.ensemble.diverges(have.Answer, in.Lanes); why != "" {
 			r.Findings = append(r.Findings, plan.Finding{Problem: why, Symptom: plan.Advisory,
@@ -95,7 +96,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 // daemon has messages of FileTxnSnapLog.java and QuorumPeer.java. A server needs its peers for a quorum.
 func (e *ensemble) daemon() linux.Daemon {
 	dirs := shellescape.QuoteCommand(versionDirs(e.dataDir, e.dataLogDir))
-	return linux.Daemon{Unit: e.service, Needs: []string{e.addr}, Errors: []linux.LoggedError{
+	return linux.Daemon{Unit: e.service, Start: e.start, Needs: []string{e.addr}, Errors: []linux.LoggedError{
 		{Pattern: `Cannot write to (data|snap) directory|version-2.*Permission denied`,
 			Remedy: fmt.Sprintf("Give its data back to its user, on the host: sudo chown -R %s: %s\n"+
 				"Then start it: clusterform apply", cmp.Or(e.user, "zookeeper"), dirs)},

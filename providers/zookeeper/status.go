@@ -66,14 +66,34 @@ func (e *ensemble) askAll() []plan.Query {
 	return providers.Map(e.servers, func(m member) plan.Query { return srvr(m.client) })
 }
 
-// serving reports whether a server serves. A leaving server isn't asked with srvr: it counts as
-// serving if its service runs.
-func (e *ensemble) serving(f plan.Facts) bool {
-	if a, ok := e.own(f); ok {
-		return ParseMode(a.Answer).serves()
-	}
+// health judges a server. A leaving one isn't asked with srvr: it serves if its service runs.
+func (e *ensemble) health(host string, lanes map[string]plan.Facts) plan.Health {
+	f := lanes[host]
 	service, _ := e.asksService().In(f)
-	return service.Running()
+	a, asked := e.own(f)
+	mode := ParseMode(a.Answer)
+	h := plan.Health{State: plan.Serves, Leads: mode == Leader || mode == Standalone, Restarts: service.Restarts}
+	switch me, _ := e.member(host); {
+	case !asked && !service.Running():
+		h.State = plan.Down
+	case a.Late:
+		return e.daemon().Silent(h.As(plan.Down, lastSeen(a)), f, srvr(me.client))
+	case asked && !mode.serves():
+		return h.As(plan.Down, lastSeen(a))
+	case mode == Silent:
+		h.State = plan.Unclear
+	case mode == Follower && e.uncounted(f) != "":
+		return h.As(plan.Uncounted, e.uncounted(f))
+	case e.beside(host, lanes) != "":
+		h.Leads = false
+		return h.As(plan.Uncounted, e.beside(host, lanes))
+	}
+	return h
+}
+
+// serving reports whether a server serves by its own word.
+func (e *ensemble) serving(f plan.Facts) bool {
+	return e.health("", map[string]plan.Facts{"": f}).Counts()
 }
 
 // electing says that enough servers run for a quorum and none of them serves: they are electing
@@ -97,7 +117,7 @@ func (e *ensemble) electing(ms []plan.Member) string {
 	return fmt.Sprintf("%d of its servers run, and none of them leads.", waiting)
 }
 
-// ask is what serving and fault must know of one member.
+// ask is what health must know of one member.
 func (e *ensemble) ask(host string) []plan.Query {
 	if s, ok := e.member(host); ok {
 		return append(e.askMetrics(), srvr(s.client), e.asksService())
@@ -128,17 +148,6 @@ func (e *ensemble) uncounted(f plan.Facts) string {
 		return ""
 	}
 	return fmt.Sprintf("the leader on %s counts only %d of %d followers", leader, int(synced), followers)
-}
-
-// fault says why the ensemble doesn't count a server.
-func (e *ensemble) fault(host string, lanes map[string]plan.Facts) string {
-	switch a, asked := e.own(lanes[host]); {
-	case asked && !ParseMode(a.Answer).serves():
-		return lastSeen(a)
-	case ParseMode(a.Answer) == Follower:
-		return e.uncounted(lanes[host])
-	}
-	return e.beside(host, lanes)
 }
 
 // hasData reports whether a server keeps transactions or a snapshot of some. A server that

@@ -108,9 +108,12 @@ func curlTCP(q steps.TCP) string {
 
 func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
+// timedOut is the status of curl when its time is up.
+const timedOut = 28
+
 func curlHTTPFact(q steps.HTTP, r steps.Result) steps.HTTPFact {
 	if r.Status != 0 && len(r.Stdout) == 0 {
-		const noProxy, noHost, noConnection, timedOut, noProgram = 5, 6, 7, 28, 127
+		const noProxy, noHost, noConnection, noProgram = 5, 6, 7, 127
 		const noHandshake, otherName, noTrust = 35, 51, 60
 		f := steps.HTTPFact{Error: strings.TrimSpace(string(r.Stderr)), Taken: true}
 		f.Late, f.Untrusted = r.Status == timedOut, r.Status == noTrust
@@ -141,11 +144,12 @@ func curlHTTPFact(q steps.HTTP, r steps.Result) steps.HTTPFact {
 }
 
 func curlTCPFact(r steps.Result) steps.TCPFact {
+	late := r.Status == timedOut
 	if answer, open := bytes.CutSuffix(r.Stdout, []byte("1")); open {
-		return steps.TCPFact{Open: true, Answer: answer[:min(len(answer), maxAnswer)]}
+		return steps.TCPFact{Open: true, Answer: answer[:min(len(answer), maxAnswer)], Late: late && len(answer) == 0}
 	}
 	lines := strings.Split(strings.TrimSpace(string(r.Stderr)), "\n")
-	return steps.TCPFact{Error: lines[len(lines)-1], Refused: refused(string(r.Stderr))}
+	return steps.TCPFact{Error: lines[len(lines)-1], Refused: refused(string(r.Stderr)), Late: late}
 }
 
 // refused reads why sshd or curl couldn't connect. Neither has a code for it, but both pass on the C library's text.

@@ -187,7 +187,7 @@ func askTCP(ctx context.Context, q steps.TCP, dial steps.Dial) (steps.TCPFact, e
 		if ctx.Err() != nil {
 			err = fmt.Errorf("no connection within %s", limit)
 		}
-		return steps.TCPFact{Error: err.Error(), Refused: refused(err.Error())}, nil
+		return steps.TCPFact{Error: err.Error(), Refused: refused(err.Error()), Late: ctx.Err() != nil}, nil
 	}
 	defer c.Close()
 	f := steps.TCPFact{Open: true}
@@ -202,6 +202,7 @@ func askTCP(ctx context.Context, q steps.TCP, dial steps.Dial) (steps.TCPFact, e
 	}
 	if f.Answer, err = io.ReadAll(io.LimitReader(c, maxAnswer)); err != nil || ctx.Err() != nil {
 		f.Error = fmt.Sprintf("the answer didn't end within %s", limit)
+		f.Late = len(f.Answer) == 0 && ctx.Err() != nil
 	}
 	return f, nil
 }

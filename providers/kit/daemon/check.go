@@ -27,6 +27,8 @@ type Check struct {
 	// What describes a passing check in messages, if the description of its query is too technical.
 	What    string        `json:"-"`
 	Timeout time.Duration `json:"-"` // of the wait after a start; 0 means a minute
+	// Limit is that of Command; see steps.Output.
+	Limit time.Duration `json:"-"`
 }
 
 // HealthBlock is the schema of a health block.
@@ -77,10 +79,13 @@ func (k Check) Queries() []plan.Query {
 	case k.Address != "":
 		return []plan.Query{steps.TCP{Address: k.Address}}
 	case k.Command != "":
-		return []plan.Query{steps.Output{Script: k.Command}}
+		return []plan.Query{k.Output()}
 	}
 	return nil
 }
+
+// Output returns the query of Command.
+func (k Check) Output() steps.Output { return steps.Output{Script: k.Command, Timeout: k.Limit} }
 
 // Passes evaluates the check. why says what was seen instead.
 func (k Check) Passes(f plan.Facts) (ok bool, why string) {
@@ -91,7 +96,7 @@ func (k Check) Passes(f plan.Facts) (ok bool, why string) {
 		a, _ := steps.TCP{Address: k.Address}.In(f)
 		return a.Open, a.Error
 	case k.Command != "":
-		a, asked := steps.Output{Script: k.Command}.In(f)
+		a, asked := k.Output().In(f)
 		if a.Late {
 			return false, "the command timed out"
 		}
@@ -129,6 +134,30 @@ func (s Service) Healthy(f plan.Facts) (ok bool, why string) {
 	return s.Check.Passes(f)
 }
 
+// Health is the verdict on a member that is this service. One that keeps crashing doesn't count, even if it passes its
+// check now.
+func (s Service) Health(f plan.Facts) plan.Health {
+	have, _ := steps.Service{Name: s.Name}.In(f)
+	h := plan.Health{State: plan.Serves, Restarts: have.Restarts}
+	ok, why := s.Healthy(f)
+	crashes := s.Crashes(f)
+	if ok && crashes != "" {
+		return h.As(plan.Uncounted, crashes)
+	} else if ok {
+		return h
+	}
+	h = h.As(plan.Down, cmp.Or(crashes, why))
+	d, page := linux.Daemon{Unit: s.Name, Start: s.Check.Timeout}, steps.HTTP{URL: s.Check.URL}
+	if answer, _ := page.In(f); answer.Late {
+		return d.Silent(h, f, linux.Probe(page, f))
+	}
+	if role, tells := s.Role.(Watchdog); tells && have.Running() {
+		h = d.Stuck(h, f, role.Stuck(f))
+		h.Wants = append(h.Wants, role.Probe())
+	}
+	return h
+}
+
 // Wait returns the operation that waits until the service is healthy.
 func (s Service) Wait() steps.WaitFor {
 	return steps.WaitFor{What: fmt.Sprintf("%s to be healthy (%s)", s.Name, s.Check), Queries: s.HealthQueries(),
@@ -163,7 +192,15 @@ func (s Service) StatusQueries() []plan.Query {
 func (s Service) Status(in plan.Input) []plan.Report {
 	reports := s.Service.Status(in)
 	if ok, why := s.Check.Passes(in.Facts); !ok && len(reports) > 0 {
-		linux.Daemon{Unit: s.Name}.Diagnose(&reports[0], in.Facts, "it fails its health check: "+why)
+		h := s.Health(in.Facts)
+		if s.group == "" { // plans restart only members
+			h.Hung, h.Wants = "", nil
+		}
+		h.Why = "it fails its health check: " + why
+		linux.Daemon{Unit: s.Name}.Report(&reports[0], in.Facts, h)
+	}
+	for i := range reports {
+		reports[i].Service, reports[i].Serves = s.Provides, reports[i].Well()
 	}
 	return reports
 }

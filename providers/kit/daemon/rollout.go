@@ -54,7 +54,7 @@ func fleetOf(in *providers.Instance, service string, b *rolling.Block, x *provid
 	f = &fleet{policy: policy, service: steps.Service{Name: service},
 		services: map[string]Service{}, checks: map[string]Service{}}
 	f.group = &plan.Group{Name: name, Source: in.Range, What: "healthy hosts",
-		Serving: f.serving, Fault: f.fault, Restarts: Restarts(service), Ask: f.ask, Decide: f.decide,
+		Health: f.health, Ask: f.ask, Decide: f.decide,
 		Budget: policy.Failures, Pause: policy.Pause}
 	in.World.Handles["fleet of "+name], x.Groups = f, append(x.Groups, f.group)
 	return f, ds
@@ -72,35 +72,17 @@ func (f *fleet) ask(host string) []plan.Query {
 	return nil
 }
 
-// serving evaluates the one check that was asked on a host. A host that leaves has none.
-func (f *fleet) serving(facts plan.Facts) bool {
+// health judges a host. One that leaves is judged by the check that was asked there.
+func (f *fleet) health(host string, lanes map[string]plan.Facts) plan.Health {
+	if s, declared := f.services[host]; declared {
+		return s.Health(lanes[host])
+	}
 	for _, s := range f.checks {
-		if ok, _ := s.Healthy(facts); ok {
-			return true
+		if ok, _ := s.Healthy(lanes[host]); ok {
+			return plan.Health{State: plan.Serves}
 		}
 	}
-	return false
-}
-
-// fault says why a host doesn't serve. A service that keeps crashing doesn't, even if it passes its check now.
-func (f *fleet) fault(host string, lanes map[string]plan.Facts) string {
-	s, declared := f.services[host]
-	if !declared {
-		return ""
-	}
-	if why := s.Crashes(lanes[host]); why != "" || f.serving(lanes[host]) {
-		return why
-	}
-	_, why := s.Healthy(lanes[host])
-	return why
-}
-
-// Restarts returns the plan.Group.Restarts of members that run a service.
-func Restarts(service string) func(plan.Facts) int {
-	return func(f plan.Facts) int {
-		have, _ := steps.Service{Name: service}.In(f)
-		return have.Restarts
-	}
+	return plan.Health{}
 }
 
 // decide starts stopped services all at once. Services that run but fail their check come next, and

@@ -25,6 +25,8 @@ type Service struct {
 	Scheduler *Scheduler `json:"-"`
 	Worker    *Worker    `json:"-"`
 	Peers     Peers      `json:"-"`
+	// Provides is its plan.Report.Service.
+	Provides string `json:"-"`
 	// Restored: this plan starts it with the data of a backup.
 	Restored bool `json:"-"`
 
@@ -54,6 +56,13 @@ type Comparison struct {
 	// Trigger is the key of the resource that writes the settings to Paths.
 	Trigger string
 	Paths   []string
+}
+
+// Watchdog is a role that can tell whether a process which fails its check is stuck, rather than waiting for others.
+type Watchdog interface {
+	// Probe is asked only after the check has failed.
+	Probe() plan.Query
+	Stuck(plan.Facts) bool
 }
 
 // Returner is a role that has a say in rollbacks and restores.
@@ -107,7 +116,7 @@ func index(ops []plan.Operation, verbs ...steps.ServiceVerb) int {
 
 func (s Service) Queries() []plan.Query {
 	qs := append(s.Service.Queries(), s.Check.Queries()...)
-	if s.group != "" { // see fleet.fault
+	if s.group != "" { // see Health
 		qs = append(qs, steps.Clock{})
 	}
 	if s.WithoutSystemd != nil {

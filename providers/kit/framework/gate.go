@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -175,11 +174,8 @@ func (g gate) Diff(in plan.Input) plan.Change {
 // cutOff reports whether the instance can't pass requests on to the leader after its restart.
 // Instances do that with their own protocol, and the leader changes last (LeaderProxyFilter.scala).
 func (g gate) cutOff(in plan.Input) bool {
-	only := strings.HasPrefix(g.f.API.Servers[0].URL, "https:")
 	return !g.f.leads(g.i.Host.Name, in.Facts) && slices.ContainsFunc(g.f.Instances, func(other Instance) bool {
-		was := g.f.past(in.Lanes[other.Host.Name])
-		value, set := was[g.f.NoHTTP[0]]
-		return other.Host != g.i.Host && was != nil && (set && value == g.f.NoHTTP[1]) != only
+		return other.Host != g.i.Host && g.f.switchesProtocol(in.Lanes[other.Host.Name])
 	})
 }
 

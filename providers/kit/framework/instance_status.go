@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/mesos/message"
 )
 
 var (
@@ -44,24 +45,25 @@ func (g gate) StatusQueries() []plan.Query {
 
 // Status reports one instance. The leader is well only if the masters count the framework.
 func (g gate) Status(in plan.Input) []plan.Report {
-	r := plan.Report{Kind: g.f.Title, Service: g.f.Addr}
-	role := "standby"
-	_, why := g.f.answer(g.i, in.Facts, g.f.leader(g.i))
-	switch exit := g.f.lastExit(in.Facts); {
-	case exit.down:
-		role = "down"
+	host := g.i.Host.Name
+	h := g.f.health(host, map[string]plan.Facts{host: in.Facts})
+	r := plan.Report{Kind: g.f.Title, Service: g.f.Addr, Leads: h.Leads, Serves: h.Leads && h.State == plan.Serves}
+	if exit := g.f.lastExit(in.Facts); exit.down {
 		g.f.diagnoseExit(&r, in.Facts, exit)
-	case why != "":
-		role = "down"
-		g.f.daemon().Diagnose(&r, in.Facts, why)
-	case g.f.leads(g.i.Host.Name, in.Facts):
-		role, r.Leads = "leads", true
-		if r.Serves, why = g.f.works(g.i, in.Facts); !r.Serves {
-			g.f.daemon().Diagnose(&r, in.Facts, why)
-		}
+	} else {
+		g.f.daemon().Report(&r, in.Facts, h)
 	}
 	if len(r.Findings) > 0 && g.f.Mesos != nil {
 		g.f.diagnoseRemoval(&r, g.i, in.Facts)
+	}
+	role := "standby"
+	switch {
+	case h.Leads:
+		role = "leads"
+	case !h.Counts():
+		role = "down"
+	case h.State != plan.Serves:
+		role = "runs"
 	}
 	v := linux.UpstreamVersion(g.f.runs(in.Facts))
 	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role}, {Name: "version", Value: v, Text: v}}
@@ -70,7 +72,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 
 // daemon knows the causes of exits. An instance that starts again has them in its log.
 func (f *Framework) daemon() linux.Daemon {
-	d := linux.Daemon{Unit: f.Name, Needs: append(slices.Clip(f.services), f.Addr)}
+	d := linux.Daemon{Unit: f.Name, Start: f.start, Needs: append(slices.Clip(f.services), f.Addr)}
 	for _, c := range causes {
 		if c.logged != "" {
 			d.Errors = append(d.Errors, linux.LoggedError{Pattern: regexp.QuoteMeta(c.logged), Remedy: f.remedy(c)})
@@ -94,12 +96,15 @@ func (f *Framework) diagnoseExit(r *plan.Report, facts plan.Facts, e exit) {
 // successor logs why it can't register.
 func (f *Framework) diagnoseRemoval(r *plan.Report, i Instance, facts plan.Facts) {
 	r.Wants = append(r.Wants, f.Mesos.AskFrameworks())
-	said, _ := f.answer(i, facts, f.info(i))
-	for _, gone := range f.Mesos.Removed(facts) {
-		if gone.ID.Value == said.FrameworkID || said.FrameworkID == "" && gone.Name == f.frameworkName() {
-			r.Findings = []plan.Finding{{Remedy: f.remedy(cause{remedy: newFrameworkID}),
-				Problem: "Mesos has removed the framework and ended its tasks, " +
-					"after a teardown or its failover_timeout"}}
-		}
+	if f.removed(i, facts) {
+		r.Findings = []plan.Finding{{Remedy: f.remedy(cause{remedy: newFrameworkID}),
+			Problem: "Mesos has removed the framework and ended its tasks, after a teardown or its failover_timeout"}}
 	}
+}
+
+func (f *Framework) removed(i Instance, facts plan.Facts) bool {
+	said, _ := f.answer(i, facts, f.info(i))
+	return f.Mesos != nil && slices.ContainsFunc(f.Mesos.Removed(facts), func(gone message.Registered) bool {
+		return gone.ID.Value == said.FrameworkID || said.FrameworkID == "" && gone.Name == f.frameworkName()
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -146,6 +147,59 @@ func (f *Framework) exports(in *providers.Instance) (map[string]cty.Value, map[s
 		}}
 }
 
+// health judges an instance by its own answer. If the masters were asked too, they must count a leader's framework.
+func (f *Framework) health(host string, lanes map[string]plan.Facts) plan.Health {
+	facts, h := lanes[host], plan.Health{State: plan.Serves}
+	if service, asked := (steps.Service{Name: f.Name}).In(facts); asked && !service.Running() {
+		return h.As(plan.Down, "its service isn't running")
+	}
+	i, declared := f.on(host)
+	if !declared {
+		return h
+	}
+	own, asked := f.leader(i).In(facts)
+	_, why := f.answer(i, facts, f.leader(i))
+	switch {
+	case !asked:
+		return h
+	case own.Late:
+		return f.silent(i, facts, why)
+	case own.Error != "" && !own.Taken && !f.switchesProtocol(facts):
+		return h.As(plan.Down, why)
+	case own.Error != "", own.Denied():
+		return h.As(plan.Unclear, why)
+	case why != "":
+		return h.As(plan.Waits, why)
+	}
+	h.Leads = f.leads(host, facts)
+	if _, asked := f.info(i).In(facts); !asked || !h.Leads {
+		return h
+	}
+	if works, why := f.works(i, facts); !works && f.removed(i, facts) {
+		return h.As(plan.Down, why)
+	} else if !works {
+		return h.As(plan.Waits, why)
+	}
+	return h
+}
+
+// silent judges an instance that gave no answer in time. If it answers a probe, it waits for the leader.
+func (f *Framework) silent(i Instance, facts plan.Facts, why string) plan.Health {
+	probe := linux.Probe(f.leader(i), facts)
+	h := plan.Health{Why: why}
+	if answer, _ := probe.In(facts); answer.Open && !answer.Late {
+		h.State = plan.Waits
+	}
+	return f.daemon().Silent(h, facts, probe)
+}
+
+// switchesProtocol reports whether an instance has yet to change between HTTP and HTTPS.
+func (f *Framework) switchesProtocol(facts plan.Facts) bool {
+	was := f.past(facts)
+	value, set := was[f.NoHTTP[0]]
+	return was != nil && (set && value == f.NoHTTP[1]) != strings.HasPrefix(f.API.Servers[0].URL, "https:")
+}
+
 // group restarts one instance after the other, the leader last. If the leader restarted
 // earlier, an instance that has yet to restart could take over. With this order there is one
 // election, and when a new version migrates the stored data, no instance of the old version is
@@ -154,7 +208,7 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 	service := steps.Service{Name: f.Name}
 	return &plan.Group{
 		Name: string(in.Addr), Source: in.Range, Size: len(f.Instances), What: "instances", Outage: "but tasks keep running",
-		Serving: func(facts plan.Facts) bool { s, _ := service.In(facts); return s.Running() },
+		Health: f.health,
 		Ask: func(lane string) []plan.Query {
 			qs := []plan.Query{service}
 			if i, ok := f.on(lane); ok {
@@ -163,18 +217,22 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 			return qs
 		},
 		Decide: func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
-			var down, serving []rolling.Server
+			var stopped, silent, serving []rolling.Server
 			for _, m := range ms {
 				s := rolling.Of(m)
-				if s.Leads = f.leads(m.Lane, m.Facts); s.Serving {
+				s.Leads = f.leads(m.Lane, m.Facts)
+				switch have, _ := service.In(m.Facts); {
+				case s.Serving:
 					serving = append(serving, s)
-				} else {
-					down = append(down, s)
+				case have.Running(): // it may listen on an address that nobody has asked
+					silent = append(silent, s)
+				default:
+					stopped = append(stopped, s)
 				}
 			}
 			var b rolling.Batches
-			b.Together(down)
-			b.OneByOne(rolling.LeaderLast(serving))
+			b.Together(stopped)
+			b.OneByOne(slices.Concat(silent, rolling.LeaderLast(serving)))
 			return plan.Decision{Batches: b, Need: min(1, len(f.Instances)-1), Leader: rolling.Leader(serving)}
 		},
 	}

@@ -1,7 +1,6 @@
 package kubeadm
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,24 +19,12 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 	})
 	planes := &plan.Group{Name: c.planesGroup(), Source: in.Range, What: "quorum", Size: len(c.ControlPlanes),
 		Shared: shared, First: true, Together: true, Pause: policy.Pause, Decide: c.orderPlanes,
-		Reads:   []string{c.workersGroup()},
-		Ask:     func(string) []plan.Query { return queries(true) },
-		Serving: func(f plan.Facts) bool { return stateOf(f).unhealthy() == "" },
-		Fault:   func(host string, lanes map[string]plan.Facts) string { return stateOf(lanes[host]).unhealthy() }}
+		Reads:  []string{c.workersGroup()},
+		Ask:    func(string) []plan.Query { return queries(true) },
+		Health: planeHealth}
 	workers := &plan.Group{Name: c.workersGroup(), Source: in.Range, What: "available workers", Size: size,
 		Shared: shared, First: true, Reads: []string{planes.Name}, Pause: policy.Pause, Budget: policy.Failures,
-		Ask: func(string) []plan.Query { return queries(false) }}
-	workers.Serving = func(f plan.Facts) bool {
-		cordoned, _ := stateOf(f).cordoned()
-		return stateOf(f).unready() == "" && !cordoned
-	}
-	workers.Fault = func(host string, lanes map[string]plan.Facts) string {
-		s := stateOf(lanes[host])
-		if cordoned, byUs := s.cordoned(); cordoned && byUs {
-			return cmp.Or(s.unready(), "it is cordoned")
-		}
-		return s.unready()
-	}
+		Ask: func(string) []plan.Query { return queries(false) }, Health: workerHealth}
 	order := rolling.Workers(policy, size)
 	workers.Decide = func(ms []plan.Member, lanes map[string]plan.Facts) plan.Decision {
 		d := order(ms, lanes)
@@ -48,6 +35,26 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 		return d
 	}
 	return []*plan.Group{planes, workers}
+}
+
+func planeHealth(host string, lanes map[string]plan.Facts) plan.Health {
+	if why := stateOf(lanes[host]).unhealthy(); why != "" {
+		return plan.Health{State: plan.Down, Why: why}
+	}
+	return plan.Health{State: plan.Serves}
+}
+
+func workerHealth(host string, lanes map[string]plan.Facts) plan.Health {
+	s := stateOf(lanes[host])
+	switch cordoned, byUs := s.cordoned(); {
+	case s.unready() != "":
+		return plan.Health{State: plan.Down, Why: s.unready()}
+	case cordoned && byUs:
+		return plan.Health{State: plan.Out, Why: "it is cordoned"}
+	case cordoned:
+		return plan.Health{State: plan.Out}
+	}
+	return plan.Health{State: plan.Serves}
 }
 
 // orderPlanes refuses a plan in which etcd would lose its quorum. Healthy control planes change in the order of their

@@ -42,7 +42,9 @@ func (a State) EvacuateDocker(s process.Daemon, in plan.Input) (c plan.Change) {
 	if n > 0 {
 		c.Notes = []string{endsWithEngine}
 	}
-	if w == nil || id == "" || !known.connected || h.Closed || !w.Drains(s.Jump.Drains(f), known.View) {
+	// An engine that hangs ends no task, so a drain would never finish.
+	cannotDrain := w == nil || id == "" || !known.connected || h.Closed || in.Hung != ""
+	if cannotDrain || !w.Drains(s.Jump.Drains(f), known.View) {
 		if n > 0 {
 			a.ends(&c, n)
 			c.Ops = w.expectLosses(f)
