@@ -14,6 +14,9 @@ type Drain struct {
 	Reason string    `json:"reason"`
 }
 
+// Verify is the value of Options.Maintenance that only runs pending checks.
+const Verify = "verify"
+
 // Undrain is the value of Options.Maintenance that deletes a Drain.
 const Undrain = "undrain"
 

@@ -20,8 +20,11 @@ type Group struct {
 	// before each batch but the first, and those that it has changed once more before it ends. May be nil.
 	Ask func(lane string) []Query
 	// Test returns operations that have a serving member do its job once, and disturb nothing. A run tries them before
-	// and after other blocks change the member's host. It has the facts of Ask and Shared. May be nil.
+	// and after other blocks change the member's host. It has the facts of Ask and Shared. In a quorum, they must
+	// need the member's peers. May be nil.
 	Test func(lane string, in Input) []Operation
+	// Loads returns the tasks of each app on a member. It has the facts of Shared. May be nil.
+	Loads func(lane string, lanes map[string]Facts) []rollout.Load
 	// Shared are resources, on any lane, whose facts the diffs of members use, such as what the
 	// masters know about agents. A plan that disturbs no member doesn't read them.
 	Shared []*Resource

@@ -45,6 +45,8 @@ type book struct {
 	// would ask an unreachable lane forever.
 	failed  bool
 	history history
+	// checks are those that this run has made pending, and earlierChecks those of other runs.
+	checks, earlierChecks *ledger.Checks
 }
 
 func (p *run) book(lane string, by plan.Holder) *book {
@@ -52,6 +54,10 @@ func (p *run) book(lane string, by plan.Holder) *book {
 	b := &book{aside: p.Options.Maintenance != ""}
 	b.ledger, b.members = p.NextLedger(lane)
 	b.ledger.Run, b.ledger.By, b.ledger.At = by.Run, by.Who+"@"+by.Host, by.Since.UTC().Truncate(time.Second)
+	b.earlierChecks = b.ledger.Checks
+	if p.Options.Maintenance == plan.Verify && old != nil { // it is no change
+		b.ledger.Run, b.ledger.By, b.ledger.At = old.Run, old.By, old.At
+	}
 	// The run's ID is random, and the lane's name makes this one unique within the run.
 	b.ledger.ID = plan.Hash([]byte(by.Run + "@" + lane))[:16]
 	if old != nil {
@@ -270,7 +276,7 @@ func (b *book) done(it *planner.Item) {
 // changed returns a batch without steps. It has the ledger if that is not what the lane has.
 func (b *book) changed() plan.Batch {
 	out := plan.Batch{Into: b.into}
-	b.ledger.History = b.history.records()
+	b.ledger.History, b.ledger.Checks = b.history.records(), b.earlierChecks.With(b.checks)
 	if now := b.ledger.Bytes(); !bytes.Equal(now, b.written) {
 		b.written, out.Ledger, out.Copies = now, now, b.ledger.Last.Copies()
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/plan/rollout"
 )
@@ -20,6 +21,7 @@ type checks struct {
 	watched []string
 	lanes   []string // that answered at the start
 	before  baseline
+	passed  map[string]map[string]int // the same for the ledgers, by host
 	undone  map[string]bool
 	// changed has the items that have changed each host, in order.
 	changed map[string][]*planner.Item
@@ -41,6 +43,11 @@ func (c *checks) note(it *planner.Item) {
 	c.endsTasks = c.endsTasks || risk.Tasks > 0 || isWorkload
 }
 
+// sinceStart returns a comparison with the start of the run.
+func (c *checks) sinceStart() comparison {
+	return comparison{examine: c.examine, before: c.before.of(c.endsTasks), restarts: c.restarts, undone: c.undone}
+}
+
 // beginChecks takes the baseline of the run.
 func (w *walker) beginChecks(ctx context.Context) {
 	c := &w.checks
@@ -52,11 +59,16 @@ func (w *walker) beginChecks(ctx context.Context) {
 	answered := map[string]plan.Facts{}
 	read := w.reader(ctx, func(lane string) bool { return w.answers(lane) && !w.p.Options.Excludes(lane) })
 	c.watched = w.p.Watched()
-	c.before = baselineOf(c.examine(func(asked map[string][]plan.Query) map[string]plan.Facts {
+	hosts := c.watched
+	if r := w.p.Recheck; r != nil {
+		hosts = slices.Concat(hosts, r.Hosts)
+	}
+	reports := c.examine(func(asked map[string][]plan.Query) map[string]plan.Facts {
 		facts := read(asked)
 		maps.Copy(answered, facts)
 		return facts
-	}, c.watched))
+	}, hosts)
+	c.before, c.passed = baselineOf(reports), findingsByHost(reports, c.watched)
 	c.lanes = slices.Sorted(maps.Keys(answered))
 }
 
@@ -123,7 +135,6 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 	if done == 0 {
 		examine, drift := w.checks.examine, w.p.Drift(s)
 		c = comparison{restarts: s.Restarts, undone: w.checks.undone}
-		c.endsTasks = slices.ContainsFunc(s.Items, func(it *planner.Item) bool { return it.Change.Risk.Tasks > 0 })
 		c.examine = func(read plan.Reader, hosts []string) []plan.Report {
 			return append(examine(read, hosts), drift(read, hosts)...)
 		}
@@ -134,19 +145,27 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 		next = s.Tested[done]
 	}
 	nextTests := w.p.Tests(next)
+	unproved := slices.DeleteFunc(s.Voters(done), tests.provesQuorum)
+	endsTasks := slices.ContainsFunc(s.Items, func(it *planner.Item) bool { return it.Change.Risk.Tasks > 0 })
 	w.check(ctx, all, func(read plan.Reader) (harms []harm) {
+		if len(unproved) > 0 && next != nil {
+			w.tellWait(unproved[0], "its peers to notice if it is cut off", "")
+			fleet.Sleep(ctx, peersNotice, w.o.Stop)
+			w.tellWait(unproved[0], "", "")
+		}
 		if done == 0 {
-			c.before = baselineOf(c.examine(read, all))
+			c.before = baselineOf(c.examine(read, all)).of(endsTasks)
 		} else if harms = w.compare(ctx, c, read); harms != nil {
 			return harms
 		}
-		untried, passed := w.newTests(ctx, next, nextTests(read)), tests
+		untried, passed := w.newTests(ctx, next, nextTests(read), 1), tests
 		var wg sync.WaitGroup
 		wg.Go(func() { harms = passed.failures() })
 		tests = untried.passing()
 		wg.Wait()
 		return harms
 	}, func(harms []harm) {
+		w.judged(ctx, c.hosts, harms)
 		if harms == nil {
 			w.checks.stage, w.checks.tests = c, tests
 			w.s.Resume(s.Checks[done])
@@ -157,14 +176,19 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 	})
 }
 
-// checkRestored names what is still worse on a host whose gated changes were undone. The way back can do harm too: the
-// stop of a firewall may flush the rules of Docker.
+// checkRestored names what is still worse on a host that was restored. The way back can do harm too: the stop of a
+// firewall may flush the rules of Docker.
 func (w *walker) checkRestored(ctx context.Context, r *restore) {
-	c, tests := w.checks.stage, hostTests{r.Lane: w.checks.tests[r.Lane]}
-	c.hosts, c.restarts = []string{r.Lane}, false
+	c, tests := w.checks.sinceStart(), hostTests{}
+	if r.failed.Gated {
+		c, tests[r.Lane] = w.checks.stage, w.checks.tests[r.Lane]
+		c.restarts = false
+	}
+	c.hosts = []string{r.Lane}
 	w.check(ctx, c.hosts, func(read plan.Reader) []harm {
 		return append(w.compare(ctx, c, read), tests.failures()...)
 	}, func(harms []harm) {
+		w.judged(ctx, c.hosts, harms)
 		for _, h := range harms[:min(len(harms), mostHarms)] {
 			w.account(r.diag, "After that, "+r.Lane+" is still worse than before: "+h.text+".")
 		}
@@ -212,7 +236,7 @@ func (w *walker) checkLast(ctx context.Context) {
 // checkHosts compares some of the changed hosts with the start of the run.
 func (w *walker) checkHosts(ctx context.Context, concerns func(lane string) bool, then func()) {
 	k := w.checks
-	c := comparison{examine: k.examine, before: k.before, restarts: k.restarts, endsTasks: k.endsTasks, undone: k.undone}
+	c := k.sinceStart()
 	for _, lane := range k.watched {
 		if k.changed[lane] != nil && concerns(lane) {
 			c.hosts = append(c.hosts, lane)
@@ -223,6 +247,7 @@ func (w *walker) checkHosts(ctx context.Context, concerns func(lane string) bool
 		return
 	}
 	w.check(ctx, c.hosts, func(read plan.Reader) []harm { return w.compare(ctx, c, read) }, func(harms []harm) {
+		w.judged(ctx, c.hosts, harms)
 		w.failHosts(harms)
 		then()
 	})

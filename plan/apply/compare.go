@@ -34,9 +34,27 @@ func baselineOf(reports []plan.Report) baseline {
 
 func subjectOf(r plan.Report) subject { return subject{r.Of, r.Kind, r.Name, r.Host} }
 
+// earlier is what a report said before a change.
+type earlier struct {
+	faults []plan.Finding
+	hosts  []string // that it concerned
+	// endsTasks: missing tasks are no fault.
+	endsTasks bool
+}
+
+// of returns comparison.before. endsTasks says that the run has ended tasks since.
+func (b baseline) of(endsTasks bool) func(plan.Report) (earlier, bool) {
+	return func(r plan.Report) (earlier, bool) {
+		was, known := b[subjectOf(r)]
+		return earlier{faults(was, endsTasks), was.Peers, endsTasks}, known
+	}
+}
+
 // harm is something that worked before a change of these hosts, and no longer does.
 type harm struct {
-	subject subject
+	// name is that of the check, and before how many findings it had.
+	name    string
+	before  int
 	hosts   []string
 	text    string
 	symptom plan.Symptom
@@ -45,21 +63,21 @@ type harm struct {
 // comparison finds what has become worse on some hosts. It runs beside the walker, so it shares nothing with it.
 type comparison struct {
 	examine plan.Examiner
-	before  baseline
+	before  func(plan.Report) (was earlier, known bool)
 	hosts   []string
-	// restarts and endsTasks say what the run has done since the baseline.
-	restarts, endsTasks bool
+	// restarts: the run has restarted something since then.
+	restarts bool
 	// undone are blocks whose reports don't count; see planner.Plan.Undone.
 	undone map[string]bool
 }
 
 // lasting examines the hosts until nothing is worse than before, or something has stayed so for too long.
 func (c comparison) lasting(ctx context.Context, read plan.Reader, waiting func(harm)) (harms []harm) {
-	poll(ctx, func(lasts func(subject, time.Duration) bool) (done bool) {
+	poll(ctx, func(lasts func(string, time.Duration) bool) (done bool) {
 		harms = c.worse(read)
 		done = len(harms) == 0
 		for _, h := range harms {
-			done = lasts(h.subject, c.patience(h.symptom)) || done
+			done = lasts(h.name, c.patience(h.symptom)) || done
 		}
 		if !done {
 			waiting(harms[0])
@@ -83,12 +101,12 @@ func (c comparison) patience(s plan.Symptom) time.Duration {
 func (c comparison) worse(read plan.Reader) (harms []harm) {
 	told := map[string]bool{}
 	for _, r := range c.examine(read, c.hosts) {
-		was, known := c.before[subjectOf(r)]
-		old, now := c.faults(was), c.faults(r)
+		was, known := c.before(r)
+		old, now := was.faults, faults(r, was.endsTasks)
 		if !known || len(now) <= len(old) || c.undone[r.Of.Block()] {
 			continue
 		}
-		concerned := slices.Concat([]string{r.Host}, r.Peers, was.Peers)
+		concerned := slices.Concat([]string{r.Host}, r.Peers, was.hosts)
 		hosts := slices.DeleteFunc(slices.Clone(c.hosts), func(h string) bool { return !slices.Contains(concerned, h) })
 		if len(hosts) == 0 {
 			continue
@@ -101,25 +119,30 @@ func (c comparison) worse(read plan.Reader) (harms []harm) {
 			continue // one address has several names
 		}
 		told[r.Host+f.Problem] = true
-		harms = append(harms, harm{subjectOf(r), hosts, describe(r, f), f.Symptom})
+		harms = append(harms, harm{nameOf(r), len(old), hosts, describe(r, f), f.Symptom})
 	}
 	return harms
 }
 
 // faults returns the findings of a report that can stop this run.
-func (c comparison) faults(r plan.Report) []plan.Finding {
+func faults(r plan.Report, endsTasks bool) []plan.Finding {
 	return slices.DeleteFunc(slices.Clone(r.Findings), func(f plan.Finding) bool {
 		ofTasks := f.Symptom == plan.TasksMissing || f.Symptom == plan.RouteDown
-		return f.OutOfService || f.Symptom == plan.Advisory || ofTasks && c.endsTasks
+		return f.OutOfService || f.Symptom == plan.Advisory || ofTasks && endsTasks
 	})
 }
 
-func describe(r plan.Report, f plan.Finding) string {
+// nameOf names a report as a check. Ledgers store these names.
+func nameOf(r plan.Report) string {
 	name := strings.TrimSpace(r.Kind + " " + r.Name)
 	if r.Host != "" && r.Host != r.Name {
 		name = fmt.Sprintf("on %s, %s", r.Host, name)
 	}
-	text := name + ": " + strings.TrimSuffix(f.Problem, ".")
+	return name
+}
+
+func describe(r plan.Report, f plan.Finding) string {
+	text := nameOf(r) + ": " + strings.TrimSuffix(f.Problem, ".")
 	if f.Quote != "" {
 		text += " (" + f.Quote + ")"
 	}

@@ -98,7 +98,7 @@ func (h *history) records() []*ledger.Record {
 func (w *walker) endHistories(ctx context.Context, settled bool) {
 	outcome := ledger.Failed
 	switch {
-	case settled:
+	case settled && !w.ds.HasErrors():
 		outcome = ledger.Succeeded
 	case w.res.Failed == w.cut && (w.stopping() || ctx.Err() != nil):
 		outcome = ledger.Interrupted

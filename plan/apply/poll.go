@@ -25,6 +25,10 @@ const (
 	pollLasts = 2 * restartLasts
 )
 
+// peersNotice is how long the members of a quorum may take to miss a peer: ZooKeeper's syncLimit and the masters'
+// zk_session_timeout, by default.
+const peersNotice = 10 * time.Second
+
 const pollAgain = time.Second
 
 // poll repeats try until it is done. try passes each subject that is wrong to lasts, which reports whether it has been

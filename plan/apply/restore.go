@@ -250,7 +250,7 @@ func (w *walker) restoreEnded(ctx context.Context, result batchResult) {
 		return
 	}
 	w.res.PutBack = append(w.res.PutBack, lane)
-	if r.failed.Gated {
+	if c := w.books[lane].checks; r.failed.Gated || c != nil && len(c.Failed) > 0 {
 		defer w.checkRestored(ctx, r)
 	}
 	m := member{group, lane}

@@ -57,18 +57,13 @@ func (w *walker) hasTurn(r *restore) bool {
 		return true
 	}
 	place := slices.Index(w.restores, r)
-	for _, c := range w.s.Groups {
-		down := 0
-		for i, x := range w.restores {
-			if (x.begun || i < place) && c.Member(x.failed.Lane) != nil {
-				down++
-			}
-		}
-		if c.Member(r.failed.Lane) != nil && (c.Together && down > 0 || down >= c.Spare()) {
-			return false
+	var ahead []string
+	for i, x := range w.restores {
+		if x.begun || i < place {
+			ahead = append(ahead, x.failed.Lane)
 		}
 	}
-	return true
+	return w.s.Spares(r.failed.Lane, ahead)
 }
 
 // quorumOf returns the group of a restore if it is a quorum whose members can be asked.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -84,8 +85,19 @@ func (w *walker) failed(n int, out plan.Outcome, cut bool, did func(int) bool) {
 	}
 	w.countFailed(it, out, out.Err.Error())
 	w.skip(skipped, it.Key())
-	w.report(it, failure(it, out, len(skipped), w.tell()))
+	more := w.tell()
+	peersWait := slices.ContainsFunc(skipped, func(m int) bool {
+		return w.p.Node(m).Lane != it.Lane && w.p.Node(m).Addr.Block() == it.Addr.Block()
+	})
+	if it.Gated && it.Group == "" && peersWait && out.Elapsed >= longStep {
+		more = append(more, "The hosts of this block change in turn. If the step waits for the same step on another "+
+			"host, set lifecycle { gate = false } in the block.")
+	}
+	w.report(it, failure(it, out, len(skipped), more))
 }
+
+// longStep is how long a step has run if it may have waited for something.
+const longStep = 5 * time.Second
 
 const interrupted = "interrupted: the next plan shows what was done"
 

@@ -226,6 +226,7 @@ func (w *walker) run(ctx context.Context) diag.List {
 			w.emit(plan.Event{Type: plan.Stopping, Line: "waiting for running steps to finish"})
 		}
 	}
+	w.endChecks(ctx)
 	w.flush(ctx)
 	w.tellWhatStays()
 	w.tellHostsThatStay()
@@ -262,6 +263,7 @@ func (w *walker) dispatch(ctx context.Context) {
 		return
 	}
 	w.between(ctx)
+	w.recheck(ctx)
 	w.startQueued()
 	most := plan.Options{Parallelism: w.o.Parallelism}.Workers()
 	var old []*rollout.Batch
@@ -303,6 +305,9 @@ func (w *walker) startQueued() {
 func (w *walker) begin(ctx context.Context, b *rollout.Batch) {
 	w.running++
 	l := w.lanes[b.Lane]
+	for _, n := range b.Nodes {
+		w.expect(w.p.Node(n))
+	}
 	msg := w.books[b.Lane].begin(w.p, b, l)
 	msg.Stop = w.o.Stop
 	var items []*planner.Item

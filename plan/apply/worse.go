@@ -55,13 +55,7 @@ func (w *walker) explain(harms []harm, blocks, hosts []string) string {
 	if command := w.p.Options.Maintenance; command != "" {
 		change = command
 	}
-	fmt.Fprintf(&b, "These problems are new since %s on %s:\n", change, diag.Listed(hosts, 10))
-	for _, h := range harms[:min(len(harms), mostHarms)] {
-		b.WriteString("    " + strings.ReplaceAll(h.text, "\n", "\n    ") + "\n")
-	}
-	if more := len(harms) - mostHarms; more > 0 {
-		fmt.Fprintf(&b, "    and %d more\n", more)
-	}
+	fmt.Fprintf(&b, "These problems are new since %s on %s:\n%s", change, diag.Listed(hosts, 10), listed(harms))
 	if w.p.Options.Maintenance == "" {
 		b.WriteString("If you intend this, set lifecycle { gate = false } in the block. ")
 		if slices.ContainsFunc(w.p.Items, func(it *planner.Item) bool { return it.Gated && it.Removal }) {
@@ -70,6 +64,17 @@ func (w *walker) explain(harms []harm, blocks, hosts []string) string {
 		}
 	}
 	return b.String() + Advice
+}
+
+func listed(harms []harm) string {
+	var b strings.Builder
+	for _, h := range harms[:min(len(harms), mostHarms)] {
+		b.WriteString("    " + strings.ReplaceAll(h.text, "\n", "\n    ") + "\n")
+	}
+	if more := len(harms) - mostHarms; more > 0 {
+		fmt.Fprintf(&b, "    and %d more\n", more)
+	}
+	return b.String()
 }
 
 // tellUnrestored names the gated changes of a host that no restore can undo, such as commands.

@@ -37,9 +37,9 @@ func (p *Plan) Undone() map[string]bool {
 	return undone
 }
 
-// Examiner begins the checks of a run; nil if it changes no host of a serving member.
+// Examiner begins the checks of a run; nil if it changes no host of a serving member, and none are pending.
 func (p *Plan) Examiner() plan.Examiner {
-	if len(p.tenants) == 0 {
+	if len(p.tenants) == 0 && p.Recheck == nil {
 		return nil
 	}
 	foreign := map[string][]plan.Claim{}
@@ -51,15 +51,22 @@ func (p *Plan) Examiner() plan.Examiner {
 	return p.Desired.Examiner(p.Desired, foreign)
 }
 
-// Tests returns a function that reads what the tests of the members on some hosts need, and returns their operations
-// by host. It may run beside the walk.
-func (p *Plan) Tests(lanes []string) func(plan.Reader) map[string][]plan.Operation {
+// Test has a member do its job once; see plan.Group.Test.
+type Test struct {
+	plan.Operation
+	OfQuorum bool
+}
+
+// Tests returns a function that reads what the tests of the members on some hosts need, and returns them by host. It
+// may run beside the walk. A member that doesn't serve is tested only for its pending checks.
+func (p *Plan) Tests(lanes []string) func(plan.Reader) map[string][]Test {
 	known, groups := maps.Clone(p.Read.Facts), map[string][]*plan.Group{}
 	var needed []*plan.Resource
 	for _, lane := range lanes {
-		for _, t := range p.tenants[lane] {
-			if t.rules != nil && t.rules.Test != nil {
-				groups[lane], needed = append(groups[lane], t.rules), append(needed, t.rules.Shared...)
+		for _, c := range p.groups {
+			m, g := c.Member(lane), p.Rules(c.Name)
+			if m != nil && g.Test != nil && (m.Serving || p.pendingChecks(lane) != nil) {
+				groups[lane], needed = append(groups[lane], g), append(needed, g.Shared...)
 			}
 		}
 	}
@@ -69,17 +76,19 @@ func (p *Plan) Tests(lanes []string) func(plan.Reader) map[string][]plan.Operati
 		}
 	}
 	needed = plan.AssignReachableLanes(needed, func(lane string) bool { return p.Read.Errs[lane] == nil })
-	return func(read plan.Reader) map[string][]plan.Operation {
+	return func(read plan.Reader) map[string][]Test {
 		for lane, f := range read(fleet.QueriesByLane(needed)) {
 			known[lane] = fleet.Merged(known[lane], f)
 		}
-		ops := map[string][]plan.Operation{}
+		tests := map[string][]Test{}
 		for lane, list := range groups {
 			for _, g := range list {
-				ops[lane] = append(ops[lane], g.Test(lane, plan.Input{Facts: known[lane], Lanes: known})...)
+				for _, op := range g.Test(lane, plan.Input{Facts: known[lane], Lanes: known}) {
+					tests[lane] = append(tests[lane], Test{op, g.Together})
+				}
 			}
 		}
-		return ops
+		return tests
 	}
 }
 

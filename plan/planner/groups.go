@@ -77,6 +77,7 @@ func (p *draft) rollouts() diag.List {
 	if c := p.ix.Cycle(); c != nil {
 		return append(ds, c...)
 	}
+	ds = append(ds, p.tieRecheck()...)
 	p.tieStages()
 	var refused diag.List
 	p.Timeline, p.Groups, refused = rollout.Simulate(p.ix.Edges, p.rows, p.groups)

@@ -27,6 +27,11 @@ func (p *Plan) Touched() []string {
 			}
 		}
 	}
+	if p.Recheck != nil {
+		for _, lane := range p.Recheck.Hosts {
+			set[lane] = true
+		}
+	}
 	// Whoever holds a lock may be about to change what was read.
 	for lane := range p.Read.Held {
 		set[lane] = true
@@ -40,7 +45,7 @@ func (p *Plan) Touched() []string {
 		for lane, l := range p.Read.Ledgers {
 			_, host := p.declared.Members[lane]
 			switch {
-			case l.Unsettled, len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
+			case l.Unsettled, l.Checks != p.pendingChecks(lane), len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
 				set[lane] = true
 			case p.Options.Destroy || !p.declared.Declares(lane):
 				// Nothing is owned there any more, or soon won't be: the ledger goes too.
@@ -193,7 +198,7 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 		maps.Copy(next.Owned, old.Owned)
 		maps.Copy(next.Members, old.Members)
 		next.Index, next.Unsettled, next.PendingTriggers = old.Index, old.Unsettled, p.stillPending(old.PendingTriggers)
-		next.Origin = old.Origin
+		next.Origin, next.Checks = old.Origin, p.pendingChecks(lane)
 		if old.Last != nil {
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)

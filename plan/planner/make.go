@@ -30,6 +30,8 @@ type Plan struct {
 	Groups   []rollout.Start // of the timeline
 	// Stages order the changes on members' hosts that no gate of these members follows.
 	Stages []*Stage
+	// Recheck is nil if no host has pending checks.
+	Recheck *Recheck
 	// Lanes are the names of the lanes concerned, sorted.
 	Lanes []string
 	// Unreachable gives the reason by lane.
@@ -179,7 +181,8 @@ func (p *draft) guard(ctx context.Context) (_ disturbances, ds diag.List) {
 	ds = append(ds, p.inquire(ctx)...)
 	ds = append(ds, p.guardNewerRuns(ctx)...)
 	p.guardMaintenance()
-	return disturbed, ds
+	p.markGated()
+	return disturbed, append(ds, p.readLoads(ctx)...)
 }
 
 // prove checks the whole plan once its items are decided: it refuses what must not happen, and
@@ -188,7 +191,6 @@ func (p *draft) prove(disturbed disturbances, ds diag.List) diag.List {
 	for lane, err := range p.Read.Errs {
 		p.Unreachable[lane] = fleet.ReasonOf(err)
 	}
-	p.markGated()
 	disturbed.refuseAtOnce(p.unordered)
 	for _, it := range p.Items {
 		if it.Refuse != nil && it.Change.IsChange() && it.Change.Refusal == nil {
@@ -384,6 +386,9 @@ func (p *Plan) Schedule() *rollout.Schedule {
 	var stops []int
 	for _, s := range p.Stages {
 		stops = append(stops, s.Checks...)
+	}
+	if p.Recheck != nil {
+		stops = append(stops, p.Recheck.Barrier)
 	}
 	return rollout.NewSchedule(p.ix.Edges, p.rows, p.groups, stops...)
 }

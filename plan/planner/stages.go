@@ -1,16 +1,18 @@
 package planner
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
-// Stage is a rollout of gated items: one host first, then growing batches. Its items depend on each other only within
+// Stage is a rollout of gated items, in the batches of rollout.Pace. Its items depend on each other only within
 // their hosts, so any order of hosts keeps the dependencies. Nothing else changes on members' hosts meanwhile.
 type Stage struct {
 	Items   []*Item
@@ -24,6 +26,7 @@ type Stage struct {
 
 	name  string
 	nodes map[string][]int // by host
+	votes map[string]bool  // the hosts with members of quorums
 }
 
 // Name tells it from the other stages, and from groups.
@@ -31,6 +34,14 @@ func (s *Stage) Name() string { return s.name }
 
 // Hosts returns those of the first n batches.
 func (s *Stage) Hosts(n int) []string { return slices.Concat(s.Batches[:n]...) }
+
+// Voters returns the hosts of the n-th batch that have members of quorums, if further such hosts follow.
+func (s *Stage) Voters(n int) []string {
+	if n == 0 || !slices.ContainsFunc(slices.Concat(s.Batches[n:]...), func(lane string) bool { return s.votes[lane] }) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Batches[n-1]), func(lane string) bool { return !s.votes[lane] })
+}
 
 // phase is when a node runs. Stages have the odd numbers. The even ones are the work between them, and 0 is the work
 // that no stage concerns.
@@ -53,13 +64,21 @@ func later(a, b phase) phase {
 }
 
 // phases returns the nodes of the items that run, by phase. Each runs as early as it can. A gated item may repair what
-// a rollout needs, so stages come first.
-func (p *draft) phases() map[int][]int {
+// a rollout needs, so stages come first. But a quorum that they would break gets its members back before them.
+func (p *draft) phases() (nodes map[int][]int, repairs []int) {
 	order, _ := p.ix.Edges.Topo()
-	after, nodes := make([]phase, len(order)), map[int][]int{}
+	after, endangered := make([]phase, len(order)), p.endangered()
+	nodes = map[int][]int{}
 	for _, n := range order {
 		at := after[n]
-		if n < len(p.item) && p.rows[n].Todo && len(p.item[n].Change.Ops) > 0 {
+		switch {
+		case p.Recheck != nil && n == p.Recheck.Barrier:
+			at = phase{n: max(2, at.n+at.n%2)}
+			nodes[at.n] = append(nodes[at.n], n)
+		case n >= len(p.item) || !p.rows[n].Todo || len(p.item[n].Change.Ops) == 0:
+		case at.n == 0 && endangered[p.item[n].Group] && !p.item[n].Served && !p.item[n].Gated:
+			repairs = append(repairs, n)
+		default:
 			at = p.phaseOf(n, at)
 			nodes[at.n] = append(nodes[at.n], n)
 		}
@@ -67,7 +86,31 @@ func (p *draft) phases() map[int][]int {
 			after[m] = later(after[m], at)
 		}
 	}
-	return nodes
+	return nodes, repairs
+}
+
+// endangered returns the quorums that can't spare a member, and have one that a gated item may take down.
+func (p *draft) endangered() map[string]bool {
+	groups := map[string]bool{}
+	for _, row := range p.rows {
+		for _, name := range row.Beside {
+			if row.Reaches && p.Rollout(name).LacksMargin(func(m *rollout.Member) bool { return m.Serving }) {
+				groups[name] = true
+			}
+		}
+	}
+	return groups
+}
+
+// noteQuorums tells the simulation which quorums serve beside a gated item. A service only restarts itself.
+func (p *draft) noteQuorums(n int) {
+	it, row := p.item[n], &p.rows[n]
+	row.Reaches = it.reachesMember || row.Disturbs && it.Group == ""
+	for _, t := range p.tenants[it.Lane] {
+		if t.quorum && t.rules != nil {
+			row.Beside = append(row.Beside, t.group)
+		}
+	}
 }
 
 func (p *draft) phaseOf(n int, after phase) phase {
@@ -88,16 +131,20 @@ func (p *draft) phaseOf(n int, after phase) phase {
 
 // tieStages puts the gated items into stages. All its edges lead to a later phase or batch, so they close no cycle.
 func (p *draft) tieStages() {
-	if !slices.ContainsFunc(p.item, func(it *Item) bool { return it.Gated }) {
+	gated := p.nodes(func(_ int, it *Item) bool { return it.Gated })
+	if len(gated) == 0 {
 		return
 	}
-	phases, passed := p.phases(), map[string]int{}
-	var earlier []int // the last check so far, and the work since
+	for _, n := range gated {
+		p.noteQuorums(n)
+	}
+	var pace rollout.Pace
+	phases, earlier := p.phases() // the last check so far, and the work since
 	for _, n := range slices.Sorted(maps.Keys(phases)) {
 		switch {
 		case n == 0:
 		case phase{n: n}.isStage():
-			s := p.newStage(phases[n], passed)
+			s := p.newStage(phases[n], &pace)
 			p.Stages, earlier = append(p.Stages, s), []int{p.tieBatches(s, earlier)}
 		default:
 			if len(p.Stages) > 0 {
@@ -133,23 +180,12 @@ func (p *draft) tie(before, after []int) {
 	}
 }
 
-// stagedHost is what decides the batch of a host.
-type stagedHost struct {
-	lane string
-	// kind is the same for hosts that have the same members, and on which the same blocks change.
-	kind  string
-	leads int
-	// limits say how many hosts of each of its groups may change at a time.
-	limits map[string]int
-}
-
 // mostTested is how many hosts of a kind are tested in a batch. Tests compete for the same offers.
 const mostTested = 2
 
-// newStage divides the hosts of some items into batches. A batch has at most one host more than have passed before it,
-// in all and of each kind. passed counts them by kind, over all stages.
-func (p *draft) newStage(nodes []int, passed map[string]int) *Stage {
-	s := &Stage{name: fmt.Sprint("stage ", len(p.Stages)+1), nodes: map[string][]int{}}
+// newStage divides the hosts of some items into batches.
+func (p *draft) newStage(nodes []int, pace *rollout.Pace) *Stage {
+	s := &Stage{name: fmt.Sprint("stage ", len(p.Stages)+1), nodes: map[string][]int{}, votes: map[string]bool{}}
 	var lanes []string
 	for _, n := range slices.Sorted(slices.Values(nodes)) {
 		it := p.item[n]
@@ -157,75 +193,78 @@ func (p *draft) newStage(nodes []int, passed map[string]int) *Stage {
 			lanes = append(lanes, it.Lane)
 		}
 		s.Items, s.nodes[it.Lane] = append(s.Items, it), append(s.nodes[it.Lane], n)
-		s.Restarts = s.Restarts || p.restarts(n)
+		s.Restarts, s.votes[it.Lane] = s.Restarts || p.restarts(n), len(p.rows[n].Beside) > 0
 	}
-	var left []stagedHost
-	done := 0
+	var hosts []rollout.Host
+	loads := map[string]rollout.Load{}
+	for _, g := range p.groups {
+		loads[g.Name] = g.Load()
+	}
 	for _, lane := range lanes {
-		h := p.stagedHost(lane, s.nodes[lane])
-		left, done = append(left, h), max(done, passed[h.kind])
+		hosts = append(hosts, p.stagedHost(lane, s.nodes[lane], loads))
 	}
-	slices.SortStableFunc(left, func(a, b stagedHost) int { return cmp.Compare(a.leads, b.leads) })
-	for len(left) > 0 {
-		var batch, tested []string
-		kinds, groups := map[string]int{}, map[string]int{}
-		left = slices.DeleteFunc(left, func(h stagedHost) bool {
-			if len(batch) > done || kinds[h.kind] > passed[h.kind] || !h.joins(groups) {
-				return false
+	for _, batch := range pace.Batches(hosts) {
+		var tested []string
+		kinds := map[string]int{}
+		for _, h := range batch {
+			if kinds[h.Kind]++; kinds[h.Kind] <= mostTested {
+				tested = append(tested, h.Lane)
 			}
-			batch = append(batch, h.lane)
-			if kinds[h.kind]++; kinds[h.kind] <= mostTested {
-				tested = append(tested, h.lane)
-			}
-			return true
-		})
-		for kind, n := range kinds {
-			passed[kind] += n
 		}
-		s.Batches, s.Tested, done = append(s.Batches, batch), append(s.Tested, tested), done+len(batch)
+		s.Batches, s.Tested = append(s.Batches, rollout.Lanes(batch)), append(s.Tested, tested)
 	}
 	return s
 }
 
-// joins counts the host for its groups, if all of them have room for it.
-func (h stagedHost) joins(taken map[string]int) bool {
-	for group, most := range h.limits {
-		if taken[group] >= most {
-			return false
-		}
-	}
-	for group := range h.limits {
-		taken[group]++
-	}
-	return true
-}
-
 func (p *draft) restarts(n int) bool { return p.rows[n].Disturbs || p.item[n].reachesMember }
 
-func (p *draft) stagedHost(lane string, nodes []int) stagedHost {
-	h := stagedHost{lane: lane, limits: map[string]int{}}
+// stagedHost describes the host of some nodes. loads has rollout.Group.Load of each group.
+func (p *draft) stagedHost(lane string, nodes []int, loads map[string]rollout.Load) rollout.Host {
+	h := rollout.Host{Lane: lane, Suspect: p.pendingChecks(lane) != nil || p.Read.Ledgers[lane].HasFailed()}
 	var kind []string
+	limits := map[string]int{}
 	for _, n := range nodes {
 		kind = append(kind, p.item[n].Addr.Block())
-		if own := p.Rules(p.item[n].Group); own != nil { // its rules would start all new members at once
-			h.limits[own.Name] = p.spare(own)
+		if own := p.item[n].Group; p.Rules(own) != nil { // its rules would start all new members at once
+			limits[own] = p.Rollout(own).Spare()
 		}
 	}
 	restarts := slices.ContainsFunc(nodes, p.restarts)
 	for _, t := range p.tenants[lane] {
-		kind = append(kind, t.group, t.part)
+		kind, h.Tasks = append(kind, t.group, t.part), h.Tasks+t.tasks
 		if p.leaders[t.group] == lane {
-			h.leads++
+			h.Leads++
 		}
-		switch {
-		case t.quorum, restarts && t.rules == nil:
-			h.limits[t.group] = 1
-		case restarts:
-			h.limits[t.group] = p.spare(t.rules)
+		if t.quorum || restarts {
+			limits[t.group] = loads[t.group].Room
+		}
+		if t.rules != nil && t.rules.Loads != nil {
+			h.Loads = append(h.Loads, t.rules.Loads(lane, p.Read.Facts)...)
 		}
 	}
-	h.kind = strings.Join(kind, "\x00")
+	for group, room := range limits {
+		h.Loads = append(h.Loads, rollout.Load{Of: group, Takes: 1, Room: room})
+	}
+	h.Kind = strings.Join(kind, "\x00")
 	return h
 }
 
-func (p *draft) spare(g *plan.Group) int { return p.groups[slices.Index(p.Desired.Groups, g)].Spare() }
+// readLoads reads which apps run on the hosts of gated items, if two with tasks could share a batch.
+func (p *draft) readLoads(ctx context.Context) diag.List {
+	busy := map[*plan.Group]map[string]bool{}
+	for _, it := range p.Items {
+		for _, t := range p.tenants[it.Lane] {
+			if !it.Gated || t.tasks == 0 || t.rules.Loads == nil {
+				continue
+			}
+			if busy[t.rules] == nil {
+				busy[t.rules] = map[string]bool{}
+			}
+			busy[t.rules][it.Lane] = true
+		}
+	}
+	_, ds := p.readShared(ctx, slices.DeleteFunc(slices.Clone(p.Desired.Groups), func(g *plan.Group) bool {
+		return len(busy[g]) <= 2 // the first one changes alone
+	}))
+	return ds
+}

@@ -17,6 +17,7 @@ type tenant struct {
 	group string      // as in a sentence
 	rules *plan.Group // nil for a group of another configuration
 	part  string      // see plan.Words
+	tasks int
 	// hasGates: it belongs to a cluster. Otherwise it is a service that runs independently on each host.
 	hasGates bool
 	// quorum: the hosts of its group change one at a time.
@@ -40,6 +41,9 @@ func (p *draft) findTenants(ctx context.Context) (found tenants, ds diag.List) {
 			changed[it.Lane] = true
 		}
 	}
+	for _, lane := range p.toRecheck() {
+		changed[lane] = true
+	}
 	if len(changed) == 0 || p.Desired.Examiner == nil || p.Options.Destroy {
 		return nil, nil
 	}
@@ -57,8 +61,8 @@ func (p *draft) findTenants(ctx context.Context) (found tenants, ds diag.List) {
 			continue
 		}
 		seen[member] = true
-		if g.HealthOf(r.Lane, p.Read.Facts).Counts() {
-			found[r.Lane] = append(found[r.Lane], tenant{group: g.Name, rules: g,
+		if h := g.HealthOf(r.Lane, p.Read.Facts); h.Counts() {
+			found[r.Lane] = append(found[r.Lane], tenant{group: g.Name, rules: g, tasks: h.Tasks,
 				part: r.Words.Part, hasGates: gates[g.Name], quorum: g.Together})
 		}
 	}

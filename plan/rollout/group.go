@@ -4,7 +4,8 @@
 // out run the same Schedule.
 //
 // Start reading at Group; then schedule.go (what may run next), state.go (a group while a
-// schedule runs), fail.go (what a failure stops), simulate.go, app.go (budgets of apps).
+// schedule runs), fail.go (what a failure stops), simulate.go, app.go (budgets of apps), order.go (the
+// batches of changes to whole hosts).
 package rollout
 
 import (
@@ -35,6 +36,10 @@ type Item struct {
 	// members (Drains) or end (Kills).
 	Disturbs      bool
 	Drains, Kills int
+	// Beside are the quorums whose members serve on its lane, if it belongs to none of them. Reaches: it may take
+	// these members down.
+	Beside  []string
+	Reaches bool
 	// Joint: heavy items with the same value are done in one go; "" is done alone.
 	Joint string
 }

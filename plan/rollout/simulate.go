@@ -65,6 +65,7 @@ type simulation struct {
 	serving map[*State]map[string]bool
 	made    map[*State]map[string]bool // members on which something other than a removal was begun
 	batch   map[*State]int             // the last one that was begun
+	told    map[string]bool            // the summaries of diagnostics, with their groups
 }
 
 // work is what is done on one member in one step.
@@ -79,7 +80,8 @@ type work struct {
 // member is down from the first thing that restarts until all of its group's work on it, the
 // gate included, is done. starts are the groups of the timeline as they begin.
 func Simulate(order *graph.Graph, items []Item, groups []*Group) (steps []Step, starts []Start, ds diag.List) {
-	sim := &simulation{s: NewSchedule(order, items, groups), serving: map[*State]map[string]bool{}, made: map[*State]map[string]bool{}, batch: map[*State]int{}}
+	sim := &simulation{s: NewSchedule(order, items, groups), serving: map[*State]map[string]bool{},
+		made: map[*State]map[string]bool{}, batch: map[*State]int{}, told: map[string]bool{}}
 	for _, c := range sim.s.Groups {
 		sim.serving[c], sim.made[c] = map[string]bool{}, map[string]bool{}
 		for _, m := range c.Members {
@@ -122,6 +124,7 @@ func (sim *simulation) moment(n int, batches []*Batch) (Step, diag.List) {
 	for _, b := range batches {
 		step.Lanes, step.Nodes = append(step.Lanes, b.Lane), append(step.Nodes, b.Nodes...)
 		for _, node := range b.Nodes {
+			ds = append(ds, sim.beside(sim.s.Items[node])...)
 			for _, c := range sim.s.groupsOf(node) {
 				sim.add(working, c, sim.s.Items[node])
 			}
@@ -152,6 +155,28 @@ func (sim *simulation) moment(n int, batches []*Batch) (Step, diag.List) {
 		sort.Strings(step.Groups[i].Gone)
 	}
 	return step, ds
+}
+
+// beside refuses an item that may take down a member which its quorum can't spare, and warns of any other item there.
+func (sim *simulation) beside(it Item) (ds diag.List) {
+	for _, name := range it.Beside {
+		c := sim.s.Group(name)
+		serves := func(m *Member) bool { return sim.serving[c][m.Lane] }
+		if !sim.serving[c][it.Lane] || !c.LacksMargin(serves) {
+			continue
+		}
+		d := diag.Diagnostic{Severity: diag.Warning, Summary: "Quorum has no margin", Subject: c.Source.Ptr()}
+		risk := "If the change of " + it.Lane + " harms its member, the quorum is lost."
+		if it.Reaches {
+			d = diag.Diagnostic{Kind: diag.Refused, Summary: "Rollout would break a group", Subject: d.Subject}
+			risk = "The change of " + it.Lane + " may restart its member. Nothing was changed. Bring the others back first."
+		}
+		d.Detail = fmt.Sprintf("%s: %d of %d serve, and %s needs %d. %s", name, c.Need, c.Size, c.What, c.Need, risk)
+		if !sim.told[d.Summary+name] {
+			sim.told[d.Summary+name], ds = true, append(ds, d)
+		}
+	}
+	return ds
 }
 
 // ended notes what became of a member when its last item is done.

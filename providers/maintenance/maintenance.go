@@ -279,6 +279,9 @@ type step struct {
 
 func (step) Claim() plan.Claim { return plan.Claim{} }
 
+// Digest implements plan.Digester.
+func (s step) Digest() string { return s.work }
+
 // Diff implements plan.Spec. A step is an action, not a state, so there is nothing to verify.
 func (s step) Diff(in plan.Input) plan.Change {
 	if in.Lanes == nil {

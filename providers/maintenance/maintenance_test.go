@@ -92,11 +92,11 @@ func TestOrder(t *testing.T) {
 	c.group("agents", "a1 a2 a3 a4", 2)
 	c.group("zookeeper", "m2 m3 m1", 0)
 	c.group("masters", "m3 m1 m2", 0)
-	c.wantTurns(all, "m3 m2 m1 a1+a2 a3+a4 plain2 plain1")
+	c.wantTurns(all, "m3 m2 m1 a1 a2 a3+a4 plain2 plain1")
 	c.wantTurns("a1 m1", "m1 a1")
 
 	c.group("cache", "a3 a4", 1)
-	c.wantTurns(all, "m3 m2 m1 a1+a2 a3 a4 plain2 plain1")
+	c.wantTurns(all, "m3 m2 m1 a1 a2 a3 a4 plain2 plain1")
 
 	c.stop("masters", "m1") // although it leads ZooKeeper
 	c.wantTurns("m1 m2 m3", "m1 m3 m2")

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/rollout"
 )
 
 // A host takes down its members of all groups at once, and groups on other hosts depend on each
@@ -86,7 +87,8 @@ type place struct {
 	host string
 	// down: it doesn't serve in one of its groups, or an earlier run has begun its turn.
 	down, quorum bool
-	last         int   // in how many groups it comes last, as leaders do
+	last         int // in how many groups it comes last, as leaders do
+	tasks        int
 	batches      []int // for each of its groups, the index of the group and that of the batch
 }
 
@@ -117,16 +119,29 @@ func (j *job) order(lanes map[string]plan.Facts) (batches [][]string) {
 		j.placeIn(i, g, places, lanes)
 	}
 	slices.SortStableFunc(list, func(a, b *place) int { return slices.Compare(a.rank(), b.rank()) })
-	previous := ""
+	var hosts []rollout.Host
+	previous, turn := "", 0
 	for _, p := range list {
 		key := p.host
 		if p.batches != nil {
 			key = fmt.Sprint(p.rank())
 		}
-		if key != previous {
-			batches, previous = append(batches, nil), key
+		first := key != previous
+		if first {
+			previous, turn = key, turn+1
 		}
-		batches[len(batches)-1] = append(batches[len(batches)-1], p.host)
+		switch {
+		case !p.down:
+			kind := fmt.Sprint(j.hosts[p.host].groups)
+			hosts = append(hosts, rollout.Host{Lane: p.host, Turn: turn, Kind: kind, Tasks: p.tasks})
+		case first:
+			batches = append(batches, []string{p.host})
+		default: // members that are down may need each other
+			batches[len(batches)-1] = append(batches[len(batches)-1], p.host)
+		}
+	}
+	for _, batch := range new(rollout.Pace).Batches(hosts) {
+		batches = append(batches, rollout.Lanes(batch))
 	}
 	return batches
 }
@@ -138,8 +153,10 @@ func (j *job) placeIn(index int, g *plan.Group, places map[string]*place, lanes 
 	for _, lane := range j.members[g.Name] {
 		p, f := places[lane], lanes[lane]
 		m := plan.Member{Lane: lane, Facts: f, Changing: p != nil, Disruptive: p != nil}
-		m.Serving = g.HealthOf(lane, lanes).Counts()
+		h := g.HealthOf(lane, lanes)
+		m.Serving, m.Moves = h.Counts(), p != nil && h.Tasks > 0
 		if ms = append(ms, m); p != nil {
+			p.tasks += h.Tasks
 			some, p.down, p.quorum = true, p.down || !m.Serving, p.quorum || isQuorum(g)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
@@ -49,6 +50,12 @@ func (c *deployment) agentsRules() *plan.Group {
 	}
 	if c.view != nil {
 		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view), c.kept("apps", c.apps)}
+		out.Loads = func(lane string, lanes map[string]plan.Facts) []rollout.Load {
+			if m, declared := members[lane]; declared {
+				return c.apps.Loads(lanes, m.connection.ID(lanes[lane], lanes))
+			}
+			return nil
+		}
 	}
 	return out
 }
@@ -94,7 +101,7 @@ func (c *deployment) testInService(host string, in plan.Input) (ops []plan.Opera
 			continue
 		}
 		listing, _ := c.connection(g, n).Listing(in.Facts, in.Lanes)
-		if test := c.agentTest(g, n); test != nil && !listing.Deactivated {
+		if test := c.agentTest(g, n, occasion{compared: true}); test != nil && !listing.Deactivated {
 			ops, _ = test(in)
 		}
 	}

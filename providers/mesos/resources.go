@@ -169,7 +169,8 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	ro.libraries()
 	svc, gate := c.run(r, ro)
 	guardImageStore(g, svc)
-	test := c.agentTest(g, n)
+	logins := ro.keyOfFile("docker_config")
+	test := c.agentTest(g, n, occasion{logins: logins})
 	switch {
 	case window != nil:
 		back := agent.Back{Window: *window, Latest: state.Latest(), Metrics: state.Metrics, Masters: c.view, Test: test}
@@ -180,12 +181,26 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	if gate.Return = window != nil || test != nil; test != nil && c.Untestable(g) == "" {
 		gate.Words.Verb = "test"
 	}
+	if gate.Return && logins != "" {
+		gate.Triggers = append(gate.Triggers, logins)
+	}
 	if e := ro.engine; e != nil {
 		a := dockerAgent{e, svc, gate, c.mastersReady()}
 		if c.about.dockerAgents[n.Host.Name] = a; e.Ready == "" {
 			a.adopt() // settleEngines does that for a docker block
 		}
 	}
+}
+
+// keyOfFile returns the key of the resource of one of the daemon's Files, "" if it has none with that name.
+func (ro *role) keyOfFile(name string) string {
+	path := ro.File(name).Path
+	for _, r := range ro.d.Resources() {
+		if path != "" && r.Spec.Claim().ID == path {
+			return r.Key()
+		}
+	}
+	return ""
 }
 
 // libraries refuses hosts without the libraries of modules.

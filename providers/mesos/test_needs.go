@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distribution/reference"
+
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/scheduler"
@@ -20,6 +23,8 @@ import (
 type tests struct {
 	could agent.Abilities
 	needs []workload.Need // those that it meets come first
+	// registries are those whose credentials it tries.
+	registries []string
 }
 
 // newTests adds the needs that the agent itself reports: the masters may not tell any.
@@ -31,7 +36,7 @@ func newTests(could agent.Abilities, needs []workload.Need) tests {
 	slices.SortFunc(own, func(a, b workload.Need) int {
 		return cmp.Or(strings.Compare(a.Image, b.Image), strings.Compare(a.Mode+a.Network, b.Mode+b.Network))
 	})
-	return tests{could, append(own, needs...)}
+	return tests{could: could, needs: append(own, needs...)}
 }
 
 // testTask is a task of a test.
@@ -56,6 +61,9 @@ exit 1`
 const (
 	checkSandbox = `echo '#!/bin/sh' >probe && command -p chmod +x probe && ./probe ||
 { echo "tasks can't write and execute a file in their sandbox: is work_dir full, or mounted noexec?" >&2; exit 1; }
+`
+	checkPath = `(cd "$MESOS_SANDBOX") ||
+{ echo "tasks of the user $user can't enter $MESOS_SANDBOX: check the modes of the directories above it" >&2; exit 1; }
 `
 	checkUser = `user=%s; [ "$(command -p id -u)" = "$(command -p id -u "$user")" ] ||
 { echo "tasks of the user $user run as $(command -p id -un): is switch_user off?" >&2; exit 1; }
@@ -103,6 +111,9 @@ func (t tests) inMesos() []testTask {
 			round = withTask(round, x)
 		case n.Met || slices.Contains(t.could.Users, n.User):
 			x.User, x.Command = n.User, fmt.Sprintf(checkUser, steps.Quote(n.User))+sandbox
+			if t.could.OpenPath {
+				x.Command += checkPath
+			}
 			if port := t.portOf(n.User); port > 0 {
 				x.Command += fmt.Sprintf(checkPort, port)
 			}
@@ -137,7 +148,36 @@ func (t tests) inDocker() (round []testTask) {
 		}
 		round = withTask(round, x)
 	}
+	// Each registry is asked for an image, even if the agent has it.
+	for _, registry := range t.registries {
+		if n, found := providers.First(needs, func(n workload.Need) bool { return registryOf(n.Image) == registry }); found {
+			x := testTask{Task: defaultTask}
+			x.Docker, x.Image, x.Pull = true, n.Image, true
+			round = append(round, x)
+		}
+	}
 	return round
+}
+
+// registryOf returns "" for an invalid image.
+func registryOf(image string) string {
+	named, err := reference.ParseNormalizedNamed(image)
+	if err != nil {
+		return ""
+	}
+	return reference.Domain(named)
+}
+
+// deniesLogin matches what Docker says when a registry rejects its credentials. It has no status for that.
+var deniesLogin = lazy.Compile(`(?i)unauthorized|no basic auth credentials|authentication required|access denied`)
+
+// dockerRemedy continues the error of a task whose container got no published port.
+func dockerRemedy(host string, r scheduler.Result) string {
+	if !strings.Contains(r.Problem().Error(), "No chain/target/match") {
+		return ""
+	}
+	return "\nDocker has lost its firewall rules, for example to nft flush ruleset. Restart it: " +
+		"clusterform exec -rolling -limit=" + host + " -- systemctl restart docker"
 }
 
 // withTask adds a task to a round that has room, and none like it.
@@ -170,6 +210,8 @@ func (t testTask) excuses(r scheduler.Result) bool {
 	var late *scheduler.Late
 	stillPulls := errors.As(r.Err, &late) && r.Offered > 0 && r.Started == 0
 	switch {
+	case t.Pull:
+		return !deniesLogin.MatchString(r.Message)
 	case t.Docker:
 		return lacksShell(r) || t.failing && r.Offered > 0 ||
 			t.unproven && (stillPulls || workload.PullFailed(r.Message))

@@ -52,8 +52,17 @@ var defaultTask = scheduler.Task{Command: "true", CPUs: 0.01}
 
 const testHint = "If the test itself doesn't suit this cluster, set task = false in the rollout block"
 
+// occasion is that of a test.
+type occasion struct {
+	// compared: it counts only if it has passed before. It needs all abilities that it checks singly, or a pending
+	// check would end when one is lost.
+	compared bool
+	// logins is the key of the agent's credentials for registries, which a change makes the test try.
+	logins string
+}
+
 // agentTest returns the test of the agent on n; nil if the block switches it off.
-func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
+func (c *deployment) agentTest(g *cluster.Group, n cluster.Node, on occasion) agent.Test {
 	if c.Rollout.Untested {
 		return nil
 	}
@@ -65,7 +74,14 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node) agent.Test {
 		}
 		id := connection.ID(in.Facts, in.Lanes)
 		needs := c.apps.Needs(in.Lanes, id, c.isIn(g, in.Lanes))
-		t := newTests(connection.Abilities(in.Facts, g.WorkDir, g.Values()), needs)
+		could := connection.Abilities(in.Facts, g.WorkDir, g.Values())
+		if on.compared {
+			could.Curl, could.Forwards, could.DockerFails = true, true, false
+		}
+		t := newTests(could, needs)
+		if slices.Contains(in.Changed, on.logins) {
+			t.registries = g.Logins
+		}
 		rounds, notes := c.testRounds(g, t)
 		ops = t.onHost()
 		for _, round := range rounds {
@@ -146,7 +162,7 @@ func (c *deployment) testOf(a CanaryAgent, round []testTask) steps.Tunnel {
 				if err := c.passed(r, say); err != nil && round[i].excuses(r) {
 					say("not tested: " + err.Error())
 				} else if err != nil {
-					return fmt.Errorf("%s%w", round[i].circumstances(), err)
+					return fmt.Errorf("%s%w%s", round[i].circumstances(), err, dockerRemedy(a.Host, r))
 				}
 			}
 			return nil

@@ -69,7 +69,7 @@ func TestTestsOfAgent(t *testing.T) {
 		// No master answers, as in a new cluster.
 		in := plan.Input{Facts: plan.Facts{list.Key(): steps.HTTPFact{Status: 200,
 			Body: []byte(`{"get_tasks":{"launched_tasks":[` + x.tasks + `]}}`)}}}
-		ops, notes := c.agentTest(g, n)(in)
+		ops, notes := c.agentTest(g, n, occasion{})(in)
 		var got []string
 		for _, op := range ops {
 			// Another framework may hold the offer of an agent for minutes (min_offer_hold_time of Aurora).
@@ -81,7 +81,7 @@ func TestTestsOfAgent(t *testing.T) {
 		if !slices.Equal(got, x.want) || !strings.Contains(said, x.note) || x.note == "" && said != "" {
 			t.Errorf("%s: %q, with the notes %q", x.name, got, notes)
 		}
-		if c.Rollout.Untested = true; c.agentTest(g, n) != nil {
+		if c.Rollout.Untested = true; c.agentTest(g, n, occasion{}) != nil {
 			t.Errorf("%s: task = false doesn't switch the test off", x.name)
 		}
 	}

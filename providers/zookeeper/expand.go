@@ -163,7 +163,7 @@ func (e *ensemble) group(in *providers.Instance) *plan.Group {
 	clients.Via = e.clients.Lanes[1:]
 	return &plan.Group{
 		Name: string(in.Addr), Source: in.Range, Shared: []*plan.Resource{clients},
-		Health: e.health, Ask: e.ask, Decide: e.decide,
+		Health: e.health, Ask: e.ask, Test: e.test, Decide: e.decide,
 		Size: len(e.servers), What: "quorum", Together: true, Outage: "so its clients wait",
 	}
 }

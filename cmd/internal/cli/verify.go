@@ -21,7 +21,9 @@ at the same time. It shows how long the task took to start, its cgroup limits, a
 whether it reaches the masters. The framework for this leaves nothing behind; the
 next run cleans up after an interrupted one.
 
-Agents that are drained or in maintenance accept no tasks, and are reported.`,
+Agents that are drained or in maintenance accept no tasks, and are reported.
+
+If a failed or killed run has left checks pending on a host, verify runs them first.`,
 		Example: `  clusterform verify                            a shell command on every agent
   clusterform verify -image=alpine a1 a2         in a container of this image
   clusterform verify -reach=10.0.0.5:5000        can tasks reach the registry?

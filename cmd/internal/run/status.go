@@ -236,7 +236,9 @@ func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 		if l.At.IsZero() && l.Last != nil {
 			l.At = l.Last.Begun // written by the first release
 		}
-		if l.Unsettled {
+		if l.Checks != nil {
+			out = append(out, pendingChecks(name, l.Checks))
+		} else if l.Unsettled {
 			out = append(out, plan.Report{Kind: "host", Name: name, Host: name, Findings: []plan.Finding{{Problem: "the last run didn't finish here",
 				Remedy: "If no run is at work (clusterform lock status), finish it: clusterform apply"}}})
 		}

@@ -30,8 +30,8 @@ type Tasks struct {
 
 func (t *Tasks) on(host string) bool { return len(t.Hosts) == 0 || slices.Contains(t.Hosts, host) }
 
-// Verify runs a task on the agents of all clusters, at the same time, and says how it
-// went.
+// Verify runs the pending checks of hosts. Then it runs a task on the agents of all clusters, at the same time, and says
+// how it went.
 func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -39,7 +39,7 @@ func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds
 	if !ok {
 		return nil, Problem("No connections through hosts", "The hosts of this run forward no connections, and a scheduler needs one.")
 	}
-	found := false
+	found, ds := s.recheck(ctx, t.Hosts)
 	for _, c := range mesos.Clusters(s.config.Desired) {
 		if k := c.Canary; k != nil && k.On(t.Hosts) {
 			found = true

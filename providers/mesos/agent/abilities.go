@@ -19,6 +19,7 @@ type Abilities struct {
 	Users        []string // the local ones
 	SwitchesUser bool
 	Executes     bool // files in a sandbox
+	OpenPath     bool // all users may enter the directories above a sandbox
 	Curl         bool
 	Forwards     bool // packets, as a bridge needs
 	// Containers are those of its running tasks.
@@ -38,6 +39,8 @@ func AskAbilities(workDir string) steps.Output {
 	return steps.Output{Script: `sed 's/^/user /; s/:.*//' /etc/passwd
 sed -n 's/^[^ ]* \([^ ]*\) [^ ]* [^ ]*noexec.*/noexec \1/p' /proc/mounts
 echo "work_dir $(readlink -f ` + steps.Quote(workDir) + `)"
+dir=$(readlink -f ` + steps.Quote(workDir) + `)/slaves/latest/frameworks
+while [ -n "$dir" ]; do find "$dir/." -maxdepth 0 ! -perm -001 2>/dev/null | sed 's/^/closed /'; dir=${dir%/*}; done
 if ` + HasCurl + `; then echo has curl; fi
 if ` + Forwards + `; then echo has forwarding; fi`}
 }
@@ -58,6 +61,7 @@ func (c Connection) Abilities(f plan.Facts, workDir string, declared map[string]
 	dir := cmp.Or(State{WorkDir: workDir}.leaves(flags), strings.Join(said["work_dir"], ""), workDir) + "/slaves/"
 	a := Abilities{Users: said["user"], SwitchesUser: settings.IsOn(cmp.Or(flags["switch_user"], "true")),
 		Curl: slices.Contains(said["has"], "curl"), Forwards: slices.Contains(said["has"], "forwarding"),
+		OpenPath: len(said) > 0 && said["closed"] == nil,
 		Executes: len(said) > 0 &&
 			!slices.ContainsFunc(said["noexec"], func(mount string) bool { return strings.HasPrefix(dir, mount+"/") })}
 	for _, t := range unended(f, c.Metrics) {

@@ -93,6 +93,8 @@ type Group struct {
 	NeedsEngine    bool           // agents use Docker, and no block says what installs it
 	Networks       *Networks      // nil for none
 	Registries     []reach.Server
+	// Logins are the registries for which the agents have credentials, as images name them.
+	Logins []string
 }
 
 // declaredVersion accepts versions newer than the tables with a warning.
@@ -239,6 +241,9 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	s.inContainer(a, g)
 	s.executors()
 	add(s.fold())
+	for _, r := range a.Registries {
+		g.Logins = append(g.Logins, strings.Replace(r.Host, "index.docker.io", "docker.io", 1))
+	}
 	g.Registries = g.servers(a, func(address string) string {
 		for _, h := range in.World.Hosts {
 			if h.Address == address {

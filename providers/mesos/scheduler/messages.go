@@ -100,6 +100,7 @@ type (
 	}
 	DockerImage struct {
 		Image      string      `json:"image"`
+		Pull       bool        `json:"force_pull_image,omitempty"`
 		Network    string      `json:"network,omitempty"`
 		Parameters []Parameter `json:"parameters,omitempty"`
 	}

@@ -72,6 +72,7 @@ type Task struct {
 	// containerizer, otherwise the Mesos one provides it.
 	Image  string
 	Docker bool
+	Pull   bool // even if Docker has the image
 	// Mode is that of Docker's network; "" is HOST. Network is the name of one to join, "" for none.
 	Mode, Network string
 	CPUs          float64 // 0 is 0.1

@@ -71,7 +71,8 @@ func (t Task) info(id string, agent message.ID, resources []message.Resource) Ta
 	switch {
 	case t.Image == "":
 	case t.Docker:
-		out.Container = &Container{Type: "DOCKER", Docker: &DockerImage{Image: t.Image, Network: cmp.Or(t.Mode, "HOST")}}
+		out.Container = &Container{Type: "DOCKER", Docker: &DockerImage{Image: t.Image, Pull: t.Pull,
+			Network: cmp.Or(t.Mode, "HOST")}}
 		if t.Mode == "BRIDGE" { // a port needs Docker's chains, which a firewall may have flushed
 			out.Container.Docker.Parameters = []Parameter{{"publish", "127.0.0.1::9"}}
 		}

@@ -28,9 +28,10 @@ type census struct {
 	// platforms has the framework ids of those that answered, silent the reason of the others; both
 	// by the address of the block.
 	platforms, silent map[string]string
-	peaks             map[appKey]int    // see Cluster.peaks
-	users             map[string]string // of the frameworks, by id
-	demands           []demand          // see Cluster.Needs
+	peaks             map[appKey]int            // see Cluster.peaks
+	users             map[string]string         // of the frameworks, by id
+	demands           []demand                  // see Cluster.Needs
+	loads             map[string][]rollout.Load // by agent
 }
 
 type appKey struct{ framework, name string }
@@ -214,6 +215,29 @@ func (n *census) count() {
 		}
 		a.Serving = len(a.with(Serving))
 	}
+}
+
+// Loads returns the tasks that each app has on an agent. They keep running while its host changes, so a batch may have
+// a tenth of those of a large app, whatever its budget.
+func (c *Cluster) Loads(lanes map[string]plan.Facts, agent string) []rollout.Load {
+	n := c.planned(lanes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n.loads != nil {
+		return n.loads[agent]
+	}
+	n.loads = map[string][]rollout.Load{}
+	for _, a := range n.apps {
+		tasks := map[string]int{}
+		for _, t := range a.Tasks {
+			tasks[t.Agent]++
+		}
+		room := min(max(a.Budget, a.Wanted/10), len(a.Tasks)-1)
+		for id, count := range tasks {
+			n.loads[id] = append(n.loads[id], rollout.Load{Of: a.framework + " " + a.Name, Takes: count, Room: room})
+		}
+	}
+	return n.loads[agent]
 }
 
 func (n *census) app(k appKey) (App, bool) {

@@ -1,0 +1,58 @@
+package zookeeper
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log"
+	"net"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
+)
+
+// test writes through a server. A follower that has lost its leader answers srvr as before, until syncLimit is over.
+func (e *ensemble) test(host string, in plan.Input) []plan.Operation {
+	s, declared := e.member(host)
+	if !declared || len(e.servers) < 2 || e.mode(in.Facts) == Silent { // that one may not speak plain text
+		return nil
+	}
+	return []plan.Operation{steps.Tunnel{What: "a write through the ZooKeeper server on " + host, Timeout: 2 * writeLimit,
+		Do: func(ctx context.Context, dial steps.Dial, _ func(string)) error {
+			return openSession(ctx, dial, s.client)
+		}}}
+}
+
+// writeLimit lets a server miss its leader, and join it again.
+const writeLimit = 20 * time.Second
+
+// openSession is a transaction of the whole ensemble that needs no permission, and leaves nothing behind.
+func openSession(ctx context.Context, dial steps.Dial, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, writeLimit)
+	defer cancel()
+	first, err := dial(ctx, "tcp", address) // the client would try forever, also if the host forwards no connections
+	if err != nil {
+		return err
+	}
+	first.Close()
+	connect := func(network, _ string, _ time.Duration) (net.Conn, error) { return dial(ctx, network, address) }
+	conn, events, err := zk.Connect([]string{"127.0.0.1"}, 4*time.Second, zk.WithDialer(connect), // resolves no name
+		zk.WithLogger(log.New(io.Discard, "", 0)))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for {
+		select {
+		case event := <-events:
+			if event.State == zk.StateHasSession {
+				return nil
+			}
+		case <-ctx.Done():
+			return errors.New("it opens no session, so it doesn't reach a quorum of its peers")
+		}
+	}
+}
