@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -132,6 +133,20 @@ type LockState struct {
 	// begun; Doing names that, where it is known.
 	Gone  bool
 	Doing string
+}
+
+// OvertakenError ends the work of a run that has lost the lock of a lane. Holder has had it since; zero if it was broken.
+type OvertakenError struct {
+	Lane   string
+	Holder Holder
+}
+
+func (e *OvertakenError) Error() string {
+	who := "another run took the lock, or somebody broke it"
+	if h := e.Holder; h.Run != "" {
+		who = fmt.Sprintf("%s@%s took the lock at %s (run %s)", h.Who, h.Host, h.Since.UTC().Format(time.RFC3339), h.Run)
+	}
+	return who + ". This run changes nothing more, since its plan may be outdated"
 }
 
 // LockedError says that a lock is held by a run that is alive or was.

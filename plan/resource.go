@@ -125,6 +125,8 @@ type Input struct {
 	// Earlier lists, of the resource's Needs, those that this plan changes:
 	// what they bring is not in the facts yet.
 	Earlier []string
+	// Rollback: its member returns to a state in which it has served, and may not be as it is declared now.
+	Rollback bool
 	// Hung is Health.Hung of the resource's member.
 	Hung string
 	// Force: the run may cancel a change that somebody else is making to the object.

@@ -148,6 +148,13 @@ func LogsSince(service string, since time.Time) Output {
 	return Output{Script: Library(call) + call, Timeout: 10 * time.Second}
 }
 
+// RecentLogs is like LogsSince, for some time before now by the host's clock.
+func RecentLogs(service string, last time.Duration) Output {
+	q := Logs(service)
+	q.Script += fmt.Sprintf(` "$(($(date +%%s) - %d))"`, int(last.Seconds()))
+	return q
+}
+
 // Sources asks for the files in which apt looks for repositories; see cf_sources.
 func Sources() Output { return Output{Script: Library("cf_sources") + "cf_sources"} }
 

@@ -451,6 +451,18 @@ type TCP struct {
 func (q TCP) Key() string                     { return "tcp:" + q.Address + ":" + q.Send }
 func (q TCP) In(f plan.Facts) (TCPFact, bool) { return fact[TCPFact](q, f) }
 
+// Probe returns a request that every HTTP server answers or rejects by itself, without its peers or a login. A server
+// that expects TLS closes the connection.
+func Probe(server string) TCP {
+	probe := TCP{Send: "OPTIONS * HTTP/1.0\r\n\r\n"}
+	if u, err := url.Parse(server); err == nil {
+		if probe.Address = u.Host; u.Port() == "" {
+			probe.Address += map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+		}
+	}
+	return probe
+}
+
 // TCPFact answers TCP.
 type TCPFact struct {
 	Open bool

@@ -3,10 +3,12 @@ package histories
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/clusterform/clusterform/acceptance/world"
 )
@@ -38,14 +40,18 @@ func (o *outcome) started(suffixes ...string) (keys []string) {
 	return keys
 }
 
-// breakHosts applies a generic block after which no agent could check the health of a task.
+// breakHosts applies a generic block after which no agent could check the health of a task, as a pipeline with retries
+// does. Then it reverts that.
 func (t *trial) breakHosts() {
 	t.settle()
-	o := t.run(t.withFile(world.BrokenCurl, "#!/bin/sh\nexit 1\n", ""), cut{})
-	o.exits = []int{1}
-	t.judge(o)
-	if reached := o.started("extra"); len(reached) != 1 {
-		panic(violation{"a block that breaks members stops at the first host", fmt.Sprint(reached, "\n", o.said)})
+	var reached []string
+	for range 3 {
+		o := t.run(t.withFile(world.BrokenCurl, "#!/bin/sh\nexit 1\n", ""), cut{})
+		o.exits = []int{1}
+		t.judge(o)
+		if reached = slices.Compact(append(reached, o.started("extra")...)); len(reached) != 1 {
+			panic(violation{"a block that breaks members stops at the first host", fmt.Sprint(reached, "\n", o.said)})
+		}
 	}
 	t.apply(succeeds, cut{})
 	t.closeRollout()
@@ -70,13 +76,37 @@ func TestFirewallOnAgents(t *testing.T) {
 		}{
 			{"32000", "", "connection to the ports for tasks on a1", 1, 1},
 			{"5051", "", "(agent on a1)", 1, 1},
-			{"25", "", "a1 first", 0, 3},
+			{"25", "", "one at a time: change, check", 0, 3},
 			{"32000", "lifecycle { gate = false }", "gate = false: all hosts change at once", 0, 3},
 			{"32000 25", "", "", 0, 3}, // it was closed before
 		} {
 			o := x.run(x.withFile(world.Firewall, c.ports, c.more), cut{})
 			if o.exit != c.exit || len(o.started("extra")) != c.reached || !strings.Contains(o.said.json(), c.says) {
 				t.Fatalf("%+v: exit code %d\n%s", c, o.exit, o.said)
+			}
+		}
+	})
+}
+
+func TestKilledChangeOfHostsIsRemembered(t *testing.T) {
+	onCluster(t, func(t *testing.T, x *trial) {
+		bad := x.withFile(world.Firewall, "32000", "")
+		host := strings.TrimPrefix(x.run(bad, cut{os.Kill, 0, 2 * time.Second}).started("extra")[0], "extra@")
+		for _, c := range []struct {
+			command world.Command
+			exit    int
+			says    string
+		}{
+			{x.command("status"), 2, "hasn't checked it since"},
+			{bad, 1, "the same change wasn't made elsewhere"},
+			{x.command("status"), 2, "connection to the ports for tasks on " + host},
+			{x.command("apply"), 0, "Checks are pending"},
+			{x.command("status"), 0, ""},
+		} {
+			o := x.run(c.command, cut{})
+			others := slices.DeleteFunc(o.started("extra"), func(key string) bool { return key == "extra@"+host })
+			if o.exit != c.exit || len(others) > 0 || !strings.Contains(o.said.json(), c.says) {
+				t.Fatalf("%v: exit code %d\n%s", c.command.Args, o.exit, o.said.json())
 			}
 		}
 	})

@@ -45,7 +45,9 @@ func lacks(ctx context.Context, git, dir string, r plan.Revision) bool {
 		return false
 	}
 	if r.Tree == "" {
-		r = Describe(ctx, git, dir, r.Commit)
+		if known := Describe(ctx, git, dir, r.Commit); known.Tree != "" {
+			r = known
+		}
 	}
 	// An earlier commit with the same files doesn't count: the revision may be a revert.
 	since := fmt.Sprint("--max-age=", r.Time)

@@ -103,7 +103,7 @@ func (w *walker) endHistories(ctx context.Context, settled bool) {
 	case w.res.Failed == w.cut && (w.stopping() || ctx.Err() != nil):
 		outcome = ledger.Interrupted
 	}
-	now := time.Now().UTC().Truncate(time.Millisecond)
+	now := time.Now().Add(w.o.ClockError).UTC().Truncate(time.Millisecond)
 	for lane, b := range w.books {
 		r := &b.history.record
 		r.Outcome, r.Ended, r.Restored = outcome, now, slices.Contains(w.res.PutBack, lane)

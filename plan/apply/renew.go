@@ -83,6 +83,7 @@ func (w *walker) readLanes(ctx context.Context,
 	})
 	for _, e := range failed {
 		errs[e.Lane] = e.Err
+		w.endIfOvertaken(e.Err)
 	}
 	return facts, errs
 }

@@ -5,6 +5,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,6 +33,8 @@ type Options struct {
 	// LockTimeout is how long to wait for locks that others hold; 0 gives up
 	// at once.
 	LockTimeout time.Duration
+	// ClockError is added to the times that the run records, so that they are those of the hosts.
+	ClockError  time.Duration
 	Parallelism int
 	Events      plan.Sink
 }
@@ -75,13 +78,15 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 			return res, ds
 		}
 	}
-	res.Plan = again
+	res.Plan, o.Holder.Since = again, o.Holder.Since.Add(o.ClockError)
+	ctx, overtaken := context.WithCancelCause(ctx)
+	defer overtaken(nil)
 	w := &walker{p: newRun(again, o.Holder), lanes: locked, o: o, s: again.Schedule(), books: map[string]*book{},
 		results: make(chan batchResult), res: res, disturbed: map[string]bool{}, restored: map[string]bool{},
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
 		passed: map[member]*planner.Item{}, restarts: map[member]int{}, failures: map[member]int{},
 		progress: map[int]plan.Progress{}, returned: map[string]bool{}, secrets: again.UndeclaredSecrets()}
-	w.unnoted = touched
+	w.unnoted, w.abort = touched, overtaken
 	removed := w.p.removedHosts()
 	for _, n := range touched {
 		w.books[n] = w.p.book(n, o.Holder)
@@ -89,6 +94,10 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 		w.books[n].openHistory(w.p, n, o, removed)
 	}
 	ds = w.run(ctx)
+	if lost, is := errors.AsType[*plan.OvertakenError](context.Cause(ctx)); is { // all other errors follow from it
+		ds = diag.List{{Summary: "Another run has taken over", Host: lost.Lane, Detail: fmt.Sprintf(
+			"The connection to %s was lost, and %s.\n\nUpdate your checkout, and plan again.", lost.Lane, lost)}}
+	}
 	for i := range ds {
 		ds[i].Detail = w.secrets.Redact(ds[i].Detail)
 	}
@@ -142,6 +151,7 @@ type walker struct {
 	checks   checks
 	closing  bool // the last look was begun
 	all      plan.Lanes
+	abort    context.CancelCauseFunc
 	current  bool            // the facts of the plan were read just now
 	decided  map[int]bool    // items that were decided anew just now
 	silent   map[string]bool // lanes that didn't answer the queries of Shared resources
@@ -195,6 +205,7 @@ func (w *walker) run(ctx context.Context) diag.List {
 				continue
 			}
 			w.running--
+			w.endIfOvertaken(r.err)
 			if r.b != nil {
 				w.s.Busy[r.b.Lane] = false
 			}
@@ -242,6 +253,13 @@ func (w *walker) run(ctx context.Context) diag.List {
 		}
 	}
 	return w.ds
+}
+
+// endIfOvertaken aborts the run if a lane says that another run has been there. Any goroutine may call it.
+func (w *walker) endIfOvertaken(err error) {
+	if lost, is := errors.AsType[*plan.OvertakenError](err); is {
+		w.abort(lost)
+	}
 }
 
 // stopping reports whether the run was asked to stop.

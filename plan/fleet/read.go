@@ -11,6 +11,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -19,6 +20,7 @@ import (
 
 // State is what was learned of all lanes.
 type State struct {
+	At      time.Time // when the reading began
 	desired *plan.Desired
 	options plan.Options
 	all     plan.Lanes
@@ -85,7 +87,7 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 		}
 	}
 	r := Empty(beside)
-	r.desired, r.options, r.all = d, o, lanes
+	r.desired, r.options, r.all, r.At = d, o, lanes, time.Now()
 	ds := r.wave(ctx, d, queries, lanes, o)
 	if !o.Partial() {
 		here := map[plan.MemberRef]bool{} // addresses of declared hosts

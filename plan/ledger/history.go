@@ -59,9 +59,9 @@ type Record struct {
 // Apply is the Operation of a run that applies the configuration.
 const Apply = "apply"
 
-// Revision returns the commit from which the run was made.
+// Revision returns the commit from which the run was made. It is no younger than the run.
 func (r *Record) Revision() plan.Revision {
-	return plan.Revision{Commit: r.Commit, Tree: r.Tree, Time: r.Committed}
+	return plan.Revision{Commit: r.Commit, Tree: r.Tree, Time: cmp.Or(r.Committed, r.Begun.Unix())}
 }
 
 // Run has one record of a run, for the fields that all of them share, and the records by lane.
@@ -84,9 +84,31 @@ func Runs(ledgers map[string]*Ledger) []Run {
 			runs[r.Run].On[lane] = r
 		}
 	}
+	times := inSequence(ledgers, len(runs))
 	return slices.SortedFunc(maps.Values(runs), func(a, b Run) int {
-		return cmp.Or(b.Begun.Compare(a.Begun), cmp.Compare(a.Run, b.Run))
+		return cmp.Or(times[b.Run].Compare(times[a.Run]), cmp.Compare(a.Run, b.Run))
 	})
+}
+
+// inSequence returns a time for each of n runs that is after those of the runs before it on any lane. A workstation's
+// clock may have been wrong.
+func inSequence(ledgers map[string]*Ledger, n int) map[string]time.Time {
+	times := map[string]time.Time{}
+	for moved := true; moved && n >= 0; n-- {
+		moved = false
+		for _, l := range ledgers {
+			var earliest time.Time
+			for _, r := range l.History {
+				if r == nil {
+					continue
+				}
+				at := slices.MaxFunc([]time.Time{times[r.Run], r.Begun, earliest}, time.Time.Compare)
+				moved = moved || !at.Equal(times[r.Run])
+				times[r.Run], earliest = at, at.Add(time.Millisecond)
+			}
+		}
+	}
+	return times
 }
 
 // Change is a change of one resource in a Record.

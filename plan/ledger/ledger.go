@@ -50,6 +50,8 @@ type Ledger struct {
 	PendingTriggers map[string][]string `json:"owed,omitempty"`
 	// Last is what the last rollout replaced here, for taking it back.
 	Last *Rollout `json:"last,omitempty"`
+	// Missed are the hosts that were unreachable when an apply changed this one, until a later one reaches them.
+	Missed []string `json:"missed,omitempty"`
 	// Checks are pending if it isn't nil. Releases that don't know them drop them.
 	Checks *Checks `json:"checks,omitempty"`
 	// Drained has the ledger's own host while it is drained. Index hosts list all drained hosts, so

@@ -203,7 +203,7 @@ func (v *overview) outages() (out []planfile.Impact) {
 		case one.Hosts == nil:
 		case g.Outage == "":
 			out = append(out, one)
-		case v.Options.Maintenance != "": // the group has no row in the order, which would tell it
+		case v.Options.Maintenance != "", g.Size > 2: // the order has no row for it, or nobody expects it
 			one.Kind, one.Detail = plan.Stops, "none serves meanwhile, "+g.Outage
 			out = append(out, one)
 		}

@@ -45,7 +45,7 @@ func (p *Plan) Touched() []string {
 		for lane, l := range p.Read.Ledgers {
 			_, host := p.declared.Members[lane]
 			switch {
-			case l.Unsettled, l.Checks != p.pendingChecks(lane), len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
+			case l.Unsettled, len(l.Missed) > 0, l.Checks != p.pendingChecks(lane), len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
 				set[lane] = true
 			case p.Options.Destroy || !p.declared.Declares(lane):
 				// Nothing is owned there any more, or soon won't be: the ledger goes too.
@@ -198,7 +198,7 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 		maps.Copy(next.Owned, old.Owned)
 		maps.Copy(next.Members, old.Members)
 		next.Index, next.Unsettled, next.PendingTriggers = old.Index, old.Unsettled, p.stillPending(old.PendingTriggers)
-		next.Origin, next.Checks = old.Origin, p.pendingChecks(lane)
+		next.Origin, next.Checks, next.Missed = old.Origin, p.pendingChecks(lane), p.missed(old.Missed, lane)
 		if old.Last != nil {
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)
@@ -214,4 +214,22 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 		final = p.list(next, lane)
 	}
 	return next, final
+}
+
+// missed returns Ledger.Missed for a run. If that run fails, its ledgers stay unsettled, which status reports too.
+func (p *Plan) missed(before []string, lane string) (hosts []string) {
+	if p.Options.Maintenance != "" || p.Options.Rollback {
+		return before
+	}
+	for _, host := range before {
+		if _, lost := p.Unreachable[host]; lost || p.Options.Partial() {
+			hosts = append(hosts, host)
+		}
+	}
+	for host := range p.Unreachable {
+		if _, declared := p.declared.Members[host]; declared && slices.ContainsFunc(p.On(lane), (*Item).ChangesHost) {
+			hosts = append(hosts, host)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(hosts)))
 }

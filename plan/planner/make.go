@@ -179,7 +179,7 @@ func (p *draft) guard(ctx context.Context) (_ disturbances, ds diag.List) {
 	disturbed, mds := p.guardMembers(ctx)
 	ds = append(ds, mds...)
 	ds = append(ds, p.inquire(ctx)...)
-	ds = append(ds, p.guardNewerRuns(ctx)...)
+	ds = slices.Concat(ds, p.guardNewerRuns(ctx), p.olderRelease())
 	p.guardMaintenance()
 	p.markGated()
 	return disturbed, append(ds, p.readLoads(ctx)...)
@@ -281,7 +281,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 		return
 	}
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
-		Successor: it.Replacement, Removals: p.removals, Hung: p.hungService(it)}
+		Successor: it.Replacement, Removals: p.removals, Hung: p.hungService(it), Rollback: p.Options.Rollback}
 	it.Predecessors = p.predecessors[it.Key()]
 	in.Predecessors, in.Partial = it.Predecessors, !p.whole()
 	l := p.Read.Ledgers[it.Lane]

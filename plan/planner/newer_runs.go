@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -99,4 +102,25 @@ func (it *Item) mayBeMadeBy(run ledger.Run) bool {
 		}
 	}
 	return r.More+r.Adopted > 0
+}
+
+// olderRelease warns if the last apply was made by an older release than one before it.
+func (p *draft) olderRelease() diag.List {
+	var last ledger.Run
+	var release *version.Version
+	for _, r := range ledger.Runs(p.Read.Ledgers) {
+		name, _, _ := strings.Cut(r.Program, " ")
+		v, err := version.NewVersion(name)
+		switch {
+		case err != nil || r.Operation != ledger.Apply:
+		case release == nil:
+			last, release = r, v.Core()
+		case v.Core().GreaterThan(release):
+			return diag.Warnf(diag.Range{}, "An older release has applied", "%s applied with clusterform %s (run %s), "+
+				"after others had used %s. Older releases lack some guards, and drop the records that they don't know. "+
+				"Have everybody use the same release: set required_version in the clusterform block.",
+				last.By, release, last.Run, v.Core())
+		}
+	}
+	return nil
 }

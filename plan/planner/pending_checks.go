@@ -42,7 +42,10 @@ func (p *Plan) pendingChecks(lane string) *ledger.Checks {
 		return nil
 	}
 	waived := slices.ContainsFunc(p.Items, func(it *Item) bool {
-		return it.Lane == lane && it.Ungated && (it.ChangesHost() || it.isAmong(l))
+		if it.Lane != lane || !it.Ungated {
+			return false
+		}
+		return it.ChangesHost() || it.isAmong(l) || slices.Contains(l.Checks.Changes, removalDigest(l, it.Addr))
 	})
 	if waived {
 		return nil
@@ -54,12 +57,14 @@ func (p *Plan) pendingChecks(lane string) *ledger.Checks {
 func (it *Item) ChangeDigest(l *ledger.Ledger) string {
 	switch {
 	case it.Removal:
-		return l.Keyed("remove " + keyless(it.Addr))
-	case it.reacts && !slices.ContainsFunc(it.Change.Deltas, isDifference):
+		return removalDigest(l, it.Addr)
+	case it.input != nil && len(it.input.Changed) > 0 && !slices.ContainsFunc(it.Change.Deltas, isDifference):
 		return ""
 	}
 	return l.Digest(it.Spec)
 }
+
+func removalDigest(l *ledger.Ledger, a plan.Addr) string { return l.Keyed("remove " + keyless(a)) }
 
 func (it *Item) isAmong(l *ledger.Ledger) bool {
 	return slices.Contains(l.Checks.Changes, it.ChangeDigest(l))

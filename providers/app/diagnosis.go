@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -24,6 +25,7 @@ type diagnosis struct {
 	name  string       // as commands take it
 	state State
 	seen  Observation
+	lost  []string     // the host of each running task that doesn't answer
 	wants []plan.Query // beside those for its platform
 }
 
@@ -57,7 +59,7 @@ func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
 	if d.state.Problem() == "" {
 		d.observe()
 	}
-	r := plan.Report{Kind: Apps, Name: d.name, Serves: d.seen.Ready > 0}
+	r := plan.Report{Kind: Apps, Name: d.name, Serves: d.seen.Ready > 0 && d.lost == nil}
 	state, symptom := d.summary()
 	var why Reason
 	if state != healthy {
@@ -100,6 +102,11 @@ func (d *diagnosis) observe() {
 	if d.seen.Stale {
 		d.state.Running = 0
 	}
+	for _, name := range d.seen.Hosts {
+		if host := d.Host(name); d.Lost[host] != nil {
+			d.lost, d.seen.Ready = append(d.lost, host), max(0, d.seen.Ready-1)
+		}
+	}
 	d.seen.Failures = providers.Filter(d.seen.Failures, func(f Failure) bool { return d.IsRecent(f.Ended) })
 	slices.SortStableFunc(d.seen.Failures, func(a, b Failure) int { return a.Ended.Compare(b.Ended) })
 }
@@ -114,6 +121,8 @@ func (d *diagnosis) summary() (string, plan.Symptom) {
 		return s.Problem(), plan.TasksMissing
 	case d.seen.Stale:
 		return "its tasks have ended", plan.TasksMissing
+	case d.lost != nil:
+		return plan.CountTasks(len(d.lost)) + " in an unknown state", plan.Advisory
 	case s.Deployment.ID != "":
 		return "changing: deployment " + s.Deployment.ID, plan.Advisory
 	case s.Unconfirmed > 0:
@@ -156,6 +165,10 @@ func (d *diagnosis) reason() Reason {
 		return Reason{Advice: "Run clusterform plan. If its platform has lost its state, restore a backup first"}
 	case d.state.Instances == 0:
 		return Reason{}
+	case d.lost != nil:
+		hosts := providers.SortedSet(d.lost)
+		return Reason{Text: "unknown: no answer from " + diag.Listed(hosts, 3), Lacks: providers.Map(hosts, HostService),
+			Advice: "Look at its hosts: clusterform doctor"}
 	case d.seen.Obstacle.Text != "" && !d.failedWithin(justNow):
 		return d.seen.Obstacle
 	case d.failedWithin(longestBackoff), d.keepsFailing(), d.seen.Progress.Text == "" && d.failedWithin(Recently):
@@ -195,6 +208,9 @@ func (d *diagnosis) quoted(why Reason, task Instance) Reason {
 func (d *diagnosis) explained(f Failure) Reason {
 	if f.Advice == "" && d.block != nil {
 		f.Advice = "Read its output: clusterform app logs -failed -stderr " + shellescape.Quote(d.name)
+	}
+	if f.Daemons != nil { // the host failed to start it
+		f.Lacks = append(slices.Clip(f.Lacks), daemon.Engine(d.Host(f.Task.Host)))
 	}
 	return d.quoted(f.Reason, f.Task)
 }
@@ -268,7 +284,9 @@ func (d *diagnosis) facts() []plan.ReportField {
 	age := plan.ReportField{Name: "age_seconds", Text: "?"}
 	if n := len(d.seen.Failures); d.state.Unread == "" {
 		ready.Value, ready.Text = d.seen.Ready, fmt.Sprintf("%d/%d", d.seen.Ready, d.state.Instances)
-		age.Text = "-"
+		if age.Text = "-"; d.lost != nil {
+			ready.Text = fmt.Sprintf("?/%d", d.state.Instances)
+		}
 		if !d.seen.Incomplete {
 			failed.Value, failed.Text = n, fmt.Sprint(n)
 		} else if n > 0 {

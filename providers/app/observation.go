@@ -19,6 +19,8 @@ type Observer struct {
 	Hosts map[string]string
 	// Lanes has the facts of these hosts.
 	Lanes map[string]plan.Facts
+	// Lost has those that were asked, and don't answer.
+	Lost map[string]error
 	// MayReadLog limits the number of logs that one diagnosis reads; nil allows none.
 	MayReadLog func() bool
 }

@@ -162,7 +162,7 @@ func (e *Engine) query(arguments string) string {
 
 // info prints a field of docker info.
 func (e *Engine) info(field string) steps.Output {
-	return steps.Output{Script: e.query("info --format '{{." + field + "}}'"), Timeout: 3 * answersWithin}
+	return steps.Output{Script: e.query("info --format '{{." + field + "}}'"), Timeout: answersWithin}
 }
 
 func (e *Engine) running() string {
@@ -226,6 +226,10 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 		was := *c
 		clients[name].EngineRestarts(c, in)
 		KeepRisk(c, was)
+	}
+	if in.Hung != "" && len(in.Changed) == 0 {
+		c.Notes = append(c.Notes, "the engine can't tell which other containers its restart ends")
+		return
 	}
 	if have.Loaded && (r.settings != nil || r.dropIn != nil) {
 		c.Finders = append(c.Finders, relocation{r.Engine}, driverChange{r.Engine})

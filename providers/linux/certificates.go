@@ -131,6 +131,10 @@ func CertificateStatus(name string, chain []*x509.Certificate, f plan.Facts, ear
 		return r
 	}
 	out := []plan.Report{report(name, chain[0].NotAfter)}
+	if from := chain[0].NotBefore; now.Now.Before(from) {
+		out[0].Findings = []plan.Finding{{Remedy: remedy,
+			Problem: "by the host's clock, it isn't valid before " + from.UTC().Format(time.RFC3339)}}
+	}
 	for i := 1; i < len(chain) && chain[i-1].CheckSignatureFrom(chain[i]) == nil; i++ {
 		if c := chain[i]; c.NotAfter.Before(chain[0].NotAfter) {
 			out = append(out, report(fmt.Sprintf("%s (%s)", name, c.Subject), c.NotAfter))

@@ -161,7 +161,11 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 		case have.Kind != steps.Dir:
 			return plan.NoChange()
 		case before(c.Claim):
-			return providers.Stays("it existed before clusterform")
+			stays := providers.Stays("it existed before clusterform")
+			if !c.Adopted {
+				stays.Notes = []string{"it keeps its present mode and owner; to undo these, apply the earlier ones first"}
+			}
+			return stays
 		case c.Data["all"] == "true" && !c.Leaving.Moved && c.Leaving.Part() == "":
 			return deletion{dir: c.ID, of: c.Leaving.Addr}.change()
 		case c.Data["all"] == "true" && !c.Leaving.Moved:

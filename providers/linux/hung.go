@@ -1,24 +1,16 @@
 package linux
 
 import (
-	"net/url"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Probe returns a request that every HTTP server answers or rejects by itself, without its peers or a login. A server
-// that expects TLS closes the connection.
+// Probe returns steps.Probe of the server that a query asks.
 func Probe(q steps.HTTP, f plan.Facts) steps.TCP {
 	q, _ = q.Where(f)
-	probe := steps.TCP{Send: "OPTIONS * HTTP/1.0\r\n\r\n"}
-	if u, err := url.Parse(q.URL); err == nil {
-		if probe.Address = u.Host; u.Port() == "" {
-			probe.Address += map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
-		}
-	}
-	return probe
+	return steps.Probe(q.URL)
 }
 
 // Silent completes the verdict on a daemon that gave no answer in time. It hangs if it also ignores a probe.

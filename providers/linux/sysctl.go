@@ -89,6 +89,16 @@ func removeSysctl(c plan.Orphan) plan.Spec {
 	r := removeFile(sysctlFile(c)).(providers.Removal)
 	if c.Leaving.Moved {
 		r.Asks = append(r.Asks, formerText(sysctlFile(c)))
+		return r
+	}
+	file := r.Decide
+	r.Decide = func(f plan.Facts) plan.Change {
+		change := file(f)
+		if len(change.Ops) > 0 && !c.Leaving.Destroy {
+			change.Notes = append(change.Notes, "the kernel keeps the value until the next boot; "+
+				"to undo it now, apply the earlier value first")
+		}
+		return change
 	}
 	return r
 }

@@ -329,7 +329,7 @@ func (h *host) undrain(in plan.Input, c plan.Change) plan.Change {
 	for _, x := range h.evacuators {
 		first := x.Evacuate(in).Undrain
 		c.Ops, c.Notes = slices.Concat(first.Ops, c.Ops), append(c.Notes, first.Notes...)
-		c.Refusal = cmp.Or(c.Refusal, first.Refusal)
+		c.Refusal, c.Effects = cmp.Or(c.Refusal, first.Refusal), append(c.Effects, first.Effects...)
 	}
 	return c
 }

@@ -21,9 +21,11 @@ import (
 // watch is what status and doctor ask of a daemon besides its metrics.
 type watch struct {
 	of        release.Component
+	name      string // of its host
 	health    func(lanes map[string]plan.Facts) plan.Health
-	version   steps.HTTP // of masters; those know the versions of agents
-	marker    steps.File // of agents that a run took out of service
+	barred    func(plan.Input) string // of agents; see agent.State.Barred
+	version   steps.HTTP              // of masters; those know the versions of agents
+	marker    steps.File              // of agents that a run took out of service
 	agent     agent.Connection
 	engine    *docker.Engine // may be nil
 	ports     reach.Ports
@@ -39,7 +41,8 @@ var (
 	_ plan.Checker        = gate{}
 )
 
-func (c *deployment) watched(ro role, host *process.Preflight) watch {
+func (c *deployment) watched(ro role, p process.Daemon) watch {
+	barred := func(in plan.Input) string { return ro.is.(agent.State).Barred(p, in) }
 	health := func(lanes map[string]plan.Facts) plan.Health {
 		if ro.Of == release.Master {
 			return c.masterHealth(ro.node.Host.Name, lanes)
@@ -47,7 +50,8 @@ func (c *deployment) watched(ro role, host *process.Preflight) watch {
 		g, _ := providers.First(c.Groups, func(g *cluster.Group) bool { return &g.Daemons == ro.Daemons })
 		return c.agentHealth(agentMember{g, ro.node, ro.connection}, lanes)
 	}
-	return watch{health: health, host: host, of: ro.Of, agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
+	return watch{health: health, barred: barred, host: p.Host, of: ro.Of, name: ro.node.Host.Name,
+		agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
 		view: c.view, cluster: string(c.in.Addr), ensemble: c.block.ZooKeeper.V.ID,
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
 }
@@ -104,7 +108,8 @@ var loggedErrors = []linux.LoggedError{
 			"Give it the declared ones: clusterform apply"},
 	{Pattern: `Failed to load (unknown )?flag`, Remedy: "Give it the declared flags: clusterform apply"},
 	{Pattern: `refused authentication`, Remedy: "Give it and the masters the declared secret: clusterform apply"},
-	{Pattern: "Machine is `DOWN`", Remedy: "End the maintenance of its machine: clusterform undrain HOST"},
+	{Pattern: `(Master|Agent) bound to loopback interface`, Remedy: "Its name resolves to a loopback address, which " +
+		"it announces to its peers. Give it the declared flag ip: clusterform apply"},
 	{Pattern: `committing suicide|Failed to recover registrar`, Follows: true},
 }
 
@@ -122,6 +127,10 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Service = agent.ServiceOf(g.watch.cluster)
 		if why := g.watch.absent(in); well && why != "" {
 			d.Diagnose(&r, in.Facts, "it runs, but "+why)
+		}
+		if len(r.Findings) > 0 && g.watch.barred(in) != "" {
+			r.Findings = []plan.Finding{{Problem: "somebody took its machine down for maintenance, so the masters reject it",
+				Remedy: "When their work is done, end it: clusterform undrain -allow=takeover " + g.watch.name}}
 		}
 		if h.Metrics != nil {
 			r.Facts = []plan.ReportField{{Name: "tasks", Value: h.Tasks(), Text: strconv.Itoa(h.Tasks())}}

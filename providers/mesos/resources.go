@@ -275,7 +275,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 		process.Host.Plain.Programs = r.programs
 	}
 	process.Jump.Of, process.Jump.Want = ro.Of, process.Want
-	d.Service.Role, ro.gate.watch = process, c.watched(ro, process.Host)
+	d.Service.Role, ro.gate.watch = process, c.watched(ro, process)
 	svc = d.Run("service", append([]string{work, logs}, ro.before...)...)
 	c.account(ro, process, flags, svc)
 	c.guardCertificate(ro, svc)

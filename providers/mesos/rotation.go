@@ -174,5 +174,8 @@ func distribution(files []*plan.Resource, frameworks []foundFramework, facts map
 	p.Title = "new secrets distributed to " + strings.Join(clients, " and ")
 	p.Why = "Agents and frameworks authenticate with each new leading master, so they get the new secret on disk " +
 		"before a master requires it."
+	if len(files) > 0 {
+		p.Why += " When the leader changes, all these agents exit at once, and start again with it. Their tasks keep running."
+	}
 	return p, len(clients) > 0
 }

@@ -173,7 +173,7 @@ var deniesLogin = lazy.Compile(`(?i)unauthorized|no basic auth credentials|authe
 
 // dockerRemedy continues the error of a task whose container got no published port.
 func dockerRemedy(host string, r scheduler.Result) string {
-	if !strings.Contains(r.Problem().Error(), "No chain/target/match") {
+	if !strings.Contains(r.Problem().Error(), "iptables failed") {
 		return ""
 	}
 	return "\nDocker has lost its firewall rules, for example to nft flush ruleset. Restart it: " +

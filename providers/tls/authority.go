@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -109,16 +110,16 @@ func (s Certificate) capped(have *x509.Certificate, above string, known bool) bo
 }
 
 // issue is the operation that makes the certificate.
-func (s Certificate) issue() plan.Operation {
+func (s Certificate) issue(now time.Time) plan.Operation {
 	if s.Signer != nil {
-		return Sign{s}
+		return Sign{s, now}
 	}
-	return Issue{s}
+	return Issue{s, now}
 }
 
 // Sign makes the key and the certificate like Issue, signed by an authority on a
 // host.
-type Sign struct{ Certificate Certificate }
+type Sign Issue
 
 var _ steps.Borrower = Sign{}
 
@@ -163,5 +164,5 @@ func (o Sign) With(files []secret.Text) (plan.Operation, error) {
 	if _, _, err := s.CA.load(); err != nil {
 		return nil, fmt.Errorf("%s cannot sign: %w", addr, err)
 	}
-	return Issue{s}, nil
+	return Issue{s, o.Now}, nil
 }

@@ -191,7 +191,7 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 	}
 	above, known := s.above(in.Lanes)
 	if have.Kind == steps.Absent {
-		c := plan.Change{Action: plan.Create, Deltas: s.all(above), Ops: []plan.Operation{s.issue()}}
+		c := plan.Change{Action: plan.Create, Deltas: s.all(above), Ops: []plan.Operation{s.issue(now.Now)}}
 		if in.Made() {
 			c.Why = append(c.Why, s.Path+" was removed from the host since the last apply")
 		}
@@ -209,7 +209,7 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 	broken, because := s.broken(in, have)
 	deltas, why = append(deltas, broken...), append(why, because...)
 	if len(deltas) > 0 {
-		c := plan.Change{Action: plan.Update, Deltas: deltas, Why: why, Ops: []plan.Operation{s.issue()}}
+		c := plan.Change{Action: plan.Update, Deltas: deltas, Why: why, Ops: []plan.Operation{s.issue(now.Now)}}
 		if s.IsCA {
 			c.Notes = append(c.Notes, "clients that trust only the new authority reject certificates signed by the old one")
 		}
@@ -406,6 +406,10 @@ func (s Certificate) compare(have steps.FileFact, now time.Time, above string, k
 	end := cert.NotAfter
 	date := end.UTC().Format("2006-01-02")
 	switch {
+	case now.Before(cert.NotBefore):
+		from := cert.NotBefore.UTC().Format(time.RFC3339)
+		ds = append(ds, plan.Delta{Field: "validity", Before: "from " + from, After: providers.Days(s.Validity)})
+		why = append(why, "by the host's clock, it isn't valid before "+from)
 	case !now.Add(s.RenewBefore).After(end):
 	case s.capped(cert, above, known):
 		// A new certificate would end on the same day.

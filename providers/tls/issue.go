@@ -27,7 +27,11 @@ import (
 // Issue makes a new key and a new certificate each time, and writes them. It removes the old
 // certificate first and writes the new one last, so that an interrupted run never leaves a
 // certificate that doesn't fit its key.
-type Issue struct{ Certificate Certificate }
+type Issue struct {
+	Certificate Certificate
+	// Now is the time of its host. That of the workstation may be wrong.
+	Now time.Time
+}
 
 var _ steps.Expander = Issue{}
 
@@ -49,7 +53,7 @@ func (o Issue) Expand() ([]plan.Operation, error) {
 	if err != nil {
 		return nil, err
 	}
-	cert, err := s.sign(key, time.Now())
+	cert, err := s.sign(key, o.Now)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func TestScenarios(t *testing.T) {
 // issue carries a certificate out on a host in memory.
 func issue(t *testing.T, h *conformance.Host, s Certificate) *x509.Certificate {
 	t.Helper()
-	if err := h.Do(Issue{s}); err != nil {
+	if err := h.Do(Issue{s, time.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	c, err := parseCertificate([]byte(h.Files[s.Path].Content))
@@ -108,7 +108,7 @@ func TestSignedOnHost(t *testing.T) {
 	anew := func() {
 		t.Helper()
 		issue(t, top, ca)
-		op, err := Sign{s}.With([]secret.Text{secret.New(top.Files[ca.KeyPath].Content), secret.New(top.Files[ca.Path].Content)})
+		op, err := Sign{s, time.Now()}.With([]secret.Text{secret.New(top.Files[ca.KeyPath].Content), secret.New(top.Files[ca.Path].Content)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -151,7 +151,7 @@ func TestSignedOnHost(t *testing.T) {
 	if c := now(0); c.Action != plan.Update || c.Deltas[0].Field != "ca" || c.Deltas[0].Before != "CN=ca with another key" {
 		t.Errorf("below another authority: %+v", c)
 	}
-	if _, err := (Sign{s}).With([]secret.Text{secret.New("no key"), secret.New(top.Files[ca.Path].Content)}); err == nil || !strings.Contains(err.Error(), "certificate.ca cannot sign") {
+	if _, err := (Sign{s, time.Now()}).With([]secret.Text{secret.New("no key"), secret.New(top.Files[ca.Path].Content)}); err == nil || !strings.Contains(err.Error(), "certificate.ca cannot sign") {
 		t.Errorf("without a key: %v", err)
 	}
 	for _, text := range []string{fmt.Sprintf("%+v", s), fmt.Sprintf("%+v", now(0)), fmt.Sprintf("%+v", s.Queries())} {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -30,13 +31,15 @@ type Batch struct {
 	Outcomes []plan.Outcome
 	Finished []int // for each step, how many of its operations are done
 
-	from Vantage
+	from  Vantage
+	began time.Time
 }
 
 // Begin starts a batch.
 func (v Vantage) Begin(b plan.Batch, on func(plan.Progress)) *Batch {
 	n := len(b.Steps)
-	out := &Batch{Batch: b, On: on, Outcomes: make([]plan.Outcome, n), Finished: make([]int, n), from: v}
+	out := &Batch{Batch: b, On: on, Outcomes: make([]plan.Outcome, n), Finished: make([]int, n), from: v,
+		began: time.Now()}
 	for i := range out.Outcomes {
 		out.Outcomes[i].Failed = -1
 	}

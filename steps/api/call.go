@@ -64,7 +64,8 @@ func (b *Batch) QuoteLog(ctx context.Context, at Spot, service string) {
 	if service == "" {
 		return
 	}
-	q := steps.Logs(service)
+	const before = 30 * time.Second // an earlier batch may have started the service
+	q := steps.RecentLogs(service, time.Since(b.began)+before)
 	if reading, err := b.from.Read(ctx, []plan.Query{q}); err == nil {
 		log, _ := q.In(reading.Facts)
 		b.Outcomes[at.Step].Output = log.String()

@@ -25,6 +25,8 @@ import (
 type Client struct {
 	// DialSocket connects to a unix socket on a host; nil if there are no hosts.
 	DialSocket func(context.Context, steps.Socket) (net.Conn, error)
+	// DialThere connects to an address through the host that has it; nil if there are no hosts.
+	DialThere steps.Dial
 	// Aside opens the lanes of steps.Delegate; nil if there are none.
 	Aside Aside
 
@@ -51,7 +53,8 @@ type Route struct {
 	// that the host is lost.
 	Probe func(context.Context, []plan.Query) (plan.Facts, error)
 
-	kept pool
+	kept    pool
+	detours sync.Map // the addresses that only DialThere has reached
 }
 
 // Start begins to answer HTTP, TCP and Ask queries, all at the same time. finish returns the answers.
@@ -91,9 +94,9 @@ func (r *Route) answer(ctx context.Context, q plan.Query) (any, error) {
 	case steps.TCP:
 		return askTCP(ctx, q, r.Dial)
 	case steps.HTTP: // a health check must prove that the daemon accepts new connections
-		return r.secrets.retrying(r.fetch(ctx, false))(q)
+		return r.secrets.retrying(r.fetch(ctx))(q)
 	case steps.Ask:
-		kept := r.secrets.retrying(r.fetch(ctx, true))
+		kept := r.secrets.retrying(r.read(ctx, q.API))
 		return asFact(r.leaders.lead(q, exchange{search: kept, send: kept, repeatable: true}))
 	}
 	return nil, fmt.Errorf("an API can't answer %s", q.Key())
@@ -150,7 +153,8 @@ func (r *Route) Read(ctx context.Context, qs []plan.Query) (plan.Reading, error)
 // It returns a NoLeader if none has. The request gets a new connection: after a failure on a kept
 // one, nobody could tell whether it arrived.
 func (r *Route) Send(ctx context.Context, q steps.Ask) (steps.HTTPFact, error) {
-	search, send := r.secrets.retrying(r.fetch(ctx, true)), r.secrets.retrying(r.fetch(ctx, false))
+	ctx = context.WithValue(ctx, toAPI{}, true)
+	search, send := r.secrets.retrying(r.read(ctx, q.API)), r.secrets.retrying(r.fetch(ctx))
 	f, err := r.leaders.lead(q, exchange{search: search, send: send})
 	if errors.Is(err, ErrNoForwarding) {
 		probe := r.secrets.retrying(r.probe(ctx))
@@ -187,6 +191,7 @@ func (s *Stream) CloseWrite() error {
 // until the headers arrive. The stream ends with the context at the latest.
 func (r *Route) Stream(ctx context.Context, q steps.Ask) (*Stream, error) {
 	var stream *Stream
+	ctx = context.WithValue(ctx, toAPI{}, true)
 	open := func(q steps.HTTP) (steps.HTTPFact, error) {
 		return r.roundTrip(ctx, q, false, func(res *http.Response) bool {
 			if res.StatusCode == http.StatusSwitchingProtocols || res.StatusCode/100 == 2 {
@@ -195,7 +200,7 @@ func (r *Route) Stream(ctx context.Context, q steps.Ask) (*Stream, error) {
 			return stream != nil
 		})
 	}
-	x := exchange{search: r.secrets.retrying(r.fetch(ctx, true)), send: r.secrets.retrying(open)}
+	x := exchange{search: r.secrets.retrying(r.read(ctx, q.API)), send: r.secrets.retrying(open)}
 	x.repeatable = q.Method == "" || q.Method == http.MethodGet
 	switch f, err := r.leaders.lead(q, x); {
 	case err != nil:

@@ -31,7 +31,8 @@ type leaders struct {
 	mu   sync.Mutex
 	last map[string]string
 	// names are those that servers announce and are not declared with, by URL.
-	names map[string]string
+	names  map[string]string
+	silent sync.Map // the addresses of servers that have hung
 }
 
 func (l *leaders) led(a steps.API, server string) {
@@ -67,6 +68,7 @@ func (l *leaders) servers(a steps.API) []steps.Server {
 	if at := slices.IndexFunc(out, func(s steps.Server) bool { return s.URL == last }); at > 0 {
 		out[0], out[at] = out[at], out[0]
 	}
+	slices.SortStableFunc(out, l.silentLast)
 	for i, s := range out {
 		if name := l.names[s.URL]; name != "" {
 			out[i].Names = append(slices.Clone(s.Names), name)

@@ -63,6 +63,8 @@ func (r *Route) transport(q steps.HTTP, keep bool) (*http.Transport, error) {
 	}
 	t, err := Transport(key.tls, func(ctx context.Context, network, address string) (c net.Conn, err error) {
 		switch {
+		case key.socket.Path == "" && ctx.Value(toAPI{}) != nil:
+			c, err = r.dialAPI(ctx, network, address)
 		case key.socket.Path == "":
 			c, err = r.Dial(ctx, network, address)
 		case key.socket.Host == "":
@@ -90,9 +92,9 @@ func (r *Route) transport(q steps.HTTP, keep bool) (*http.Transport, error) {
 	return stored.(*http.Transport), nil
 }
 
-// fetch sends requests over connections of Dial. keep is for requests that may be sent twice.
-func (r *Route) fetch(ctx context.Context, keep bool) requester {
-	return func(q steps.HTTP) (steps.HTTPFact, error) { return r.roundTrip(ctx, q, keep, nil) }
+// fetch sends each request over a new connection.
+func (r *Route) fetch(ctx context.Context) requester {
+	return func(q steps.HTTP) (steps.HTTPFact, error) { return r.roundTrip(ctx, q, false, nil) }
 }
 
 // roundTrip sends a request and reads its answer, unless takeOver is set and returns true. The only

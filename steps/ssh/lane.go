@@ -38,17 +38,17 @@ type lane struct {
 
 	noForward atomic.Bool // the host's sshd forwards no connections
 
-	last      []plan.Query      // of the last Read
-	seen      steps.DigestCache // by reads under the lock
-	ahead     *ahead            // what Lock has read already
-	holder    *plan.Holder      // of the lock this lane holds
-	overtaken bool              // somebody else had it while it was lost
-	early     bool              // Lock comes ahead of the first Read
-	unused    bool              // nothing was carried out under such a lock yet
-	stage     string            // directory of uploads, once it is known
-	own       bool              // a connection that ssh shares isn't enough
-	second    bool              // it only has a second shell of another lane; see Lanes.Aside
-	rebooting bool              // the host may be away, and the lock is given up meanwhile
+	last      []plan.Query         // of the last Read
+	seen      steps.DigestCache    // by reads under the lock
+	ahead     *ahead               // what Lock has read already
+	holder    *plan.Holder         // of the lock this lane holds
+	overtaken *plan.OvertakenError // somebody else had it while it was lost
+	early     bool                 // Lock comes ahead of the first Read
+	unused    bool                 // nothing was carried out under such a lock yet
+	stage     string               // directory of uploads, once it is known
+	own       bool                 // a connection that ssh shares isn't enough
+	second    bool                 // it only has a second shell of another lane; see Lanes.Aside
+	rebooting bool                 // the host may be away, and the lock is given up meanwhile
 }
 
 var _ plan.Lane = (*lane)(nil)
@@ -131,8 +131,8 @@ func (h *lane) current(ctx context.Context) (*session.Session, error) {
 	if closed {
 		return nil, errClosed
 	}
-	if h.overtaken {
-		return nil, h.lockLost(errOvertaken)
+	if h.overtaken != nil {
+		return nil, h.lockLost(h.overtaken)
 	}
 	if sess != nil && sess.Err() == nil {
 		return sess, nil

@@ -148,16 +148,13 @@ func (h *lane) Lock(ctx context.Context, holder plan.Holder, next []plan.Query) 
 	return err
 }
 
-// errOvertaken ends the work of a run on a host.
-var errOvertaken = errors.New("this run lost the lock to another one, or somebody broke it; it changes nothing more there, since its plan may be outdated")
-
 // lockAgain takes the lock again after a lost connection. If somebody else has had it in
 // between, what this run knows of the host is out of date. The host may keep the old connection
 // for a while, and finishes what was begun in it first.
 func (h *lane) lockAgain(ctx context.Context) error {
 	h.last, h.early = nil, false // whoever is about to read does so
-	same, err := h.lock(ctx, *h.holder)
-	for since := time.Now(); time.Since(since) < 20*h.all.beat; same, err = h.lock(ctx, *h.holder) {
+	last, err := h.lock(ctx, *h.holder)
+	for since := time.Now(); time.Since(since) < 20*h.all.beat; last, err = h.lock(ctx, *h.holder) {
 		var held *plan.LockedError
 		if !errors.As(err, &held) || held.Holder.Run != "" && held.Holder.Run != h.holder.Run {
 			break
@@ -167,8 +164,12 @@ func (h *lane) lockAgain(ctx context.Context) error {
 		case <-time.After(h.all.beat / 2):
 		}
 	}
-	if err == nil && !same {
-		h.overtaken, err = true, errOvertaken
+	if held, is := errors.AsType[*plan.LockedError](err); is && held.Holder.Run != "" && held.Holder.Run != h.holder.Run {
+		last, err = held.Holder, nil
+	}
+	if err == nil && (last.Run != h.holder.Run || last.PID != h.holder.PID) {
+		h.overtaken = &plan.OvertakenError{Lane: h.name, Holder: last}
+		err = h.overtaken
 	}
 	if err != nil {
 		h.drop() // a session without the lock is of no use
@@ -181,11 +182,11 @@ func (h *lane) lockLost(err error) error {
 	return fmt.Errorf("the connection to %s was lost, and with it the lock: %w", h.name, err)
 }
 
-// lock takes the lock; same reports whether the last holder was the same one.
-func (h *lane) lock(ctx context.Context, holder plan.Holder) (same bool, err error) {
+// lock takes the lock, and returns its last holder.
+func (h *lane) lock(ctx context.Context, holder plan.Holder) (last plan.Holder, err error) {
 	who, err := json.Marshal(holder)
 	if err != nil {
-		return false, err
+		return last, err
 	}
 	dir := h.all.paths.Dir
 	noted := ":"
@@ -207,7 +208,7 @@ func (h *lane) lock(ctx context.Context, holder plan.Holder) (same bool, err err
 	defer cancel()
 	rs, err := h.do(rctx, "taking the lock", []byte(before), m, false, nil)
 	if err != nil {
-		return false, err
+		return last, err
 	}
 	state, st := parseLock(rs[n].Stdout)
 	switch state {
@@ -221,14 +222,16 @@ func (h *lane) lock(ctx context.Context, holder plan.Holder) (same bool, err err
 		if reading, err := decode(rs[:n]); err == nil && qs != nil {
 			h.ahead = &ahead{keys(qs), reading, time.Now()}
 		}
-		return strings.HasPrefix(string(rs[n].Stdout), "taken\n"+string(who)+"\n"), nil
+		_, named, _ := strings.Cut(string(rs[n].Stdout), "\n")
+		_ = json.NewDecoder(strings.NewReader(named)).Decode(&last) // a new or broken lock names nobody
+		return last, nil
 	case "held":
-		return false, &plan.LockedError{Lane: h.name, Holder: st.Holder, Beat: st.Beat, Gone: st.Gone, Doing: st.Doing}
+		return last, &plan.LockedError{Lane: h.name, Holder: st.Holder, Beat: st.Beat, Gone: st.Gone, Doing: st.Doing}
 	case "error":
 	default:
-		return false, fmt.Errorf("the lock on %s can't be taken: unexpected answer of its shell: %q %q", h.name, rs[n].Stdout, rs[n].Stderr)
+		return last, fmt.Errorf("the lock on %s can't be taken: unexpected answer of its shell: %q %q", h.name, rs[n].Stdout, rs[n].Stderr)
 	}
-	return false, fmt.Errorf("the lock on %s can't be taken: the login user can't write to %s (set sudo = true, or free disk space)", h.name, dir)
+	return last, fmt.Errorf("the lock on %s can't be taken: the login user can't write to %s (set sudo = true, or free disk space)", h.name, dir)
 }
 
 func (h *lane) lockMessage() steps.Message {
@@ -240,7 +243,7 @@ func (h *lane) Unlock(ctx context.Context) error {
 	if h.holder == nil {
 		return nil
 	}
-	h.holder, h.ahead, h.overtaken = nil, nil, false
+	h.holder, h.ahead, h.overtaken = nil, nil, nil
 	h.mu.Lock()
 	sess := h.sess
 	h.mu.Unlock()

@@ -160,7 +160,7 @@ func TestLockLostMeanwhile(t *testing.T) {
 				return
 			}
 			for range 2 {
-				if err := write("{ }"); !errors.Is(err, errOvertaken) {
+				if err := write("{ }"); !errors.As(err, new(*plan.OvertakenError)) {
 					t.Errorf("it went on: %v", err)
 				}
 			}
@@ -225,7 +225,9 @@ func TestLockOfSilentClient(t *testing.T) {
 	if err := other.Unlock(testContext(t)); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "the run goes no further", func() bool { return errors.Is(write("{ }", ":"), errOvertaken) })
+	eventually(t, "the run goes no further", func() bool {
+		return errors.As(write("{ }", ":"), new(*plan.OvertakenError))
+	})
 	if got := read(t, h.all.paths.Ledger); got != "{}" {
 		t.Errorf("the ledger was overwritten with %q", got)
 	}

@@ -11,14 +11,16 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
+
+	cryptossh "golang.org/x/crypto/ssh"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
 	"github.com/clusterform/clusterform/steps/ssh/session"
-	cryptossh "golang.org/x/crypto/ssh"
 )
 
 var _ api.Caller = (*lane)(nil)
@@ -51,6 +53,20 @@ func (l *Lanes) Dial(ctx context.Context, host, network, address string) (net.Co
 		return nil, fmt.Errorf("through %s: %w", host, err)
 	}
 	return c, nil
+}
+
+// dialThere connects to an address through the host that is declared with it.
+func (l *Lanes) dialThere(ctx context.Context, network, address string) (net.Conn, error) {
+	name, _, _ := net.SplitHostPort(address) // without one, it matches no host
+	l.mu.Lock()
+	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(l.targets)), func(host string) bool {
+		return cmp.Or(l.targets[host].Address, host) != name
+	})
+	l.mu.Unlock()
+	if len(hosts) != 1 { // hosts behind different jump hosts may share an address
+		return nil, fmt.Errorf("no single host has the address %s", name)
+	}
+	return l.Dial(ctx, hosts[0], network, address)
 }
 
 // forward connects to an address as seen from the host.

@@ -113,7 +113,7 @@ func New(targets map[string]Target, o Options) *Lanes {
 		}
 		l.targets[n] = t
 	}
-	l.client.DialSocket, l.client.Aside = l.DialSocket, l.Aside
+	l.client.DialSocket, l.client.DialThere, l.client.Aside = l.DialSocket, l.dialThere, l.Aside
 	l.direct = l.client.Direct()
 	l.paths = steps.PathsFor(o.Name, "")
 	l.dialer = dial.New(dial.Options{Prompt: o.Prompt, Lookup: l.jumpSpec, Keep: o.Keep})

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +19,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view/linestest"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -69,7 +72,11 @@ func TestIncidentsOfManual(t *testing.T) {
 
 // replayIncident returns the output of status, and checks that the other forms agree with it.
 func replayIncident(t *testing.T, hosts *replay) string {
-	connect := func(*eval.Result, run.HostOptions) (run.Hosts, diag.List) { return hosts, nil }
+	var groups []*plan.Group
+	connect := func(config *eval.Result, _ run.HostOptions) (run.Hosts, diag.List) {
+		groups = config.Desired.Groups
+		return hosts, nil
+	}
 	text, code := runOn(t.Context(), connect, "status")
 	metrics, _ := runOn(t.Context(), connect, "status", "-prometheus=-")
 	alerts := regexp.MustCompile(`(?m)^clusterform_problems.* [1-9]$`).MatchString(metrics)
@@ -83,12 +90,40 @@ func replayIncident(t *testing.T, hosts *replay) string {
 			t.Error(err)
 		}
 	}
+	plansAgree(t, reports, groups, hosts)
 	for _, problem := range regexp.MustCompile(`"problem":"[^"]*"`).FindAllString(apps, -1) {
 		if !strings.Contains(reports, problem) {
 			t.Errorf("only app list has the %s", problem)
 		}
 	}
 	return fmt.Sprintf("%s\nexit code %d\n", text, code)
+}
+
+// plansAgree checks that plans count exactly those members of quorums that status doesn't show as down.
+func plansAgree(t *testing.T, reports string, groups []*plan.Group, hosts *replay) {
+	kinds := map[string]string{"zookeeper.main": "ZooKeeper server", "mesos.prod.masters": "master",
+		"marathon.main": "Marathon"}
+	compared := 0
+	for _, g := range groups {
+		for line := range strings.Lines(reports) {
+			var r struct {
+				Kind, Host string
+				Facts      struct{ Role, Mode *string }
+			}
+			if json.Unmarshal([]byte(line), &r) != nil || r.Kind != kinds[g.Name] || r.Kind == "" {
+				continue
+			}
+			got, _ := replayedLane{of: hosts, host: r.Host}.Read(t.Context(), g.Ask(r.Host))
+			role := *cmp.Or(r.Facts.Role, r.Facts.Mode)
+			h := g.HealthOf(r.Host, map[string]plan.Facts{r.Host: got.Facts})
+			if compared++; h.Counts() == (role == "down" || role == "") {
+				t.Errorf("status shows the %s as %q, and a plan takes it for %+v", r.Kind, role, h)
+			}
+		}
+	}
+	if compared != len(kinds) {
+		t.Errorf("%d members were compared", compared)
+	}
 }
 
 func runOn(ctx context.Context, hosts func(*eval.Result, run.HostOptions) (run.Hosts, diag.List),

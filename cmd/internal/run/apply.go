@@ -274,7 +274,7 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 	}
 	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Head: head, Modified: modified, Operation: how.operation,
 		Program: s.o.Program, Holder: by, Stop: stop, LockTimeout: how.LockTimeout,
-		Parallelism: p.Options.Parallelism, Events: events})
+		Parallelism: p.Options.Parallelism, Events: events, ClockError: clockError(p.Read.Facts, p.Read.At)})
 	end()
 	ds = Ended(ctx, ds)
 	if again && len(ds) == 1 && ds[0].Kind == diag.Stale {

@@ -56,3 +56,21 @@ func clocks(facts map[string]plan.Facts, began time.Time, took time.Duration) []
 	}
 	return out
 }
+
+// wrongClock is how far this machine's clock may differ from those of the hosts before a run goes by theirs. It is more
+// than a plan takes.
+const wrongClock = 15 * time.Minute
+
+// clockError returns how far the clocks of most hosts were ahead of this machine's when they were read, if that matters.
+func clockError(facts map[string]plan.Facts, read time.Time) time.Duration {
+	var ahead []time.Duration
+	for _, f := range facts {
+		if now, asked := (steps.Clock{}).In(f); asked {
+			ahead = append(ahead, now.Now.Sub(read))
+		}
+	}
+	if slices.Sort(ahead); len(ahead) == 0 || ahead[len(ahead)/2].Abs() < wrongClock {
+		return 0
+	}
+	return ahead[len(ahead)/2]
+}

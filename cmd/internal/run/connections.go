@@ -29,7 +29,8 @@ type connection struct {
 	// anyHost: it is compared with the connections of the same name to other hosts.
 	anyHost bool
 	// behind are the hosts of the tasks that answer for a route.
-	behind []string
+	behind  []string
+	timeout time.Duration // of a request; 0 for connectTimeout
 }
 
 const connectTimeout = 2 * time.Second
@@ -49,7 +50,7 @@ func (c connection) query() plan.Query {
 	}
 	host, path, _ := strings.Cut(c.Site, "/")
 	return steps.HTTP{Method: http.MethodHead, URL: "http://" + c.Address + "/" + path,
-		Headers: map[string]string{"Host": host}, Timeout: connectTimeout}
+		Headers: map[string]string{"Host": host}, Timeout: cmp.Or(c.timeout, connectTimeout)}
 }
 
 // turnsAway reports whether a route limits its clients on purpose. Any route may limit their rate.

@@ -18,6 +18,7 @@ import (
 type diagnosis struct {
 	facts   map[string]plan.Facts
 	ledgers map[string]*ledger.Ledger
+	lost    map[string]error  // the lanes that don't answer
 	now     time.Time         // for lanes without a clock
 	hosts   map[string]string // by all their names
 	differs func([]plan.Delta) bool
@@ -75,12 +76,14 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 
 func (d *diagnosis) observer(lane string, a app.App) app.Observer {
 	clock, _ := steps.Clock{}.In(d.facts[lane])
-	return app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, Lanes: d.facts, MayReadLog: func() bool {
+	o := app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, Lanes: d.facts, Lost: d.lost}
+	o.MayReadLog = func() bool {
 		if len(d.logs) < mostLogs {
 			d.logs[a.Name()] = true
 		}
 		return d.logs[a.Name()]
-	}}
+	}
+	return o
 }
 
 // explained returns the reports of some reporters, after reading what these reports want.

@@ -1,16 +1,15 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // History returns the runs that these hosts have recorded, the newest first. It reads each host
@@ -23,7 +22,7 @@ func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun,
 		asked[host] = nil
 	}
 	read, errs := s.readings(ctx, asked)
-	runs := map[string]*view.PastRun{}
+	runs, ledgers := map[string]*view.PastRun{}, map[string]*ledger.Ledger{}
 	for _, host := range slices.Sorted(maps.Keys(read)) {
 		l, err := ledger.Parse(read[host].Ledger)
 		if err != nil {
@@ -33,6 +32,7 @@ func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun,
 		if len(l.History) == 0 && !l.At.IsZero() { // a release without history wrote it last
 			l.History = []*ledger.Record{{Run: l.Run, By: l.By, Begun: l.At}}
 		}
+		ledgers[host] = l
 		for _, r := range l.History {
 			if r == nil {
 				continue
@@ -49,7 +49,6 @@ func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun,
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(runs), func(a, b *view.PastRun) int {
-		return cmp.Or(b.Begun.Compare(a.Begun), strings.Compare(a.Run, b.Run))
-	}), Ended(ctx, HostProblems(errs))
+	newestFirst := providers.Map(ledger.Runs(ledgers), func(r ledger.Run) *view.PastRun { return runs[r.Run] })
+	return newestFirst, Ended(ctx, HostProblems(errs))
 }

@@ -27,7 +27,11 @@ func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
 	}
 	found := s.diagnose(ctx, s.allReporters())
 	s.lost = len(found.errs) > 0
-	return withCauses(found.reports), Ended(ctx, nil)
+	s.askRoutes(&found, func(asked map[string][]plan.Query) map[string]plan.Facts {
+		got, _ := s.readings(ctx, asked)
+		return factsOf(got)
+	})
+	return withCauses(withCutOffHosts(withCrowding(withRivals(found.reports)))), Ended(ctx, nil)
 }
 
 func (o *opened) allReporters() []*plan.Resource {
@@ -37,8 +41,9 @@ func (o *opened) allReporters() []*plan.Resource {
 // survey is a whole diagnosis.
 type survey struct {
 	*diagnosis
-	reports []plan.Report
-	errs    map[string]error // of the lanes that don't answer
+	reporters []*plan.Resource
+	reports   []plan.Report
+	errs      map[string]error // of the lanes that don't answer
 }
 
 // diagnose reads what some reporters need, and then whatever explains their findings.
@@ -55,7 +60,7 @@ func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource) (s survey) {
 	}
 	rs, facts := readReachable(rs, statusQueries, read)
 	s.diagnosis = o.diagnosis(facts, began)
-	s.ledgers = ledgers
+	s.reporters, s.ledgers, s.diagnosis.lost = rs, ledgers, s.errs
 	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took),
 		lastChange(ledgers, len(facts)), lost(s.errs))
 	s.reports = withDrains(merge(all), ledgers)
@@ -227,7 +232,8 @@ func union[T any](list, more []T) []T {
 // lastChange reports the latest run in any ledger, and the hosts where the last run didn't finish.
 func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 	var last *ledger.Ledger
-	hosts, out := 0, []plan.Report(nil)
+	hosts, out := 0, missedChanges(ledgers)
+	runs := ledger.Runs(ledgers)
 	for _, name := range slices.Sorted(maps.Keys(ledgers)) {
 		l := ledgers[name]
 		if l.Run == "" {
@@ -245,7 +251,7 @@ func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 		switch {
 		case last != nil && l.Run == last.Run:
 			hosts++
-		case last == nil || l.At.After(last.At):
+		case last == nil || isLater(l, last, runs):
 			last, hosts = l, 1
 		}
 	}
@@ -261,4 +267,31 @@ func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 		{Name: "hosts", Value: hosts, Text: fmt.Sprintf("on %d of %d hosts", hosts, asked)},
 		{Name: "run", Value: last.Run, Text: "run " + last.Run},
 	}})
+}
+
+// isLater reports whether a ledger was written after another one. The times of runs may be wrong.
+func isLater(a, b *ledger.Ledger, runs []ledger.Run) bool {
+	place := func(l *ledger.Ledger) int {
+		return slices.IndexFunc(runs, func(r ledger.Run) bool { return r.Run == l.Run })
+	}
+	if place(a) < 0 || place(b) < 0 {
+		return a.At.After(b.At)
+	}
+	return place(a) < place(b)
+}
+
+// missedChanges reports the hosts that answer again after an apply has gone on without them.
+func missedChanges(ledgers map[string]*ledger.Ledger) (out []plan.Report) {
+	var hosts []string
+	for _, l := range ledgers {
+		hosts = append(hosts, l.Missed...)
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(hosts))) {
+		if ledgers[name] != nil {
+			out = append(out, plan.Report{Kind: "host", Name: name, Host: name, Findings: []plan.Finding{{
+				Problem: "it was unreachable during an apply, and may lack its changes",
+				Remedy:  "Bring it up to date: clusterform apply"}}})
+		}
+	}
+	return out
 }

@@ -196,7 +196,9 @@ func (s Service) Status(in plan.Input) []plan.Report {
 		if s.group == "" { // plans restart only members
 			h.Hung, h.Wants = "", nil
 		}
-		h.Why = "it fails its health check: " + why
+		if h.Why = why; h.Hung == "" {
+			h.Why = "it fails its health check: " + why
+		}
 		linux.Daemon{Unit: s.Name}.Report(&reports[0], in.Facts, h)
 	}
 	for i := range reports {

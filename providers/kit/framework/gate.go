@@ -154,7 +154,10 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		}
 	} else if len(in.Changed) > 0 {
 		cutOff := g.cutOff(in)
-		ops := append([]plan.Operation{g.f.waits(g.i, cutOff)}, g.f.reached(g.i, in.Lanes)...)
+		ops := []plan.Operation{g.f.waits(g.i, cutOff)}
+		if !in.Rollback { // only waits follows an instance to its earlier port
+			ops = append(ops, g.f.reached(g.i, in.Lanes)...)
+		}
 		c := plan.Change{Action: plan.Wait, Ops: ops, Why: []string{"its service changes"}, NeedsPeers: cutOff}
 		if cutOff {
 			c.Notes = []string{"requests to this instance fail until the leader has also changed between HTTP and HTTPS. Tasks keep running"}
@@ -190,7 +193,7 @@ func (t trial) Queries() []plan.Query { return t.f.asked(t.f.leader(t.i)) }
 func (t trial) Claim() plan.Claim     { return plan.Claim{} }
 
 func (t trial) Diff(in plan.Input) plan.Change {
-	if len(in.Changed) == 0 || !t.f.leads(t.i.Host.Name, in.Facts) {
+	if len(in.Changed) == 0 || in.Rollback || !t.f.leads(t.i.Host.Name, in.Facts) {
 		return plan.NoChange()
 	}
 	return plan.Change{Action: plan.Wait, Ops: t.f.StartTask, Why: []string{"its service changes"}}

@@ -67,6 +67,9 @@ func (p Ports) Check(in plan.Input) []plan.Report {
 		r := plan.Report{Kind: "connection", Name: "to " + s.String(), Peers: []string{s.Host}}
 		if problem, remedy := s.why(f, serves(q, in.Lanes)); problem != "" {
 			r.Findings = []plan.Finding{{Problem: problem, Remedy: remedy}}
+			if !f.Refused {
+				r.Findings[0].Symptom = plan.Unreachable
+			}
 		}
 		out = append(out, r)
 	}

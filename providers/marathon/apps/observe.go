@@ -64,7 +64,11 @@ func (a App) Observe(o app.Observer) (seen app.Observation, _ error) {
 	if t, is := providers.First(now.running(), func(t task) bool { return !now.ready(t) }); is {
 		seen.Unready = app.Instance{ID: t.ID, Host: t.Host, Node: t.SlaveID}
 	}
-	if queued := a.queued(f); queued.Count > 0 && !now.launched() { // Marathon keeps tasks in its queue until they run
+	queued := a.queued(f)
+	if queued.Count == 0 && len(now.Deployments) == 0 && len(now.Tasks) < int(number(now.def["instances"], 0)) {
+		seen.Obstacle = unqueued(o)
+	}
+	if queued.Count > 0 && !now.launched() { // Marathon keeps tasks in its queue until they run
 		seen.Backoff = time.Duration(queued.Delay.TimeLeftSeconds) * time.Second
 		if seen.Backoff > 0 {
 			return seen, nil
@@ -103,6 +107,13 @@ func lostWith(host string) app.Reason {
 	return app.Reason{Text: "the agent " + host + " is unreachable", Lacks: []string{app.HostService(host)},
 		Advice: "If the agents are down, bring them back. If they have new ids, wait: by default, the masters give " +
 			"the old ones up after ten minutes"}
+}
+
+// unqueued explains missing tasks that Marathon doesn't replace. It forgets some of those that it loses with an agent.
+func unqueued(o app.Observer) app.Reason {
+	return app.Reason{Text: "Marathon hasn't queued the missing tasks yet, as after the loss of an agent",
+		Lacks:  providers.Map(slices.Sorted(maps.Keys(o.Lost)), app.HostService),
+		Advice: "Wait for its next count of all apps: by default, it makes one every 5 minutes (scale_apps_interval)"}
 }
 
 // mayHaveFailed spares the masters the list of all tasks. From Marathon 1.8 on, the id of a task ends with the number

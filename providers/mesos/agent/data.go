@@ -48,10 +48,14 @@ func (a State) findData(c *plan.Change, flags map[string]string, now process.Run
 	if !now.Read && in.Owned != nil {
 		left = a.leaves(in.Owned.Data)
 	}
-	volumes := strandedVolumes{left, id.Before, a.Masters, "its agent gets another work_dir"}
+	volumes := strandedVolumes{workDir: left, id: id.Before, masters: a.Masters, why: "its agent gets another work_dir"}
 	if left == "" {
 		volumes.workDir = a.WorkDir
 		volumes.why = "its agent gets a new id, and its framework may give it up or destroy it"
+		if flags["reconfiguration_policy"] != "additive" {
+			volumes.instead = `If you only add attributes or resources, set reconfiguration_policy = "additive" in ` +
+				"flags: the agent then keeps its id. Otherwise: "
+		}
 	}
 	c.Finders = append(c.Finders, volumes)
 }
@@ -65,6 +69,8 @@ type strandedVolumes struct {
 	workDir, id string
 	masters     *MastersView // may be nil
 	why         string
+	// instead is a sentence with a way to keep the id, "" for none.
+	instead string
 }
 
 func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
@@ -72,7 +78,7 @@ func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.E
 		return nil
 	}
 	for _, search := range append([]steps.Search{volumesIn(s.workDir)}, s.disks(q.Known)...) {
-		const remedy = "Copy the data, and remove the volume or its app first."
+		remedy := s.instead + "Copy the data, and remove the volume or its app first."
 		f, read := q.Facts(lane, search)
 		if !read {
 			e := volumeStranded.On(search.Dir, "it is unknown whether it has persistent volumes; "+s.why, remedy)

@@ -54,7 +54,7 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 	}
 	if l.WorkDir != "" {
 		c.Finders = append(c.Finders,
-			strandedVolumes{l.WorkDir, idOf(l.Latest, in.Facts), l.Masters, "its agent leaves"},
+			strandedVolumes{l.WorkDir, idOf(l.Latest, in.Facts), l.Masters, "its agent leaves", ""},
 			hostData{metrics: l.Metrics, window: l.Window})
 	}
 	if c.Risk.Level < plan.Restart { // it isn't running

@@ -1,10 +1,15 @@
 package agent
 
 import (
+	"cmp"
+	"encoding/json"
+
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Evacuate implements daemon.Evacuator. No task survives its host, so the agent is drained whatever
@@ -52,8 +57,9 @@ func (w Window) takeOver(id string, known standing, f plan.Facts) (c plan.Change
 	scheduled := known.mode != "" && was.machine == Machine{}
 	switch {
 	case known.mode == machineDown:
-		c.Refusal = plan.Unsafe("Somebody else took its machine down for maintenance, so the masters reject its " +
-			"agent. First POST the machine to /machine/up on the leading master.")
+		c.Ops = []plan.Operation{w.machineUp(known.Machine)}
+		c.Effects = []plan.Effect{endsForeignMaintenance.On("the maintenance of "+w.Host,
+			"somebody else took its machine down", "Ask them whether their work is done.")}
 	case scheduled && id == "": // the marker went with the host's disk
 		c.Ops = []plan.Operation{w.set(marker{way: Vacating, machine: known.Machine})}
 	case scheduled && was.way == "":
@@ -64,4 +70,27 @@ func (w Window) takeOver(id string, known standing, f plan.Facts) (c plan.Change
 		c.Notes = []string{"its agent is " + known.Service() + " by somebody else; this reactivates it"}
 	}
 	return c
+}
+
+var endsForeignMaintenance = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
+	When: "`undrain` brings up a machine that somebody took down with `/machine/down`."}
+
+// machineUp has the masters accept the agent of a machine again. That also takes it out of the schedule.
+func (w Window) machineUp(m Machine) steps.Call {
+	q := askMachines(w.Keeper)
+	down := func(f plan.Facts) (listed []Machine, why string) {
+		var answer struct {
+			Down []Machine `json:"down_machines"`
+		}
+		why, _ = operator.Read(f, q, &answer)
+		return providers.Filter(answer.Down, m.is), why
+	}
+	return w.Keeper.Call("bring the machine of "+w.Host+" up", []plan.Query{q}, func(f plan.Facts) (bool, string) {
+		listed, why := down(f)
+		return why == "" && len(listed) == 0, cmp.Or(why, "it is down")
+	}, func(f plan.Facts) (steps.Ask, string) {
+		listed, why := down(f)
+		body, _ := json.Marshal(listed) // strings
+		return w.Keeper.Request("POST", "/machine/up", operator.JSON, string(body)), why
+	})
 }

@@ -31,6 +31,8 @@ var failures = []struct {
 		Advice: "Speed up its downloads, or raise executor_registration_timeout in flags of the agents"}},
 	{lazy.Compile(`^Container exited with status 137`), app.Reason{Text: "killed by SIGKILL, usually for lack of memory",
 		Advice: "If dmesg on the host confirms that, raise", Attribute: "memory"}},
+	{lazy.Compile(`^Container exited with status 125`), app.Reason{Text: "docker run has failed",
+		Logged: `^docker: (?P<quote>.+)`, Advice: "Remove the cause on that host, or correct", Attribute: "container"}},
 	{lazy.Compile(`^Abnormal executor termination|^Failed to launch container`), app.Reason{
 		Text: "its container doesn't start", Logged: `for executor 'TASK.* failed to start: (?P<quote>.+)`,
 		Daemons:   []string{"mesos-slave", "mesos-agent"},

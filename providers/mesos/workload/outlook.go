@@ -68,6 +68,10 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 	for _, a := range now.apps {
 		if cost, loses := now.cost(a, moving); loses {
 			costs, shown[a.key()] = append(costs, cost), cost.Serving-cost.Least
+			if a.Prefix == "" && len(now.silent) == 0 {
+				ds = append(ds, diag.Warnf(at, "Tasks may not start again", "This run ends tasks of the framework %s. "+
+					"clusterform doesn't know whether it starts them again, and waits for that.", a.Name)...)
+			}
 		}
 		if room, why, lacks := lacksRoom(a); lacks {
 			refuse("App would have nowhere to run", stranded, a.Name, providers.Count(a.Serving, "serving task"),
