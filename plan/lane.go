@@ -135,7 +135,7 @@ type LockState struct {
 	Doing string
 }
 
-// OvertakenError ends the work of a run that has lost the lock of a lane. Holder has had it since; zero if it was broken.
+// OvertakenError ends the work of a run that has lost the lock of a lane. Holder has had it since, if known.
 type OvertakenError struct {
 	Lane   string
 	Holder Holder

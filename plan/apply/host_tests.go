@@ -25,7 +25,8 @@ type hostTest struct {
 
 // newTests returns the tests of the members, and one of a new login on the first hosts. The run's own connection
 // outlives a firewall or an sshd that admits nobody, so it can still undo that.
-func (w *walker) newTests(ctx context.Context, hosts []string, members map[string][]planner.Test, logins int) hostTests {
+func (w *walker) newTests(ctx context.Context, hosts []string, members map[string][]planner.Test,
+	logins int) hostTests {
 	tests := hostTests{}
 	for i, host := range hosts {
 		for _, t := range members[host] {

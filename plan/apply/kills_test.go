@@ -33,8 +33,9 @@ func TestKillsAreRefused(t *testing.T) {
 	make1 := func(agreed bool, o Options) (*planner.Plan, diag.List) {
 		w := NewWorld("a1", "a2")
 		d := Declare(NewThing("a1", "x", "1"), NewThing("a2", "y", "1"))
-		d.Groups = []*Group{{Name: "agents", Health: ServesIf(func(Facts) bool { return true }), Decide: FixedRule(0, OneByOne),
-			Size: 2, What: "agents"}}
+		d.Groups = []*Group{{Name: "agents", Health: ServesIf(func(Facts) bool { return true }),
+			Decide: FixedRule(0, OneByOne),
+			Size:   2, What: "agents"}}
 		for _, r := range d.Resources {
 			r.Group = "agents"
 		}

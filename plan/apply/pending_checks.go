@@ -160,8 +160,8 @@ func (w *walker) rechecked(ctx context.Context, r *planner.Recheck, harms []harm
 	if held := r.Holds(); held != "" {
 		fmt.Fprintf(&text, "So the same change wasn't made elsewhere: %s.\n", held)
 	}
-	fmt.Fprintf(&text, "Repair the cause, or undo or correct the change. Then apply again, or run clusterform verify %s. "+
-		"If you intend this, set lifecycle { gate = false } in the block.", ill[0])
+	fmt.Fprintf(&text, "Repair the cause, or undo or correct the change. Then apply again, or run "+
+		"clusterform verify %s. If you intend this, set lifecycle { gate = false } in the block.", ill[0])
 	w.ds = append(w.ds, diag.Diagnostic{Summary: "Still worse than before", Host: ill[0],
 		Subject: w.p.Desired.HostSource[ill[0]].Ptr(), Detail: text.String()})
 }

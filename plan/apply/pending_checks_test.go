@@ -91,7 +91,9 @@ func TestPendingChecksEnd(t *testing.T) {
 	for name, edit := range map[string]func(*Desired){
 		"gate = false": eachKernel(func(r *Resource) { r.Ungated = true }),
 		"not declared": func(d *Desired) {
-			d.Examiner = func(*Desired, map[string][]Claim) Examiner { return func(Reader, []string) []Report { return nil } }
+			d.Examiner = func(*Desired, map[string][]Claim) Examiner {
+				return func(Reader, []string) []Report { return nil }
+			}
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -164,5 +166,29 @@ func TestRestartsCountTheMembersThatAreDown(t *testing.T) {
 			c.first != "" && strings.Join(p.Timeline[0].Lanes, "") != c.first {
 			t.Errorf("%s: %v begins: %v", name, p.Timeline, ds)
 		}
+	}
+}
+
+// overtaken is a world whose lanes lose their locks after the first change.
+type overtaken struct{ *FakeWorld }
+
+type overtakenLane struct{ *FakeLane }
+
+func (w overtaken) Open(_ context.Context, name string) (Lane, error) {
+	return overtakenLane{w.Lanes[name]}, nil
+}
+
+func (l overtakenLane) Read(ctx context.Context, qs []Query) (Reading, error) {
+	if l.Values["kernel"] == "2" {
+		return Reading{}, &OvertakenError{Lane: l.Name, Holder: Holder{Who: "ann", Host: "desk", Run: "other"}}
+	}
+	return l.FakeLane.Read(ctx, qs)
+}
+
+func TestOvertakenRunEndsWithOneError(t *testing.T) {
+	w := newExamined(t, 3)
+	_, ds := apply.Walk(t.Context(), w.plan(t), overtaken{w.FakeWorld}, apply.Options{})
+	if len(ds) != 1 || !strings.Contains(ds[0].Detail, "ann@desk took the lock") || w.values("kernel") != "211" {
+		t.Errorf("the hosts have %s: %v", w.values("kernel"), ds)
 	}
 }

@@ -34,8 +34,9 @@ func twoPasses(lanes ...string) *Desired {
 		}
 		return out
 	}
-	d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true }), Decide: FixedRule(len(lanes)-1, oneByOne),
-		Size: len(lanes)}}
+	d.Groups = []*Group{{Name: "g", Health: ServesIf(func(Facts) bool { return true }),
+		Decide: FixedRule(len(lanes)-1, oneByOne),
+		Size:   len(lanes)}}
 	d.Sequences = []*Sequence{{Block: "block.a", Passes: func(facts map[string]Facts) ([]Pass, diag.List) {
 		for _, f := range facts {
 			if f["mode"] == "plain" {

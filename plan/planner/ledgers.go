@@ -45,7 +45,8 @@ func (p *Plan) Touched() []string {
 		for lane, l := range p.Read.Ledgers {
 			_, host := p.declared.Members[lane]
 			switch {
-			case l.Unsettled, len(l.Missed) > 0, l.Checks != p.pendingChecks(lane), len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
+			case l.Unsettled, len(l.Missed) > 0, l.Checks != p.pendingChecks(lane),
+				len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
 				set[lane] = true
 			case p.Options.Destroy || !p.declared.Declares(lane):
 				// Nothing is owned there any more, or soon won't be: the ledger goes too.

@@ -77,3 +77,45 @@ func TestRollbackNamesHostsThatKeepTheChange(t *testing.T) {
 		t.Errorf("after the others: %v", ds)
 	}
 }
+
+func TestWrongClockHidesNoLaterRun(t *testing.T) {
+	w := NewWorld("a", "b")
+	ahead := apply.Options{Holder: Holder{Run: "ahead", Since: time.Now()}, Head: Revision{Commit: "old"}}
+	if _, ds := apply.Walk(t.Context(), MustMake(t, appsOn("web", "1"), w, Options{}), w, ahead); ds.HasErrors() {
+		t.Fatal(ds)
+	}
+	applyCommit(t, w, "new", appsOn("web db", "1"), Options{})
+	behind := Options{Lacks: func(r Revision) bool { return r.Commit == "new" }}
+	if _, ds := planner.Make(t.Context(), appsOn("web", "1"), w, behind); !ds.HasErrors() {
+		t.Errorf("the newer app goes without consent: %v", ds)
+	}
+}
+
+func TestOlderReleaseIsNamed(t *testing.T) {
+	w := NewWorld("a", "b")
+	for i, c := range []struct {
+		program string
+		warns   bool
+	}{{"0.2.0", false}, {"0.3.0 (commit 4193f4ea)", false}, {"0.2.0", true}, {"0.3.0", false}} {
+		d := appsOn("web", fmt.Sprint(i))
+		p, _ := planner.Make(t.Context(), d, w, Options{})
+		apply.Walk(t.Context(), p, w, apply.Options{Holder: Holder{Run: fmt.Sprint(i)}, Program: c.program})
+		if _, ds := planner.Make(t.Context(), d, w, Options{}); (len(ds) > 0) != c.warns {
+			t.Errorf("after run %d: %v", i, ds)
+		}
+	}
+}
+
+func TestLedgersNameAHostThatMissedAnApply(t *testing.T) {
+	w := NewWorld("a", "b")
+	for _, c := range []struct {
+		note string
+		down bool
+	}{{"1", false}, {"2", true}, {"2", false}} {
+		w.Down = map[string]bool{"a": c.down}
+		applyCommit(t, w, "", appsOn("web", c.note), Options{AllowUnreachable: true})
+		if strings.Contains(string(w.Lanes["b"].Ledger), `"missed"`) != c.down {
+			t.Errorf("%+v: %s", c, w.Lanes["b"].Ledger)
+		}
+	}
+}

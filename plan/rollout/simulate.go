@@ -169,7 +169,7 @@ func (sim *simulation) beside(it Item) (ds diag.List) {
 		risk := "If the change of " + it.Lane + " harms its member, the quorum is lost."
 		if it.Reaches {
 			d = diag.Diagnostic{Kind: diag.Refused, Summary: "Rollout would break a group", Subject: d.Subject}
-			risk = "The change of " + it.Lane + " may restart its member. Nothing was changed. Bring the others back first."
+			risk = "The change of " + it.Lane + " may restart its member. Bring the others back first."
 		}
 		d.Detail = fmt.Sprintf("%s: %d of %d serve, and %s needs %d. %s", name, c.Need, c.Size, c.What, c.Need, risk)
 		if !sim.told[d.Summary+name] {

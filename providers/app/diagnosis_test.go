@@ -1,6 +1,8 @@
 package app
 
 import (
+	"io"
+	"slices"
 	"testing"
 	"time"
 )
@@ -29,4 +31,23 @@ func TestKeepsFailing(t *testing.T) {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}
+}
+
+func TestTasksOnALostHostAreUnknown(t *testing.T) {
+	d := diagnosis{app: observed{hosts: []string{"10.0.0.21", "a2"}}, state: State{Exists: true, Instances: 2},
+		Observer: Observer{Hosts: map[string]string{"10.0.0.21": "a1"}, Lost: map[string]error{"a1": io.EOF}}}
+	r := d.report(nil, false)
+	if r.Serves || r.Fact("ready").Value != 1 || !slices.Equal(r.Findings[0].Lacks, []string{HostService("a1")}) {
+		t.Errorf("got %+v", r)
+	}
+}
+
+// observed is an app with a ready task on each of some hosts.
+type observed struct {
+	App
+	hosts []string
+}
+
+func (a observed) Observe(Observer) (Observation, error) {
+	return Observation{Ready: len(a.hosts), Hosts: a.hosts}, nil
 }

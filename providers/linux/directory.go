@@ -163,7 +163,7 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 		case before(c.Claim):
 			stays := providers.Stays("it existed before clusterform")
 			if !c.Adopted {
-				stays.Notes = []string{"it keeps its present mode and owner; to undo these, apply the earlier ones first"}
+				stays.Notes = []string{"it keeps its mode and owner; to undo these, apply the earlier ones first"}
 			}
 			return stays
 		case c.Data["all"] == "true" && !c.Leaving.Moved && c.Leaving.Part() == "":

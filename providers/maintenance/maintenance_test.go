@@ -44,7 +44,10 @@ func (c *cluster) group(name, members string, atOnce int) {
 	down, hosts := steps.File{Path: "/tmp/" + name + ".down"}, strings.Fields(members)
 	g := &plan.Group{Name: name, Size: len(hosts), What: "members", Together: atOnce == 0,
 		Ask: func(string) []plan.Query { return []plan.Query{down} }}
-	g.Health = plan.ServesIf(func(f plan.Facts) bool { file, read := down.In(f); return read && file.Kind == steps.Absent })
+	g.Health = plan.ServesIf(func(f plan.Facts) bool {
+		file, read := down.In(f)
+		return read && file.Kind == steps.Absent
+	})
 	g.Decide = func(ms []plan.Member, _ map[string]plan.Facts) plan.Decision {
 		d, changing := plan.Decision{Need: len(hosts) - max(1, atOnce)}, []string{}
 		for _, host := range hosts {

@@ -90,7 +90,7 @@ func (c *deployment) agentHealth(m agentMember, lanes map[string]plan.Facts) pla
 	case own.Closed:
 		h.State = plan.Unclear
 	}
-	return unlessHung(h, &m.group.Daemons, metrics, f)
+	return withEngine(unlessHung(h, &m.group.Daemons, metrics, f), m.group.Engine, m.node.Host.Name, f)
 }
 
 // testInService returns the test tasks of the agent on a host, unless somebody has deactivated it.

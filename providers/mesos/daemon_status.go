@@ -129,8 +129,9 @@ func (g gate) Status(in plan.Input) []plan.Report {
 			d.Diagnose(&r, in.Facts, "it runs, but "+why)
 		}
 		if len(r.Findings) > 0 && g.watch.barred(in) != "" {
-			r.Findings = []plan.Finding{{Problem: "somebody took its machine down for maintenance, so the masters reject it",
-				Remedy: "When their work is done, end it: clusterform undrain -allow=takeover " + g.watch.name}}
+			r.Findings = []plan.Finding{{
+				Problem: "somebody took its machine down for maintenance, so the masters reject it",
+				Remedy:  "When their work is done, end it: clusterform undrain -allow=takeover " + g.watch.name}}
 		}
 		if h.Metrics != nil {
 			r.Facts = []plan.ReportField{{Name: "tasks", Value: h.Tasks(), Text: strconv.Itoa(h.Tasks())}}

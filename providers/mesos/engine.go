@@ -41,9 +41,24 @@ func (c *deployment) engine(r *hostResources, e *docker.Engine) []string {
 	case e == nil || e.External:
 		return nil
 	case e.Ready == "":
-		e.Describe(r.empty.Fork(prefix+"docker_", group, ""))
+		d := r.empty.Fork(prefix+"docker_", group, "")
+		d.Service.Watched = true
+		e.Describe(d)
 	}
 	return []string{e.Service(r.node.Host.Name).Key()}
+}
+
+// withEngine adds to the verdict on an agent whether an engine that its own block declares hangs.
+func withEngine(h plan.Health, e *docker.Engine, host string, f plan.Facts) plan.Health {
+	if e == nil || e.External || e.Ready != "" || e.Service(host) == nil || h.Wants != nil {
+		return h
+	}
+	engine := e.Service(host).Spec.(daemon.Service).Health(f)
+	if h.Wants = engine.Wants; engine.Hung != "" {
+		h.Hung = engine.Hung
+		return h.As(plan.Uncounted, "its Docker engine hangs")
+	}
+	return h
 }
 
 // dockerAgent is an agent that calls an engine.

@@ -175,7 +175,8 @@ func distribution(files []*plan.Resource, frameworks []foundFramework, facts map
 	p.Why = "Agents and frameworks authenticate with each new leading master, so they get the new secret on disk " +
 		"before a master requires it."
 	if len(files) > 0 {
-		p.Why += " When the leader changes, all these agents exit at once, and start again with it. Their tasks keep running."
+		p.Why += " When the leader changes, all these agents exit at once, and start again with it. " +
+			"Their tasks keep running."
 	}
 	return p, len(clients) > 0
 }

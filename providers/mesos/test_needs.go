@@ -150,7 +150,8 @@ func (t tests) inDocker() (round []testTask) {
 	}
 	// Each registry is asked for an image, even if the agent has it.
 	for _, registry := range t.registries {
-		if n, found := providers.First(needs, func(n workload.Need) bool { return registryOf(n.Image) == registry }); found {
+		n, found := providers.First(needs, func(n workload.Need) bool { return registryOf(n.Image) == registry })
+		if found {
 			x := testTask{Task: defaultTask}
 			x.Docker, x.Image, x.Pull = true, n.Image, true
 			round = append(round, x)

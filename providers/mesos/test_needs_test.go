@@ -53,6 +53,22 @@ func TestTestsNeedWhatAppsNeed(t *testing.T) {
 	}
 }
 
+func TestNewLoginIsTriedAtItsRegistry(t *testing.T) {
+	all := tests{registries: []string{"docker.io", "registry.example.com:5000", "unused.example.com"}}
+	for _, image := range []string{"other.example.com/a", "registry.example.com:5000/b:1", "team/c"} {
+		all.needs = append(all.needs, workload.Need{Docker: true, Image: image, Met: true})
+	}
+	round := all.inDocker()
+	if len(round) != 3 || round[0].Pull || round[1].Image != "team/c" || !round[2].Pull {
+		t.Fatalf("got %+v", round)
+	}
+	for message, excused := range map[string]bool{"unauthorized: authentication required": false, "i/o timeout": true} {
+		if round[2].excuses(scheduler.Result{Message: message}) != excused {
+			t.Errorf("%s must be excused: %t", message, excused)
+		}
+	}
+}
+
 func TestTaskChecksItsUser(t *testing.T) {
 	own, err := exec.Command("id", "-un").Output()
 	if err != nil {

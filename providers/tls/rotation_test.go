@@ -61,6 +61,7 @@ func below(label string) string { return fmt.Sprintf(peerBlocks, "signed_by = ce
 // peers are hosts in memory that check after every batch whether all of them accept each other: with
 // what their processes have read, and with what they would read after a crash.
 type peers struct {
+	ahead time.Duration // the clocks of its hosts
 	*testing.T
 	conformance.Hosts
 	mu      sync.Mutex
@@ -136,7 +137,7 @@ func (p *peers) check() {
 			if _, seen := p.checked.LoadOrStore(identity{y.shows, x.trusts}, true); seen {
 				continue
 			}
-			o := x509.VerifyOptions{Roots: x509.NewCertPool()}
+			o := x509.VerifyOptions{Roots: x509.NewCertPool(), CurrentTime: time.Now().Add(p.ahead)}
 			o.Roots.AppendCertsFromPEM([]byte(x.trusts))
 			if _, err := linux.Certificates([]byte(y.shows))[0].Verify(o); err != nil {
 				p.Errorf("%s can't verify %s: %v", one, other, err)
@@ -237,7 +238,7 @@ func TestRotationInTime(t *testing.T) {
 	p := newPeers(t)
 	p.apply(p.declare(authorityBlock("root", `validity = "960h"`)+below("root")), plan.Options{})
 	for _, h := range p.Hosts {
-		h.Now = h.Now.Add(15 * day)
+		h.Now, p.ahead = h.Now.Add(15*day), 15*day
 	}
 	d := p.declare(authorityBlock("root", "") + below("root"))
 	// A host that is left out holds up the next pass.

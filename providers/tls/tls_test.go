@@ -108,7 +108,8 @@ func TestSignedOnHost(t *testing.T) {
 	anew := func() {
 		t.Helper()
 		issue(t, top, ca)
-		op, err := Sign{s, time.Now()}.With([]secret.Text{secret.New(top.Files[ca.KeyPath].Content), secret.New(top.Files[ca.Path].Content)})
+		op, err := Sign{s, time.Now()}.With([]secret.Text{secret.New(top.Files[ca.KeyPath].Content),
+			secret.New(top.Files[ca.Path].Content)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -180,6 +181,19 @@ func TestRenewal(t *testing.T) {
 	}
 }
 
+func TestCertificateIsDatedByItsHost(t *testing.T) {
+	h, s := conformance.NewHost(), sampleCertificate("x", "ecdsa-p256")
+	issue(t, h, s)
+	h.Now = time.Now().Add(-2 * day)
+	c := diff(h, s)
+	if len(c.Ops) != 1 || !strings.Contains(c.Why[0], "isn't valid before") {
+		t.Fatalf("got %+v", c)
+	}
+	if err := h.Do(c.Ops[0]); err != nil || diff(h, s).IsChange() {
+		t.Errorf("the new one needs %+v: %v", diff(h, s), err)
+	}
+}
+
 // A key that somebody replaced is recognised by its public half, if the host has a program that
 // prints it.
 func TestKeyOfAnother(t *testing.T) {
@@ -244,8 +258,8 @@ func TestNothingSecretIsShown(t *testing.T) {
 	s := sampleCertificate("x", "ecdsa-p256")
 	s.CA, s.Keystore = authority(t, h, "ca"), &Keystore{Path: "/etc/x.p12", Format: "pkcs12", Password: secret.New("hunter2hunter2")}
 	key := strings.Split(s.CA.Key.Reveal(), "\n")[1]
-	texts := []string{fmt.Sprintf("%+v", diff(h, s)), fmt.Sprintf("%+v", s.Claim()), fmt.Sprintf("%+v", Issue{s})}
-	parts, err := Issue{s}.Expand()
+	texts := []string{fmt.Sprintf("%+v", diff(h, s)), fmt.Sprintf("%+v", s.Claim()), fmt.Sprintf("%+v", Issue{s, time.Now()})}
+	parts, err := Issue{s, time.Now()}.Expand()
 	if err != nil {
 		t.Fatal(err)
 	}

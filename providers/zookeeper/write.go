@@ -20,10 +20,11 @@ func (e *ensemble) test(host string, in plan.Input) []plan.Operation {
 	if !declared || len(e.servers) < 2 || e.mode(in.Facts) == Silent { // that one may not speak plain text
 		return nil
 	}
-	return []plan.Operation{steps.Tunnel{What: "a write through the ZooKeeper server on " + host, Timeout: 2 * writeLimit,
-		Do: func(ctx context.Context, dial steps.Dial, _ func(string)) error {
-			return openSession(ctx, dial, s.client)
-		}}}
+	write := steps.Tunnel{What: "a write through the ZooKeeper server on " + host, Timeout: 2 * writeLimit}
+	write.Do = func(ctx context.Context, dial steps.Dial, _ func(string)) error {
+		return openSession(ctx, dial, s.client)
+	}
+	return []plan.Operation{write}
 }
 
 // writeLimit lets a server miss its leader, and join it again.

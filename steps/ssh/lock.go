@@ -164,7 +164,8 @@ func (h *lane) lockAgain(ctx context.Context) error {
 		case <-time.After(h.all.beat / 2):
 		}
 	}
-	if held, is := errors.AsType[*plan.LockedError](err); is && held.Holder.Run != "" && held.Holder.Run != h.holder.Run {
+	held, isHeld := errors.AsType[*plan.LockedError](err)
+	if isHeld && held.Holder.Run != "" && held.Holder.Run != h.holder.Run {
 		last, err = held.Holder, nil
 	}
 	if err == nil && (last.Run != h.holder.Run || last.PID != h.holder.PID) {

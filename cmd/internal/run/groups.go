@@ -42,7 +42,8 @@ func withCrowding(list []plan.Report) []plan.Report {
 	for i, r := range list {
 		hosts, _ := r.Fact("hosts").Value.([]string)
 		if ready, _ := r.Fact("ready").Value.(int); r.Kind == app.Apps && r.Well() && ready > 1 && len(hosts) == 1 {
-			list[i].Notes = append(r.Notes, plan.Finding{Problem: fmt.Sprintf("all its %d tasks run on %s", ready, hosts[0])})
+			note := plan.Finding{Problem: fmt.Sprintf("all its %d tasks run on %s", ready, hosts[0])}
+			list[i].Notes = append(r.Notes, note)
 		}
 	}
 	return list
@@ -72,9 +73,10 @@ func withCutOffHosts(list []plan.Report) []plan.Report {
 		}
 		peers = slices.DeleteFunc(providers.SortedSet(peers), func(name string) bool { return name == host })
 		list = slices.DeleteFunc(list, func(r plan.Report) bool { return slices.Contains(endsOfSilence(r), host) })
-		list = append(list, plan.Report{Kind: "connection", Name: "with " + diag.Listed(peers, 5), Host: host, Peers: peers,
-			Findings: []plan.Finding{{Problem: fmt.Sprintf("%s is cut off: %d connections get no answer", host, len(servers)),
-				Remedy: "Check its network and its firewall. To list the connections: clusterform doctor"}}})
+		found := plan.Finding{Problem: fmt.Sprintf("%s is cut off: %d connections get no answer", host, len(servers)),
+			Remedy: "Check its network and its firewall. To list the connections: clusterform doctor"}
+		list = append(list, plan.Report{Kind: "connection", Name: "with " + diag.Listed(peers, 5), Host: host,
+			Peers: peers, Findings: []plan.Finding{found}})
 	}
 }
 

@@ -30,8 +30,8 @@ type Tasks struct {
 
 func (t *Tasks) on(host string) bool { return len(t.Hosts) == 0 || slices.Contains(t.Hosts, host) }
 
-// Verify runs the pending checks of hosts. Then it runs a task on the agents of all clusters, at the same time, and says
-// how it went.
+// Verify runs the pending checks of hosts. Then it runs a task on the agents of all clusters, at the same time, and
+// says how it went.
 func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

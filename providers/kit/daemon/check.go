@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -84,6 +85,10 @@ func (k Check) Queries() []plan.Query {
 	return nil
 }
 
+func (k Check) asked(f plan.Facts) bool {
+	return !slices.ContainsFunc(k.Queries(), func(q plan.Query) bool { return f[q.Key()] == nil })
+}
+
 // Output returns the query of Command.
 func (k Check) Output() steps.Output { return steps.Output{Script: k.Command, Timeout: k.Limit} }
 
@@ -151,7 +156,7 @@ func (s Service) Health(f plan.Facts) plan.Health {
 	if answer, _ := page.In(f); answer.Late {
 		return d.Silent(h, f, linux.Probe(page, f))
 	}
-	if role, tells := s.Role.(Watchdog); tells && have.Running() {
+	if role, tells := s.Role.(Watchdog); tells && have.Running() && s.Check.asked(f) {
 		h = d.Stuck(h, f, role.Stuck(f))
 		h.Wants = append(h.Wants, role.Probe())
 	}
@@ -193,7 +198,7 @@ func (s Service) Status(in plan.Input) []plan.Report {
 	reports := s.Service.Status(in)
 	if ok, why := s.Check.Passes(in.Facts); !ok && len(reports) > 0 {
 		h := s.Health(in.Facts)
-		if s.group == "" { // plans restart only members
+		if s.group == "" && !s.Watched { // plans restart only members
 			h.Hung, h.Wants = "", nil
 		}
 		if h.Why = why; h.Hung == "" {

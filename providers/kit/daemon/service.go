@@ -25,6 +25,8 @@ type Service struct {
 	Scheduler *Scheduler `json:"-"`
 	Worker    *Worker    `json:"-"`
 	Peers     Peers      `json:"-"`
+	// Watched: it is a part of a member whose Health tells if it hangs.
+	Watched bool `json:"-"`
 	// Provides is its plan.Report.Service.
 	Provides string `json:"-"`
 	// Restored: this plan starts it with the data of a backup.

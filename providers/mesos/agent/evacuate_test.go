@@ -73,3 +73,23 @@ func TestUndrainWithoutAMarker(t *testing.T) {
 		}
 	}
 }
+
+func TestUndrainBringsAMachineUp(t *testing.T) {
+	w, own := Window{Host: "a1"}, Machine{Hostname: "a1.example", IP: "10.0.0.21"}
+	c := w.takeOver("id", standing{View: View{Machine: own}, mode: machineDown}, nil)
+	if len(c.Effects) != 1 || c.Effects[0].Needs != plan.AllowTakeover || len(c.Ops) != 1 {
+		t.Fatalf("got %+v", c)
+	}
+	next := func(down string) steps.Move {
+		answer := steps.HTTPFact{Status: 200, Body: []byte(`{"down_machines": [` + down + `]}`)}
+		return c.Ops[0].(steps.Call).Next(plan.Facts{askMachines(w.Keeper).Key(): answer}, steps.Turn{})
+	}
+	const other = `{"hostname": "a2.example", "ip": "10.0.0.22"}`
+	move := next(`{"hostname": "a1.example", "ip": "10.0.0.21"}, ` + other)
+	if move.Send == nil || !strings.Contains(move.Send.Body, own.IP) || strings.Contains(move.Send.Body, "a2") {
+		t.Errorf("it sends %+v", move.Send)
+	}
+	if !next(other).Done {
+		t.Error("it waits for another machine")
+	}
+}

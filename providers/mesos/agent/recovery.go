@@ -97,7 +97,7 @@ func (a State) Recovery(s process.Daemon, c *plan.Change, running map[string]str
 		}
 		if stays != "" {
 			c.Notes = append(c.Notes,
-				"tasks keep running while the agent restarts, which is gentler than a drain: "+stays)
+				"the agent restarts with its tasks, which is gentler than a drain: "+stays)
 		}
 		window := a.Window.Announce(known.Machine, f)
 		if len(window) > 0 && a.Window.Apps != nil && a.Window.Apps.HasUndeclared(in.Lanes, id) {

@@ -167,7 +167,7 @@ func TestOutlook(t *testing.T) {
 	}
 	want := []string{"one 0 it has one instance", "other 1 its tasks on a1 end together", "web 2 "}
 	if !slices.Equal(got, want) || len(ds) != 2 || ds.HasErrors() || !strings.Contains(ds[1].Detail, "web") ||
-!strings.Contains(ds[0].Detail, "the framework other") {
+		!strings.Contains(ds[0].Detail, "the framework other") {
 		t.Errorf("%q, %v", got, ds)
 	}
 
