@@ -1,6 +1,7 @@
 package bake
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -60,6 +61,7 @@ func readEnv(file string) (map[string]string, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	env, err := dotenv.UnmarshalBytesWithLookup(text, nil)
 	if err != nil {
 		return nil, errors.New("a line isn't of the form NAME=VALUE") // the library's error quotes values

@@ -192,16 +192,35 @@ func (p *program) suggest(root, given string) string {
 // near suggests a declared name, or lists the few that there are.
 func (p *program) near(root, given string) string {
 	known := p.declared(root)
+	for _, name := range known {
+		if p.names[root+"."+name].hasKey(given) {
+			return fmt.Sprintf(" Did you mean %s.%s[%q]?", root, name, given)
+		}
+	}
 	if hint := diag.DidYouMean(given, known); hint != "" {
 		return hint
 	}
 	switch {
+	case len(known) == 0 && root == "var":
+		return fmt.Sprintf(" Declare it: variable %q {}", given)
 	case len(known) == 0:
 		return " There are none."
 	case len(known) <= 8:
 		return " Declared: " + strings.Join(known, ", ") + "."
 	}
 	return ""
+}
+
+// hasKey reports whether the for_each of a block is a literal map with a key.
+func (it *item) hasKey(key string) bool {
+	if it == nil || it.block == nil || it.block.Meta.ForEach == nil {
+		return false
+	}
+	pairs, _ := hcl.ExprMap(it.block.Meta.ForEach.Expr) // any other expression has none
+	return slices.ContainsFunc(pairs, func(pair hcl.KeyValuePair) bool {
+		k, ds := pair.Key.Value(nil)
+		return !ds.HasErrors() && k.RawEquals(cty.StringVal(key))
+	})
 }
 
 // example is a declared name of this kind, for messages.

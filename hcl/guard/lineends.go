@@ -33,3 +33,18 @@ func lineEnds(src []byte, name string) hcl.Diagnostics {
 	}
 	return nil
 }
+
+var spaceAfterMarker = lazy.Compile(`<<-?[\w-]+[ \t]+\r?$`)
+
+// heredocSpace replaces the errors that follow from a space after the marker of a heredoc.
+func heredocSpace(src []byte, ds hcl.Diagnostics) hcl.Diagnostics {
+	if !ds.HasErrors() || ds[0].Subject == nil {
+		return ds
+	}
+	line, _, _ := bytes.Cut(src[min(ds[0].Subject.Start.Byte, len(src)):], []byte("\n"))
+	if !spaceAfterMarker.Match(line) {
+		return ds
+	}
+	return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Space after a heredoc marker", Subject: ds[0].Subject,
+		Detail: "The line must end right after the marker. Remove the spaces at its end."}}
+}

@@ -47,7 +47,7 @@ func Config(src []byte, name string) (*hclsyntax.Body, hcl.Diagnostics) {
 		return &hclsyntax.Body{}, ds
 	}
 	f, ds := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
-	return f.Body.(*hclsyntax.Body), ds
+	return f.Body.(*hclsyntax.Body), heredocSpace(src, ds)
 }
 
 // JSON parses a file of the JSON syntax. The body is never nil.

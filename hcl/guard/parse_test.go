@@ -59,3 +59,10 @@ func TestNestingAtTheEndOfALargeFile(t *testing.T) {
 		t.Errorf("after a piece of %d bytes: %v", most, ds)
 	}
 }
+
+func TestSpaceAfterHeredocMarker(t *testing.T) {
+	_, ds := Config([]byte("a = <<-EOT \n  x\n  EOT\n"), "main.cf.hcl")
+	if len(ds) != 1 || ds[0].Summary != "Space after a heredoc marker" {
+		t.Errorf("got %v", ds)
+	}
+}

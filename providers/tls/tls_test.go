@@ -28,6 +28,9 @@ func TestScenarios(t *testing.T) {
 // issue carries a certificate out on a host in memory.
 func issue(t *testing.T, h *conformance.Host, s Certificate) *x509.Certificate {
 	t.Helper()
+	if h.Now.Before(time.Now()) {
+		h.Now = time.Now()
+	}
 	if err := h.Do(Issue{s, time.Now()}); err != nil {
 		t.Fatal(err)
 	}
@@ -166,6 +169,7 @@ func TestRenewal(t *testing.T) {
 	h := conformance.NewHost()
 	s := sampleCertificate("x", "ecdsa-p256")
 	issue(t, h, s)
+	issued := h.Now
 	for _, c := range []struct {
 		after time.Duration
 		want  plan.Action
@@ -173,7 +177,7 @@ func TestRenewal(t *testing.T) {
 	}{
 		{0, plan.None, ""}, {59 * day, plan.None, ""}, {61 * day, plan.Update, "within 30 days"}, {91 * day, plan.Update, "it expired on"},
 	} {
-		h.Now = time.Now().Add(c.after)
+		h.Now = issued.Add(c.after)
 		got := diff(h, s)
 		if got.Action != c.want || !strings.Contains(strings.Join(got.Why, "\n"), c.why) {
 			t.Errorf("after %s: %s %q, want %s %q", providers.Days(c.after), got.Action, got.Why, c.want, c.why)
@@ -184,7 +188,7 @@ func TestRenewal(t *testing.T) {
 func TestCertificateIsDatedByItsHost(t *testing.T) {
 	h, s := conformance.NewHost(), sampleCertificate("x", "ecdsa-p256")
 	issue(t, h, s)
-	h.Now = time.Now().Add(-2 * day)
+	h.Now = h.Now.Add(-2 * day)
 	c := diff(h, s)
 	if len(c.Ops) != 1 || !strings.Contains(c.Why[0], "isn't valid before") {
 		t.Fatalf("got %+v", c)
