@@ -22,9 +22,7 @@ func (w *walker) expect(it *planner.Item) {
 	if _, watched := slices.BinarySearch(w.checks.watched, it.Lane); !watched || !it.ChangesHost() {
 		return
 	}
-	if b.checks == nil {
-		b.checks = &ledger.Checks{Run: b.ledger.Run, Before: w.checks.passed[it.Lane]}
-	}
+	w.openChecks(it.Lane)
 	if !it.Gated {
 		return // its member's own gates are remembered as pending triggers
 	}
@@ -32,6 +30,12 @@ func (w *walker) expect(it *planner.Item) {
 	b.checks.Before = maps.Clone(b.checks.Before)
 	for _, t := range w.checks.tests[it.Lane] {
 		b.checks.Before[ledger.CheckKey(t.name)] = 0
+	}
+}
+
+func (w *walker) openChecks(lane string) {
+	if b := w.books[lane]; b.checks == nil {
+		b.checks = &ledger.Checks{Run: b.ledger.Run, Before: w.checks.passed[lane]}
 	}
 }
 
@@ -63,14 +67,13 @@ func findingsByHost(reports []plan.Report, hosts []string) map[string]map[string
 // then the other hosts haven't passed either.
 func (w *walker) judged(ctx context.Context, hosts []string, harms []harm) {
 	for _, lane := range hosts {
-		b := w.books[lane]
-		if b == nil || b.checks == nil || ctx.Err() != nil {
-			continue
-		}
-		w.unnoted = append(w.unnoted, lane)
-		if len(harms) == 0 {
-			b.checks = nil
-		} else if b.checks.Failed = failedOn(lane, harms); len(b.checks.Failed) > 0 {
+		switch b, failed := w.books[lane], failedOn(lane, harms); {
+		case ctx.Err() != nil:
+		case len(harms) == 0 && b.checks != nil:
+			b.checks, w.unnoted = nil, append(w.unnoted, lane)
+		case len(failed) > 0:
+			w.openChecks(lane) // it may have passed an earlier check
+			b.checks.Failed, w.unnoted = failed, append(w.unnoted, lane)
 			for _, it := range w.checks.changed[lane] {
 				b.suspect(it)
 			}

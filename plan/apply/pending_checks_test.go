@@ -192,3 +192,13 @@ func TestOvertakenRunEndsWithOneError(t *testing.T) {
 		t.Errorf("the hosts have %s: %v", w.values("kernel"), ds)
 	}
 }
+
+func TestLateHarmIsRemembered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := harmed(t)
+		w.ill = func(lane string, _ Facts) bool { return lane == "m1" && w.values("harm") == "222" }
+		if ds := w.apply(t); !ds.HasErrors() || !strings.Contains(w.pending(t), "m1") {
+			t.Errorf("%q is pending: %v", w.pending(t), ds)
+		}
+	})
+}
