@@ -67,6 +67,8 @@ type dockerAgent struct {
 	// service is that of the agent, and gate the last one behind it.
 	service, gate *plan.Resource
 	mastersReady  string
+	// registries are asked before the engine stops, so that the agent's test knows which must answer. It may be nil.
+	registries func(plan.Input) map[string]steps.Output
 }
 
 // engineBlocks returns the addresses of the docker blocks whose engines the agents call.
@@ -151,6 +153,12 @@ func (a dockerAgent) weigh(r *plan.Resource, cost func(agent.State, process.Daem
 		}
 		if !stops {
 			return
+		}
+		if a.registries != nil && in.Hung == "" {
+			c.Wants = map[string][]plan.Query{}
+			for _, check := range a.registries(in) {
+				c.Wants[r.Lane] = append(c.Wants[r.Lane], check)
+			}
 		}
 		x := cost(d.Role.(agent.State), d, in)
 		docker.KeepRisk(&x, *c)

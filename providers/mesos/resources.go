@@ -185,7 +185,10 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 		gate.Triggers = append(gate.Triggers, logins)
 	}
 	if e := ro.engine; e != nil {
-		a := dockerAgent{e, svc, gate, c.mastersReady()}
+		a := dockerAgent{e, svc, gate, c.mastersReady(), nil}
+		if test != nil {
+			a.registries = func(in plan.Input) map[string]steps.Output { return c.registriesOf(g, n, in) }
+		}
 		if c.about.dockerAgents[n.Host.Name] = a; e.Ready == "" {
 			a.adopt() // settleEngines does that for a docker block
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/scheduler"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
@@ -160,13 +162,44 @@ func (t tests) inDocker() (round []testTask) {
 	return round
 }
 
-// registryOf returns "" for an invalid image.
-func registryOf(image string) string {
+// repositoryOf returns the image without its tag, and its registry; "" for an invalid image.
+func repositoryOf(image string) (repository, registry string) {
 	named, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
-		return ""
+		return "", ""
 	}
-	return reference.Domain(named)
+	return named.Name(), reference.Domain(named)
+}
+
+func registryOf(image string) string {
+	_, registry := repositoryOf(image)
+	return registry
+}
+
+// registryChecks returns, by registry, the query whether an engine can pull the images that tasks need from it.
+func registryChecks(e *docker.Engine, needs []workload.Need) map[string]steps.Output {
+	first := map[string]string{}
+	for _, n := range needs {
+		if repository, registry := repositoryOf(n.Image); n.Docker && registry != "" {
+			first[registry] = min(cmp.Or(first[registry], repository), repository)
+		}
+	}
+	checks := map[string]steps.Output{}
+	for registry, repository := range first {
+		checks[registry] = e.Reaches(repository)
+	}
+	return checks
+}
+
+// askRegistries returns the checks that have passed in f, or all of them.
+func askRegistries(checks map[string]steps.Output, f plan.Facts, all bool) (ops []plan.Operation) {
+	for _, registry := range slices.Sorted(maps.Keys(checks)) {
+		if before, asked := checks[registry].In(f); all || asked && before.Status == 0 && !before.Late {
+			ops = append(ops, steps.Command{Label: "ask the registry " + registry, Script: checks[registry].Script,
+				Incidental: true})
+		}
+	}
+	return ops
 }
 
 // deniesLogin matches what Docker says when a registry rejects its credentials. It has no status for that.

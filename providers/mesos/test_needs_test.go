@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/docker"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/scheduler"
@@ -66,6 +67,21 @@ func TestNewLoginIsTriedAtItsRegistry(t *testing.T) {
 		if round[2].excuses(scheduler.Result{Message: message}) != excused {
 			t.Errorf("%s must be excused: %t", message, excused)
 		}
+	}
+}
+
+func TestRegistryMustAnswerOnlyIfItDidBefore(t *testing.T) {
+	checks := registryChecks(docker.Undeclared(docker.DefaultSocket), []workload.Need{{Image: "in.example.com/mesos"},
+		{Docker: true, Image: "up.example.com/b:1"}, {Docker: true, Image: "up.example.com/a"},
+		{Docker: true, Image: "down.example.com/a"}, {Docker: true, Image: "unasked"}})
+	before := plan.Facts{checks["up.example.com"].Key(): steps.OutputFact{},
+		checks["down.example.com"].Key(): steps.OutputFact{Status: 1}}
+	ops := askRegistries(checks, before, false)
+	if len(ops) != 1 || ops[0].Describe() != "ask the registry up.example.com" {
+		t.Errorf("got %v", ops)
+	}
+	if compared := askRegistries(checks, before, true); len(compared) != 3 {
+		t.Errorf("got %v", compared)
 	}
 }
 

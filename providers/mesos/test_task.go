@@ -83,7 +83,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node, on occasion) ag
 			t.registries = g.Logins
 		}
 		rounds, notes := c.testRounds(g, t)
-		ops = t.onHost()
+		ops = append(t.onHost(), askRegistries(c.registriesOf(g, n, in), in.Facts, on.compared)...)
 		for _, round := range rounds {
 			test := c.testOf(target, round)
 			test.Logs = connection.Service.Name
@@ -100,6 +100,16 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node, on occasion) ag
 		}
 		return ops, providers.SortedSet(notes)
 	}
+}
+
+// registriesOf returns the registryChecks of the agent on n; none if it has no engine.
+func (c *deployment) registriesOf(g *cluster.Group, n cluster.Node, in plan.Input) map[string]steps.Output {
+	a, usesDocker := c.about.dockerAgents[n.Host.Name]
+	if !usesDocker {
+		return nil
+	}
+	id := c.connection(g, n).ID(in.Facts, in.Lanes)
+	return registryChecks(a.engine, c.apps.Needs(in.Lanes, id, c.isIn(g, in.Lanes)))
 }
 
 // isIn returns whether the agent with an id is one of a group.
