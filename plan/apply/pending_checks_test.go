@@ -139,25 +139,28 @@ func TestQuorumGetsTimeToNoticeUnlessItIsTested(t *testing.T) {
 
 func TestRestartsCountTheMembersThatAreDown(t *testing.T) {
 	for name, c := range map[string]struct {
-		risk        Level
-		unreachable bool
-		says, first string
+		risk                 Level
+		reaches, unreachable bool
+		says, first          string
 	}{
-		"a restart":              {Restart, true, "Rollout would break a group", ""},
-		"no restart":             {Safe, true, "Quorum has no margin", "m1"},
-		"a restart and a repair": {Restart, false, "", "m3"},
+		"a restart":                           {Restart, false, true, "Rollout would break a group", ""},
+		"no restart":                          {Safe, false, true, "Quorum has no margin", "m1"},
+		"a restart and a repair":              {Restart, false, false, "", "m3"},
+		"a restart of members":                {Restart, true, true, "Rollout would break a group", ""},
+		"a restart of members after a repair": {Restart, true, false, "", "m3"},
 	} {
 		w := newExamined(t, 3)
 		d, _ := w.desired()
 		d.Groups[0].Together = true
 		d.Examiner = func(*Desired, map[string][]Claim) Examiner { return nil }
+		d.Disturbs = func(*Inquiry, Planned, Claim) bool { return c.reaches }
 		for _, lane := range []string{"m1", "m2"} {
 			r := NewThing(lane, "kernel", "2")
 			r.Spec = Thing{Name: "kernel", Value: "2", Risk: c.risk}
 			d.Resources = append(d.Resources, r)
 		}
 		w.Lanes["m3"].Values["svcm3"], w.Down = "off", map[string]bool{"m3": c.unreachable}
-		p, ds := planner.Make(t.Context(), d, w.FakeWorld, Options{AllowUnreachable: true})
+		p, ds := planner.Make(t.Context(), d, w.FakeWorld, Options{AllowUnreachable: true, Allow: []string{AllowTakeover}})
 		var said string
 		for _, d := range ds {
 			said += d.Summary

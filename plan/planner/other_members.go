@@ -159,17 +159,7 @@ func (p *draft) unordered(d disturbance) bool {
 	case it.Group != "":
 		return it.Ungated
 	}
-	return !it.Gated || d.part.owner != "" || !p.allServe(d.part.group)
-}
-
-// allServe reports whether all members of a group were read, and serve.
-func (p *draft) allServe(group string) bool {
-	g := p.Rules(group)
-	if g == nil {
-		return false
-	}
-	ms := p.readMembers(g)
-	return len(ms) == g.Size && !slices.ContainsFunc(ms, func(m plan.Member) bool { return !m.Serving })
+	return !it.Gated || d.part.owner != "" || p.Rules(d.part.group) == nil
 }
 
 // announce marks the item, and adds the effect to its change, unless that already takes the object over.
