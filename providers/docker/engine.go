@@ -191,14 +191,17 @@ type restart struct {
 	host string
 }
 
-// Probe implements daemon.Watchdog.
-func (r restart) Probe() plan.Query { return r.ping() }
+// Probes implements daemon.Watchdog.
+func (r restart) Probes() []plan.Query { return []plan.Query{r.ping()} }
 
 // Stuck implements daemon.Watchdog.
-func (r restart) Stuck(f plan.Facts) bool {
+func (r restart) Stuck(f plan.Facts) string {
 	listed, _ := r.check().Output().In(f)
 	pinged, _ := r.ping().In(f)
-	return listed.Late && pinged.Late
+	if listed.Late && pinged.Late {
+		return r.service
+	}
+	return ""
 }
 
 // live asks whether the running engine has live-restore. The restart that switches it on still ends

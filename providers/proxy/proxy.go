@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/onhost"
@@ -353,7 +354,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	start := "ExecStart=" + followerPath + " follow" + when(p.dns != nil, "\nFileDescriptorStoreMax=16")
 	d.Unit(unit(followerService, "Follower of clusterform's proxy", followerUser, start)).Words.Generated = true
 	d.Service.Check = daemon.Check{Command: followerPath + " check", What: "HAProxy runs its configuration"}
-	d.Service.Role = besideHAProxy{p}
+	d.Service.Role, d.Service.Provides = besideHAProxy{p}, reach.Proxy(d.Host)
 	d.Run("follower", haproxy.Key())
 }
 

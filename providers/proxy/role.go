@@ -3,6 +3,8 @@ package proxy
 import (
 	"cmp"
 	"fmt"
+	"net"
+	"strconv"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -23,14 +25,28 @@ var (
 
 func (besideHAProxy) Queries() []plan.Query { return []plan.Query{statusFile} }
 
-// Probe implements daemon.Watchdog.
-func (besideHAProxy) Probe() plan.Query { return statusFile }
+// Probes implements daemon.Watchdog.
+func (r besideHAProxy) Probes() []plan.Query {
+	return []plan.Query{statusFile, steps.Service{Name: haproxyService}, r.probe()}
+}
 
-// Stuck implements daemon.Watchdog: a follower writes its status at every heartbeat, whatever its platforms do.
-func (besideHAProxy) Stuck(f plan.Facts) bool {
+// probe prefers the port of the health check, where HAProxy never waits for an app.
+func (r besideHAProxy) probe() steps.TCP {
+	s := r.proxy.settings
+	if ip := net.ParseIP(s.Address); ip == nil || ip.IsUnspecified() {
+		s.Address = "127.0.0.1"
+	}
+	return steps.Probe("http://" + net.JoinHostPort(s.Address, strconv.Itoa(cmp.Or(s.HealthPort, s.Port, s.HTTPSPort))))
+}
+
+// Stuck implements daemon.Watchdog. A follower writes its status at every heartbeat, whatever its platforms do.
+func (r besideHAProxy) Stuck(f plan.Facts) string {
+	if answer, _ := r.probe().In(f); answer.Late {
+		return haproxyService
+	}
 	status, written := statusIn(f)
 	clock, _ := steps.Clock{}.In(f)
-	return written && clock.Now.Sub(status.At) > 12*table.Heartbeat
+	return when(written && clock.Now.Sub(status.At) > 12*table.Heartbeat, followerService)
 }
 
 func (r besideHAProxy) Weigh(c *plan.Change, in plan.Input) {

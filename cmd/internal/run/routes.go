@@ -55,6 +55,10 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 			}
 			found.Lacks = append(found.Lacks, providers.Map(c.Apps, func(a plan.Addr) string { return string(a) })...)
 		}
+		own := reach.Proxy(r.Lane)
+		if slices.ContainsFunc(s.reports, func(x plan.Report) bool { return x.Service == own && !x.Serves }) {
+			found.Lacks = []string{own}
+		}
 		at := slices.IndexFunc(s.reports, func(x plan.Report) bool { return x.Of == r.Addr && x.Host == r.Lane })
 		if found.Problem = "users aren't served by " + diag.Listed(failing, 12); failing != nil && at >= 0 {
 			s.reports[at].Findings = append(s.reports[at].Findings, found)

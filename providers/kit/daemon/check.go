@@ -157,8 +157,10 @@ func (s Service) Health(f plan.Facts) plan.Health {
 		return d.Silent(h, f, linux.Probe(page, f))
 	}
 	if role, tells := s.Role.(Watchdog); tells && have.Running() && s.Check.asked(f) {
-		h = d.Stuck(h, f, role.Stuck(f))
-		h.Wants = append(h.Wants, role.Probe())
+		stuck := role.Stuck(f)
+		d.Unit = cmp.Or(stuck, d.Unit)
+		h = d.Stuck(h, f, stuck != "")
+		h.Wants = append(h.Wants, role.Probes()...)
 	}
 	return h
 }

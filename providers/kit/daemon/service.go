@@ -62,9 +62,10 @@ type Comparison struct {
 
 // Watchdog is a role that can tell whether a process which fails its check is stuck, rather than waiting for others.
 type Watchdog interface {
-	// Probe is asked only after the check has failed.
-	Probe() plan.Query
-	Stuck(plan.Facts) bool
+	// Probes are asked only after the check has failed.
+	Probes() []plan.Query
+	// Stuck returns the service that is stuck, "" for none. It may be another one of the same member.
+	Stuck(plan.Facts) string
 }
 
 // Returner is a role that has a say in rollbacks and restores.

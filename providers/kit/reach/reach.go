@@ -33,6 +33,9 @@ type Advertiser interface {
 	Advertised(plan.Input) []Server
 }
 
+// Proxy is the plan.Report.Service of the daemons that serve routes on a host.
+func Proxy(host string) string { return "proxy@" + host }
+
 // Ports are the addresses on which a daemon listens, and those that it connects to. Its host
 // tests both: a server that only its own host can reach is behind a firewall.
 type Ports struct {

@@ -73,7 +73,8 @@ func meetingPoint(zk string) string {
 
 // Weigh implements daemon.Role. A master that doesn't answer may count for the quorum.
 func (m State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in plan.Input) {
-	if h := operator.HealthOf(in.Facts, m.Metrics); h.Hidden && now.PID != 0 && c.IsChange() && !m.failed {
+	isDown := m.failed || in.Hung != ""
+	if h := operator.HealthOf(in.Facts, m.Metrics); h.Hidden && now.PID != 0 && c.IsChange() && !isDown {
 		c.Refusal = plan.Unsafef("This master runs but doesn't answer (%s), so it is unknown whether it counts for the quorum. Find out why it doesn't answer, or stop it by hand: the change starts it again.", h.Last)
 		return
 	}
