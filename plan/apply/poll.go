@@ -31,18 +31,18 @@ const peersNotice = 10 * time.Second
 
 const pollAgain = time.Second
 
-// poll repeats try until it is done. try passes each subject that is wrong to lasts, which reports whether it has been
-// wrong in each try for that long. Only a patience of 0 is over at the first try.
+// poll repeats try until it is done. try passes each subject that is wrong to lasts, which reports whether it was
+// first wrong that long ago: a daemon that keeps crashing looks well in between. Only a patience of 0 is over at the first try.
 func poll[K comparable](ctx context.Context, try func(lasts func(K, time.Duration) bool) (done bool)) {
 	since := map[K]time.Time{}
 	for began := time.Now(); ; {
-		asked, still := time.Now(), map[K]time.Time{}
+		asked := time.Now()
 		done := try(func(subject K, patience time.Duration) bool {
 			first, again := since[subject]
-			still[subject] = cmp.Or(first, asked)
+			since[subject] = cmp.Or(first, asked)
 			return patience == 0 || again && time.Since(first) >= patience || time.Since(began) > pollLasts
 		})
-		if since = still; done || !fleet.Sleep(ctx, pollAgain, nil) {
+		if done || !fleet.Sleep(ctx, pollAgain, nil) {
 			return
 		}
 	}

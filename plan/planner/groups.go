@@ -251,11 +251,12 @@ func (ms *members) turn(d plan.Decision) (*rollout.Group, diag.List) {
 			g.Name, strings.Join(missing, ", "), d.NoOrder))}}
 }
 
-// Disturbed returns the groups whose members the items of the plan disturb.
+// Disturbed returns the groups whose members the items of the plan disturb, or return to service.
 func (p *Plan) Disturbed() []*plan.Group {
 	return slices.DeleteFunc(slices.Clone(p.Desired.Groups), func(g *plan.Group) bool {
 		return !slices.ContainsFunc(p.Items, func(it *Item) bool {
-			return it.Disturbs() && slices.Contains(it.Groups(), g.Name)
+			returns := it.Return && it.Change.Action == plan.Update
+			return (it.Disturbs() || returns) && slices.Contains(it.Groups(), g.Name)
 		})
 	})
 }

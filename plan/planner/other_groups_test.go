@@ -88,6 +88,20 @@ func TestChangeInTwoQuorumsNeedsRoomInBoth(t *testing.T) {
 	}
 }
 
+// The test of a member that returns needs to know what its group serves.
+func TestSharedFactsAreReadForAReturn(t *testing.T) {
+	w := NewWorld("a", "b")
+	back, tasks := NewThing("a", "back", "in"), NewThing("b", "tasks", "")
+	back.Group, back.Gate, back.Return = "agents", true, true
+	w.Lanes["a"].Values["back"] = "out"
+	d := Declare(back, NewThing("b", "other", "1"))
+	d.Groups = []*Group{{Name: "agents", Size: 1, Shared: []*Resource{tasks}, Decide: FixedRule(0, OneByOne)}}
+	p := MustMake(t, d, w, Options{})
+	if _, read := p.Read.Facts["b"][tasks.Spec.Queries()[0].Key()]; !read {
+		t.Errorf("got the facts %v", p.Read.Facts)
+	}
+}
+
 func TestMemberReturnsBeforeItsPeersChange(t *testing.T) {
 	w := NewWorld("a", "b")
 	engine, setting, back := NewThing("a", "engine", "2"), NewThing("a", "setting", "2"), NewThing("b", "back", "in")
