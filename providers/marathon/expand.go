@@ -53,7 +53,7 @@ func newMarathon(in *providers.Instance, b *Block) (*marathon, diag.List) {
 		return m, ds
 	}
 	f.API.Credentials = f.PasswordPath()
-	f.Migrates, f.Older, f.Former = m.migrates, m.older, m.formerRole
+	f.Migrates, f.Older, f.Former = m.migrates, m.older, m.refuseChange
 	return m, append(ds, m.basicAuth(b.Auth)...)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -113,6 +114,18 @@ func (r newRole) done(f plan.Facts) (bool, string) {
 		return false, old[0].ID + " has the role " + old[0].Role
 	}
 	return !busy, "their tasks are being replaced"
+}
+
+// refuseChange refuses what Marathon has registered with, and can't simply change. From 1.9 on, it updates its
+// registration after each election, and exits if the masters reject that (ReviveOffersStreamLogic.scala).
+func (m *marathon) refuseChange(was map[string]string) string {
+	former, user := was["mesos_user"], m.Flags["mesos_user"].Value
+	if former != "" && user != former && release.Feature("1.9.0").In(m.Version) {
+		return fmt.Sprintf("Mesos doesn't allow a framework to change its user, and each Marathon would end with status "+
+			"106 when it is elected. Keep mesos_user = %q in flags, and set the user of each app instead: "+
+			"marathon { user = %q }.", former, user)
+	}
+	return m.formerRole(was)
 }
 
 // formerRole refuses a change of the role unless former_role agrees to it.

@@ -191,6 +191,7 @@ func TestRefusedChanges(t *testing.T) {
 		{"another principal", "1.10.26", "1.10.26", args{"principal": str("other")}, "status 106"},
 		{"no principal", "1.10.26", "1.10.26", args{"principal": str("")}, "status 106"},
 		{"another Marathon", "1.10.26", "1.10.26", args{"principal": str("other"), "zk_path": str("/second")}, ""},
+		{"another user", "1.10.26", "1.10.26", args{"flags": `{ mesos_user = "web" }`}, `Keep mesos_user = "root"`},
 		{"another role", "1.10.26", "1.10.26", args{"role": str("web")}, `former_role = "*"`},
 		{"another role with consent", "1.10.26", "1.10.26", args{"role": str("web"), "former_role": str("*")}, ""},
 		{"the next version", "1.9.109", "1.10.26", nil, ""},

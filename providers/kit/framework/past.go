@@ -72,7 +72,11 @@ func (s *Software) past(facts plan.Facts) map[string]string {
 			out[name] = v
 		}
 	}
+	user := out["mesos_user"]
 	if delete(out, "mesos_user"); len(out) > 0 { // the package sets mesos_user
+		if service.Running() && service.Restarts == 0 { // one that has crashed may need its former user back
+			out["mesos_user"] = user
+		}
 		return out // files in the flag directory are leftovers that nobody reads
 	}
 	for _, name := range kept {
