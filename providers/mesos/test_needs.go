@@ -162,6 +162,19 @@ func (t tests) inDocker() (round []testTask) {
 	return round
 }
 
+// changedLogins returns the registries whose credentials go, and all declared ones if their file changes.
+func changedLogins(before, declared []string, rewritten bool) (registries []string) {
+	for _, registry := range before {
+		if registry = strings.TrimPrefix(registry, "index."); !slices.Contains(declared, registry) {
+			registries = append(registries, registry)
+		}
+	}
+	if rewritten {
+		registries = append(registries, declared...)
+	}
+	return registries
+}
+
 // repositoryOf returns the image without its tag, and its registry; "" for an invalid image.
 func repositoryOf(image string) (repository, registry string) {
 	named, err := reference.ParseNormalizedNamed(image)

@@ -70,6 +70,15 @@ func TestNewLoginIsTriedAtItsRegistry(t *testing.T) {
 	}
 }
 
+func TestRemovedLoginIsTriedToo(t *testing.T) {
+	before, declared := []string{"index.docker.io", "gone.example.com"}, []string{"docker.io"}
+	for rewritten, want := range map[bool]string{false: "gone.example.com", true: "gone.example.com docker.io"} {
+		if got := strings.Join(changedLogins(before, declared, rewritten), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestRegistryMustAnswerOnlyIfItDidBefore(t *testing.T) {
 	checks := registryChecks(docker.Undeclared(docker.DefaultSocket), []workload.Need{{Image: "in.example.com/mesos"},
 		{Docker: true, Image: "up.example.com/b:1"}, {Docker: true, Image: "up.example.com/a"},

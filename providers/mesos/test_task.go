@@ -79,9 +79,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node, on occasion) ag
 			could.Curl, could.Forwards, could.DockerFails = true, true, false
 		}
 		t := newTests(could, needs)
-		if slices.Contains(in.Changed, on.logins) {
-			t.registries = g.Logins
-		}
+		t.registries = changedLogins(could.Logins, g.Logins, slices.Contains(in.Changed, on.logins))
 		rounds, notes := c.testRounds(g, t)
 		ops = append(t.onHost(), askRegistries(c.registriesOf(g, n, in), in.Facts, on.compared)...)
 		for _, round := range rounds {

@@ -22,6 +22,8 @@ type Abilities struct {
 	OpenPath     bool // all users may enter the directories above a sandbox
 	Curl         bool
 	Forwards     bool // packets, as a bridge needs
+	// Logins are the registries for which it had credentials from a registry block.
+	Logins []string
 	// Containers are those of its running tasks.
 	Containers []message.Container
 	// DockerFails: the last of its Docker tasks that ended has failed, and wasn't a test.
@@ -41,6 +43,7 @@ sed -n 's/^[^ ]* \([^ ]*\) [^ ]* [^ ]*noexec.*/noexec \1/p' /proc/mounts
 echo "work_dir $(readlink -f ` + steps.Quote(workDir) + `)"
 dir=$(readlink -f ` + steps.Quote(workDir) + `)/slaves/latest/frameworks
 while [ -n "$dir" ]; do find "$dir/." -maxdepth 0 ! -perm -001 2>/dev/null | sed 's/^/closed /'; dir=${dir%/*}; done
+sed -n 's,^    "\(https://\)*\([^/"]*\).*": {$,login \2,p' ` + process.DockerConfigPath + ` 2>/dev/null
 if ` + HasCurl + `; then echo has curl; fi
 if ` + Forwards + `; then echo has forwarding; fi`}
 }
@@ -59,8 +62,9 @@ func (c Connection) Abilities(f plan.Facts, workDir string, declared map[string]
 		flags = declared
 	}
 	dir := cmp.Or(State{WorkDir: workDir}.leaves(flags), strings.Join(said["work_dir"], ""), workDir) + "/slaves/"
-	a := Abilities{Users: said["user"], SwitchesUser: settings.IsOn(cmp.Or(flags["switch_user"], "true")),
-		Curl: slices.Contains(said["has"], "curl"), Forwards: slices.Contains(said["has"], "forwarding"),
+	a := Abilities{Users: said["user"], Logins: said["login"],
+		SwitchesUser: settings.IsOn(cmp.Or(flags["switch_user"], "true")),
+		Curl:         slices.Contains(said["has"], "curl"), Forwards: slices.Contains(said["has"], "forwarding"),
 		OpenPath: len(said) > 0 && said["closed"] == nil,
 		Executes: len(said) > 0 &&
 			!slices.ContainsFunc(said["noexec"], func(mount string) bool { return strings.HasPrefix(dir, mount+"/") })}

@@ -105,10 +105,6 @@ type registryBlock struct {
 	Password providers.Attr[secret.Text] `cf:"password,required" doc:"password or token of the user"`
 }
 
-// dockerConfigPath is read by the agent through its flag docker_config, which
-// hands it to both containerizers.
-const dockerConfigPath = "/etc/mesos/docker-config.json"
-
 // hub is the name under which Docker keeps the credentials of its own registry.
 const hub = "https://index.docker.io/v1/"
 
@@ -139,8 +135,8 @@ func (s *settling) registries(in *providers.Instance, a *agentsBlock) {
 		in.World.Secrets.Add(auth)
 		auths[host] = map[string]string{"auth": auth.Reveal()}
 	}
-	s.set("docker_config", "file://"+dockerConfigPath, first)
-	s.file("docker_config", secretFile(dockerConfigPath, operator.Indented(map[string]any{"auths": auths})))
+	s.set("docker_config", "file://"+process.DockerConfigPath, first)
+	s.file("docker_config", secretFile(process.DockerConfigPath, operator.Indented(map[string]any{"auths": auths})))
 	// The agent logs its flags at each start, this one with the content of its file.
 	s.usual("quiet", true)
 	if s.byHand.Has("quiet") && !s.byHand.On("quiet") {

@@ -32,3 +32,7 @@ const (
 )
 
 const DefaultWorkDir = "/var/lib/mesos"
+
+// DockerConfigPath is read by the agent through its flag docker_config, which
+// hands it to both containerizers.
+const DockerConfigPath = "/etc/mesos/docker-config.json"
