@@ -50,12 +50,14 @@ var variables = map[string]map[string]string{
 	"apps":           {"masters": "zk://10.0.0.11:2181/mesos", "hosts": `{ m1 = "10.0.0.11" }`, "agents": `{ a1 = "10.0.0.21" }`, "marathon_deb": "marathon", "registry": "registry", "busybox": "127.0.0.1:1/busybox:1.36"},
 	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
 	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
-	"production":     {"marathon_secret": "sesame-open", "agent_secret": "sesame-1", "operator_secret": "sesame-2"},
-	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
-	"marathon":       {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
-	"services":       {"api_token": "sesame-open"},
-	"leaving-mesos":  {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
-	"shop":           {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
+	"production": {"secrets": `{ agent = "sesame-1", marathon = "sesame-2", operator = "sesame-3", api = "sesame-4" }`,
+		"clusterd_key_sha256": strings.Repeat("0", 64), "marathon_deb": "marathon", "libmesos_deb": "deb",
+		"busybox": "127.0.0.1:1/busybox:1"},
+	"access-rules":  {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
+	"marathon":      {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
+	"services":      {"api_token": "sesame-open"},
+	"leaving-mesos": {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
+	"shop":          {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
 	"jenkins": {"admin_password": "sesame-open", "war": mirrored,
 		"plugins": "{ configuration-as-code = " + mirrored + ", mesos = " + mirrored + " }"},
 	"roles":  {"operator_secret": "sesame-open"},
@@ -124,7 +126,7 @@ func TestExamples(t *testing.T) {
 				h.Offers["curl"] = []string{"7.88.1-10"}
 				h.Offers["mesos"], h.Offers["marathon"] = []string{"1.11.0-2.0.1"}, []string{"1.10.26-1.debian9"}
 				h.Offers["haproxy"], h.Offers["openjdk-11-jre-headless"] = []string{"2.6.12-1"}, []string{"11.0.24+8-2"}
-				h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.ubuntu2404"}
+				h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.debian12"}
 				h.Offers["docker-registry"] = []string{"2.8.2+ds1-1"}
 				h.Offers["docker.io"], h.Offers["python3"] = []string{"20.10.24+dfsg1-1"}, []string{"3.11.2-1"}
 				if name == "apps" { // on hosts of a cluster

@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -85,6 +86,9 @@ type Socket struct {
 // system. Any other value allows only https URLs, unless it is Lenient.
 type TLS struct {
 	CA string // PEM text of the authorities to trust, instead of those of the system
+	// CAFiles, with Lenient, takes the place of CA where only the hosts know the authorities: paths, separated by spaces.
+	// They are read on the host that asks, or else on that of the server; see HostConn.
+	CAFiles string `json:",omitempty"`
 	// Certificate and Key are PEM text, for servers that require a client certificate. The key is
 	// part of no fact's key, and on a host it travels through pipes only.
 	Certificate string
@@ -97,6 +101,15 @@ type TLS struct {
 	// replaced through the same connection. For http URLs, the client tries TLS and falls back to
 	// plaintext, since a daemon may accept only one of them while its cluster switches.
 	Lenient bool `json:"-"`
+}
+
+// TriesTLS reports whether the client begins with TLS also for an http URL.
+func (t TLS) TriesTLS() bool { return t.Lenient && t.CA+t.CAFiles != "" }
+
+// HostConn is a connection that a host has made.
+type HostConn interface {
+	// Authorities returns the text of TLS.CAFiles. Unless fresh is set, it may be from an earlier call.
+	Authorities(ctx context.Context, files string, fresh bool) (string, error)
 }
 
 // Strict reports whether plaintext is forbidden.

@@ -178,7 +178,7 @@ func newPlatform(t *testing.T, agents int) *world.Memory {
 	for n := range 2 * agents {
 		hcl = fmt.Appendf(hcl, platformAppHCL, n)
 	}
-	keys, err := fs.Sub(examples.FS, "production/tls")
+	keys, err := fs.Sub(examples.FS, "quickstart/tls")
 	if err == nil {
 		err = errors.Join(os.CopyFS("tls", keys), os.WriteFile("main.cf.hcl", hcl, 0o644))
 	}

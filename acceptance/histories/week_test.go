@@ -275,11 +275,45 @@ const (
   path    = "/etc/login"
   content = var.secrets.db
 }`
+	authority = `certificate "ca" {
+  on       = host.m
+  path     = "/etc/ca.pem"
+  key_path = "/etc/ca.key"
+  is_ca    = true
+  validity = "3650d"
+}`
 	nameServer = "\n dns {\n networks = [\"10.0.0.0/24\"]\n resolvers = [\"10.0.0.2\"]\n}\n"
 )
 
 var authentication = both(in(`agents "default"`, "\n", "\n credential = \"agent\"\n"), in(`mesos "prod"`, "\n",
 	"\n credential \"agent\" { secret = \"agent-secret\" }\n authentication { agents = true }\n"))
+
+// TestSignedCertificates switches TLS on with a CA on a host, and replaces the CA. Then it changes to one certificate
+// for all hosts, and back.
+func TestSignedCertificates(t *testing.T) {
+	sample.Omit(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, hosts)
+		w.output(w.start, "apply", "-auto-approve")
+		signed := both(add(authority), in(`mesos "prod"`, "\n", "\n tls {\n signed_by = certificate.ca\n}\n"))(w.start)
+		settles := func(config, says string) {
+			t.Helper()
+			said := w.output(config, "apply", "-auto-approve")
+			if !strings.Contains(said, says) || strings.Contains(said, "deletes  /etc/mesos/ssl/key.pem") {
+				t.Errorf("apply should say %q, and keep the file of the key:\n%s", says, said)
+			}
+			if w.output(config, "plan", "-detailed-exitcode"); t.Failed() {
+				t.FailNow()
+			}
+		}
+		settles(signed, "+ tls.signed_by")
+		settles(in(`certificate "ca"`, "\n", "\n common_name = \"second\"\n")(signed), "peers trust both authorities")
+		settles(both(add(keyPair), in(`mesos "prod"`, "\n",
+			"\n tls {\n certificate = local.certificate\n key = local.key\n}\n"))(w.start), "tls.certificate")
+		settles(signed, "+ tls.signed_by")
+	})
+}
 
 // TestUnusualSettings has the settings that reach hosts as secrets, as JSON, or through another block.
 func TestUnusualSettings(t *testing.T) {

@@ -53,7 +53,7 @@ var notApplied = map[string]string{
 	"quickstart":        "TestAcceptanceQuickstart applies it",
 	"containers":        "Mesos 1.11 wants control groups of version 1, which engines of the lab have not; TestAcceptanceDocker has one, and the tree is started by TestAcceptanceExampleTrees",
 	"docker":            "Mesos 1.11 wants control groups of version 1, which engines of the lab have not; TestAcceptanceDocker has one, and the tree is started by TestAcceptanceExampleTrees",
-	"production":        "twenty-three hosts, with Docker engines; credentials and rules are those of access-rules",
+	"production":        "TestAcceptanceProduction runs its test",
 	"source":            "a build of Mesos takes hours; TestAcceptanceInstallMethods builds a small project the same way",
 	"packages-ubuntu":   "TestAcceptanceInstallMethods installs from a signed repository of its own",
 	"packages-centos":   "there is no CentOS to be had; TestAcceptanceInstallMethods installs with dnf on a Debian host",

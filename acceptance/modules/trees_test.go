@@ -24,7 +24,6 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/harness"
 	"github.com/clusterform/clusterform/acceptance/harness/fixture"
-	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/examples"
@@ -49,7 +48,6 @@ var exampleVariables = map[string]map[string]string{
 	},
 	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
 	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
-	"production":     {"marathon_secret": "sesame-open", "agent_secret": "sesame-1", "operator_secret": "sesame-2"},
 	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
 	"roles":          {"operator_secret": "sesame-open"},
 }
@@ -77,7 +75,6 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 	usual := core(t, "1.11.0", "")
 	cores := map[string]corePrograms{
 		"upgrade":      core(t, "0.27.3", ""),
-		"production":   unpacked(t, "1.11.0", mesostest.ClusterDPackage(t, "0.9.0"), "/usr/bin"),
 		"port-mapping": core(t, "1.11.0", "USE_SSL_SOCKET,ENABLE_PORT_MAPPING_ISOLATOR,WITH_NETWORK_ISOLATOR"),
 	}
 	started := map[string]int{}
@@ -88,7 +85,8 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 		}
 		// Skip examples with a framework: the framework must answer before everything is
 		// written, and hosts in memory don't run any.
-		hasFramework := regexp.MustCompile(`(?m)^(marathon|metronome) "`).Match(text) || name == "quickstart"
+		hasFramework := regexp.MustCompile(`(?m)^(marathon|metronome) "`).Match(text) ||
+			name == "quickstart" || name == "production"
 		if !regexp.MustCompile(`(?m)^mesos "`).Match(text) || hasFramework {
 			continue
 		}

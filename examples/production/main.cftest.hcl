@@ -1,16 +1,17 @@
-# clusterform test: needs no hosts, since it only plans.
+# This test makes throw-away hosts. Run it as root, on Debian or Ubuntu:
+#
+#   clusterform test
 
-variables {
-  marathon_secret = "sesame-open"
-  agent_secret    = "sesame-agent"
-  operator_secret = "sesame-operator"
-}
+lab { max_agents = 2 }
 
-run "plans a quorum of two masters" {
-  command = plan
+run "serves the app" {
+  assert {
+    condition     = length(status.problems) == 0
+    error_message = "The cluster must be healthy."
+  }
 
   assert {
-    condition     = plan.after.quorum == ["2", "2", "2"]
-    error_message = "Three masters need a quorum of 2."
+    condition     = strcontains(http("http://${host.m["m1"].address}/", { Host = "hello.example.com" }).body, "Good morning")
+    error_message = "The proxy must serve the page, with the greeting of the app."
   }
 }

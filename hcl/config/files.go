@@ -217,7 +217,8 @@ func noFiles(src Source, l listing) diag.List {
 	case len(below) > 0:
 		d += " There are configurations in " + and(below) + ": name one of them."
 	case len(l.other) == 0:
-		d += " Give the directory that contains the configuration, write a main.cf.hcl, or start from an example: clusterform init -from=quickstart DIR."
+		d += " Give the directory that contains the configuration, write a main.cf.hcl, " +
+			"or start from the recommended cluster: clusterform init -from=production DIR."
 	}
 	return diag.List{{Summary: "No configuration files", Detail: d}}
 }

@@ -33,6 +33,8 @@ type TestLab struct {
 	Omit []Word
 	// MaxAgents is the number of hosts to which a larger group of agents shrinks; 0 keeps all.
 	MaxAgents int
+	// Suite is the code name of the hosts' distribution; "" is that of this machine.
+	Suite string
 }
 
 // Word is a constant string with its place.
@@ -100,7 +102,7 @@ var (
 		Blocks: []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "lab"},
 			{Type: "run", LabelNames: []string{"name"}}},
 	}
-	labSchema = &hcl.BodySchema{Attributes: optional("isolated", "reach", "omit", "max_agents")}
+	labSchema = &hcl.BodySchema{Attributes: optional("isolated", "reach", "omit", "max_agents", "suite")}
 	runSchema = &hcl.BodySchema{
 		Attributes: optional(append(commandArguments, "command", "from", "wait", "timeout", "expect_failures")...),
 		Blocks:     []hcl.BlockHeaderSchema{{Type: "variables"}, {Type: "assert"}},
@@ -177,6 +179,8 @@ func (d *decoder) testLab(b *hcl.Block) (lab TestLab) {
 			lab.Reach = d.words(a)
 		case "omit":
 			lab.Omit = d.words(a)
+		case "suite":
+			d.literal(a, &lab.Suite)
 		case "max_agents":
 			if d.literal(a, &lab.MaxAgents) && lab.MaxAgents < 0 {
 				d.errorf(Range(a.Expr.Range()), "Invalid value", "max_agents is a number of hosts, or 0 for all.")

@@ -95,5 +95,9 @@ func (s sparing) Diff(in plan.Input) plan.Change {
 		return plan.Change{Action: plan.Forget, Why: kept}
 	}
 	c.Why = []string{"it is no longer declared"}
+	c.Effects = slices.DeleteFunc(slices.Clone(c.Effects), func(e plan.Effect) bool {
+		_, declared := s.places.at(e.Object, false)
+		return declared
+	})
 	return c
 }

@@ -1,9 +1,12 @@
 package linux
 
 import (
+	"maps"
 	"path"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -21,6 +24,10 @@ type Repository struct {
 	// Replaced is a directory on the host for files that had the same repository with another
 	// key: the OriginalPath of Sources. They are restored when the repository is removed.
 	Replaced string `json:"-"`
+	// ByDistribution replaces Sources where the address depends on the host, by names such as "debian 12".
+	ByDistribution map[string]File `json:",omitempty"`
+	// Taken limits it to these packages, if it isn't nil; see repository_limit.go. Blocks add to it as they expand.
+	Taken *[]string `json:"-"`
 }
 
 func (s Repository) parts() []plan.Spec {
@@ -37,6 +44,37 @@ func (s Repository) parts() []plan.Spec {
 	return append(parts, s.Sources)
 }
 
+// forHost returns the repository with the files that a host gets.
+func (s Repository) forHost(f plan.Facts) (_ Repository, notes []string, refusal *plan.Refusal) {
+	if s.ByDistribution != nil {
+		sys, _ := steps.System{}.In(f)
+		name := sys.ID + " " + sys.VersionID
+		sources, known := s.ByDistribution[name]
+		if !known && sys.ID != "" {
+			return s, nil, plan.Impossiblef("This repository has packages for %s, but the host runs %s. Use one of "+
+				"these, or declare a repository for this distribution in an apt or yum block.",
+				diag.Listed(slices.Sorted(maps.Keys(s.ByDistribution)), 10), name)
+		} else if known {
+			s.Sources = sources
+		}
+	}
+	other := s.sameServer(f)
+	if other != "" {
+		notes = []string{"it offers all its packages, also in place of the distribution's: apt can't tell it from " +
+			other + " on the same server. To limit it to the declared ones, give it a host name of its own"}
+	}
+	return s.limited(other == ""), notes, nil
+}
+
+// variants are all that forHost may return.
+func (s Repository) variants() []Repository {
+	all := []Repository{s.limited(true), s.limited(false)}
+	for _, name := range slices.Sorted(maps.Keys(s.ByDistribution)) {
+		all = append(all, Repository{Sources: s.ByDistribution[name]})
+	}
+	return all
+}
+
 // apt reports whether it is a repository for apt.
 func (s Repository) apt() bool { return path.Ext(s.Sources.Path) == ".sources" }
 
@@ -45,8 +83,15 @@ func (s Repository) Queries() []plan.Query {
 	if s.apt() {
 		qs = append(qs, steps.Sources())
 	}
+	if s.ByDistribution != nil {
+		qs = append(qs, steps.System{})
+	}
+	var parts []plan.Spec
+	for _, v := range s.variants() {
+		parts = append(parts, v.parts()...)
+	}
 	seen := map[string]bool{}
-	for _, p := range s.parts() {
+	for _, p := range parts {
 		for _, q := range p.Queries() {
 			if !seen[q.Key()] {
 				seen[q.Key()] = true
@@ -58,6 +103,7 @@ func (s Repository) Queries() []plan.Query {
 }
 
 func (s Repository) Claim() plan.Claim {
+	s = s.limited(true)
 	c := plan.Claim{Kind: "repository", ID: s.Sources.Path}
 	for _, p := range s.parts() {
 		if at := p.Claim().ID; at != c.ID {
@@ -79,6 +125,10 @@ func (s Repository) Claim() plan.Claim {
 }
 
 func (s Repository) Diff(in plan.Input) plan.Change {
+	s, notes, refusal := s.forHost(in.Facts)
+	if refusal != nil {
+		return plan.Change{Action: plan.None, Refusal: refusal}
+	}
 	var c plan.Change
 	if s.apt() {
 		if s.takeOver(in, &c); c.Refusal != nil {
@@ -122,6 +172,7 @@ func (s Repository) Diff(in plan.Input) plan.Change {
 		c.Action = plan.None
 		return c
 	}
+	c.Notes = append(c.Notes, notes...)
 	refresh := steps.RefreshPackages{Source: s.Sources.Path}
 	for i, op := range c.Ops {
 		switch o := op.(type) {

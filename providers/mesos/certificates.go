@@ -14,7 +14,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// All daemons present one certificate, and verify it only when they connect. So a cluster runs on after it has expired,
+// Daemons verify a certificate only when they connect. So a cluster runs on after it has expired,
 // and a bad one shows only when the leader changes.
 
 // guardCertificate refuses the start of a daemon that couldn't talk to its peers.
@@ -33,6 +33,9 @@ func (c *deployment) guardCertificate(ro role, svc *plan.Resource) {
 		if declared.Downgrades() && (!differs || sameCertificate(former, declared)) {
 			return nil // they fall back to plain connections, as on the way to enabled = false
 		}
+		if c.TLS.Signed() {
+			return c.refuseSigned(former, declared)
+		}
 		why := declared.Rejects(declared.Chain)
 		// A new host may get its names in the same run.
 		if unit, _ := (steps.Service{Name: ro.Service}).In(f); differs && unit.Running() {
@@ -44,6 +47,15 @@ func (c *deployment) guardCertificate(ro role, svc *plan.Resource) {
 		}
 		return c.splitByAuthority(former, declared, lanes)
 	}, asks...)
+}
+
+// refuseSigned refuses a change to signed_by if nothing tells the changed daemons to trust the others.
+func (c *deployment) refuseSigned(former, declared libprocess.TLS) *plan.Refusal {
+	if former.Chain == nil || former.Authorities != nil || !declared.Verifies() || c.block.SSL.CA.Set {
+		return nil
+	}
+	return plan.Unsafe("Daemons that restart would reject the present certificate of the others. Set ca in the tls " +
+		"block to the certificate of its authority, or to itself if it is self-signed. Remove ca after this change.")
 }
 
 func sameCertificate(a, b libprocess.TLS) bool {

@@ -101,7 +101,7 @@ func (d *processes) answer(h *conformance.Host, q plan.Query) any {
 		}
 	case steps.HTTP:
 		service := d.at(h, q.URL)
-		if plain, tls := d.as(h, service).speaks(); up(service) && (!plain && q.TLS.CA == "" || !tls && strings.HasPrefix(q.URL, "https:")) {
+		if plain, tls := d.as(h, service).speaks(); up(service) && (!plain && !q.TLS.TriesTLS() || !tls && strings.HasPrefix(q.URL, "https:")) {
 			return steps.HTTPFact{Error: "can't talk to each other", Taken: true}
 		}
 		switch {

@@ -10,9 +10,9 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/message"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
-	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -22,8 +22,8 @@ type DeclaredAgents struct {
 	Groups []DeclaredGroup
 	// Runtimes has those that any agent has.
 	Runtimes workload.Runtimes
-	// Cgroup2 says that one is of ClusterD, which needs control groups of version 2.
-	Cgroup2 bool
+	// Cgroups has what each needs, by host.
+	Cgroups map[string]process.Cgroups
 	// anyClusterD says that the release of one is ClusterD's.
 	anyClusterD bool
 }
@@ -43,13 +43,16 @@ func (h *Handle) DeclaredAgents() DeclaredAgents { return h.agents }
 type reservations = map[string]map[string]float64
 
 func declaredAgents(c *cluster.Cluster, reserved map[string]reservations) (out DeclaredAgents) {
+	out.Cgroups = map[string]process.Cgroups{}
 	for _, g := range c.Groups {
 		if len(g.Nodes) == 0 {
 			continue
 		}
 		flags, _ := c.CommandLine(&g.Daemons, g.Nodes[0])
 		runtimes, alike := workload.RuntimesOf(flags), map[string]int{} // indexes of groups, by their reservations
+		cgroups := c.Preflight(&g.Daemons, g.Nodes[0]).Cgroups()
 		for _, n := range g.Nodes {
+			out.Cgroups[n.Host.Name] = cgroups
 			own := reserved[n.Host.Name]
 			at, known := alike[fmt.Sprint(own)]
 			if !known {
@@ -62,7 +65,6 @@ func declaredAgents(c *cluster.Cluster, reserved map[string]reservations) (out D
 		}
 		_, isFork := release.OfClusterD(g.Version)
 		out.Runtimes |= runtimes
-		out.Cgroup2 = out.Cgroup2 || g.From.Family() == source.ClusterD
 		out.anyClusterD = out.anyClusterD || isFork
 	}
 	return out

@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/source"
+	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -74,6 +75,16 @@ func (h *Handle) Removed(f plan.Facts) []message.Registered {
 // that they name. These lie in a directory of the framework's and belong to its user.
 func (h *Handle) TLS(dir, user string) (variables map[string]string, files map[string]linux.File) {
 	return h.cluster.TLSFor(dir, user)
+}
+
+// Certificate returns the one that those variables name for an instance, if the hosts have their own.
+func (h *Handle) Certificate(dir, user, host string, names ...string) (c tls.Certificate, signed bool) {
+	if !h.cluster.TLS.Signed() {
+		return c, false
+	}
+	c = h.cluster.Certificate(dir, host, names...)
+	c.Owner, c.Group = user, user
+	return c, true
 }
 
 // Library returns the resources that install a package with libmesos on a host without a daemon. bring

@@ -53,6 +53,26 @@ func TestDeclaredDocker26(t *testing.T) {
 	}
 }
 
+func TestDeclaredDocker29(t *testing.T) {
+	for _, c := range []struct {
+		mesos, api string
+		refused    bool
+	}{
+		{mesos: "1.11.0-0.8.0", refused: true},
+		{mesos: "1.11.0-0.8.0", api: "1.52", refused: true},
+		{mesos: "1.11.0-0.8.0", api: "1.51"},
+		{mesos: "1.11.0-0.9.0"},
+	} {
+		s := dockerSite(t, args{"version": str("29.0.1")})
+		if s.version = c.mesos; c.api != "" {
+			s.agents["environment"] = "{ " + minimum.DockerAPI + " = " + str(c.api) + " }"
+		}
+		if _, ds := s.desired(); ds.HasErrors() != c.refused || c.refused && !strings.Contains(ds.Error(), "before 29") {
+			t.Errorf("%+v: %v", c, ds)
+		}
+	}
+}
+
 func TestDocker26OnHosts(t *testing.T) {
 	s := dockerSite(t, args{})
 	s.w.hosts["a1"].Offers["docker.io"] = []string{docker26}

@@ -71,6 +71,12 @@ func (c *deployment) newHost(first *cluster.Daemons, n cluster.Node) *hostResour
 			res.Needs = append(res.Needs, c.Election.Ready)
 		}
 	}
+	if c.TLS.Signed() {
+		certificate := c.HostCertificate(n)
+		res := d.Add("certificate", certificate, d.Needs...)
+		res.Words.Explain = certificate.ExplainAs("tls.")
+		d.Reads(res.Key(), certificate.Path, certificate.Authorities)
+	}
 	return r
 }
 
@@ -165,6 +171,9 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	ro.before = append(ro.before, c.engine(r, ro.engine)...)
 	if g.Networks != nil {
 		ro.networks(g.Networks)
+	}
+	if c.TLS.Signed() {
+		ro.d.Settings("executors_certificate", c.ExecutorsCertificate(n)).Words.Generated = true
 	}
 	ro.libraries()
 	svc, gate := c.run(r, ro)

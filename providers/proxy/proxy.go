@@ -380,9 +380,9 @@ func (p *proxy) describeCertificates(d *daemon.Daemon) {
 			Secret: secret.New(p.certificates[name]), Mode: 0o640, Group: haproxyUser})
 	}
 	if p.signer != nil {
-		const day, path = 24 * time.Hour, certificatesDir + "/signed"
-		p.signed = append(p.signed, d.Settings("signed_certificate", tls.Certificate{
-			Path: path + ".crt", Chain: path + ".pem", KeyPath: path + ".pem.key", KeyMode: 0o640, Group: haproxyUser,
-			CommonName: d.Host, KeyType: tls.KeyTypes[0], Validity: 365 * day, RenewBefore: 30 * day, Signer: p.signer}))
+		const path = certificatesDir + "/signed"
+		c := p.signer.Issued(d.Host)
+		c.Path, c.Chain, c.KeyPath, c.KeyMode, c.Group = path+".crt", path+".pem", path+".pem.key", 0o640, haproxyUser
+		p.signed = append(p.signed, d.Settings("signed_certificate", c))
 	}
 }

@@ -105,7 +105,7 @@ func (s *Source) family(b *Block) diag.List {
 	case b.YUM != nil:
 		address = b.YUM.BaseURL.V
 	}
-	if strings.Contains(address, "aventer") {
+	if s.Vendor || strings.Contains(address, "aventer") {
 		suggested = ClusterD
 	}
 	s.Family = cmp.Or(s.detected, declared, suggested)

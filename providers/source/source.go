@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -40,6 +41,9 @@ const (
 	Repositories Kind = "repositories"
 )
 
+// DefaultPrefix is the directory of an archive.
+const DefaultPrefix = "/opt/mesos"
+
 // Source is an expanded package_source block, the Handle of its instance.
 type Source struct {
 	Addr    plan.Addr
@@ -49,6 +53,8 @@ type Source struct {
 	Version string // of the packages as the block pins it, "" for none
 	name    string // of the package of Mesos as the block gives it, "" for the family's
 
+	// Vendor says that a clusterd block declares it.
+	Vendor     bool
 	repository *linux.Repository
 	Upload     *steps.Upload // of deb, rpm and archive, when it is a local file
 	URL        string        // or when the hosts fetch it
@@ -87,12 +93,14 @@ func Provider() providers.Provider {
 	}
 }
 
-// Repository makes the resource of the repository on a lane, once however many
-// systems of that host use it, and returns its key. Sources without a repository
-// return nothing.
-func (s *Source) Repository(lane string) (res *plan.Resource, key string) {
+// Repository makes the resource of the repository from which a lane takes a package, once however many systems of that
+// host use it, and returns its key. Sources without a repository return nothing.
+func (s *Source) Repository(lane, pkg string) (res *plan.Resource, key string) {
 	if s == nil || s.repository == nil {
 		return nil, ""
+	}
+	if taken := s.repository.Taken; taken != nil && !slices.Contains(*taken, pkg) {
+		*taken = append(*taken, pkg)
 	}
 	addr := s.Addr + ".repository"
 	key = plan.Key(addr, lane)
@@ -135,6 +143,7 @@ type Block struct {
 	Version   providers.Attr[string] `cf:"version" doc:"version of the packages, as the package manager writes it"`
 	Family    providers.Attr[string] `cf:"family" doc:"who made the Mesos packages: clusterd, mesosphere or apache; default: detected from a local package, the address or the version, otherwise mesosphere"`
 	Package   providers.Attr[string] `cf:"package" doc:"name of the Mesos package in a repository; default: aventer-mesos for clusterd, otherwise mesos"`
+	ClusterD  *clusterDBlock         `cf:"clusterd,block" doc:"ClusterD's repository for the distribution of each host. Its agents get the flags that they need with cgroups v2"`
 	APT       *aptBlock              `cf:"apt,block" doc:"a repository of Debian packages"`
 	YUM       *yumBlock              `cf:"yum,block" doc:"a repository of RPM packages"`
 	Deb       *fileBlock             `cf:"deb,block" doc:"one Debian package"`
@@ -154,7 +163,7 @@ type aptBlock struct {
 	KeyURL     providers.Attr[string]               `cf:"key_url" doc:"URL that the hosts download the signing key from"`
 	KeySHA256  providers.Attr[string]               `cf:"key_sha256" doc:"digest of the key at key_url"`
 	Trusted    providers.Attr[bool]                 `cf:"trusted" doc:"accept the repository without a signature"`
-	Pin        providers.Attr[int]                  `cf:"pin" doc:"priority of its packages as in apt_preferences: above 990 it wins over newer versions elsewhere, above 1000 also over installed ones"`
+	Pin        providers.Attr[int]                  `cf:"pin" doc:"priority of all its packages as in apt_preferences: above 990 it wins over newer versions elsewhere, above 1000 also over installed ones; default: 500 for those that blocks take from it, and 100 for the others"`
 }
 
 type yumBlock struct {
@@ -189,6 +198,9 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 			s.Kind = k
 		}
 	}
+	if s.Vendor = b.ClusterD != nil; s.Vendor {
+		kinds, s.Kind = append(kinds, "clusterd"), APT
+	}
 	add(APT, b.APT != nil)
 	add(YUM, b.YUM != nil)
 	add(Deb, b.Deb != nil)
@@ -202,7 +214,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	case 1:
 	case 0:
 		return providers.Expansion{}, diag.Errorf(in.Range, "Package source is missing",
-			"A package_source needs one of these blocks: apt, yum, deb, rpm, archive, source, container or installed. "+
+			"A package_source needs one of these blocks: clusterd, apt, yum, deb, rpm, archive, source, container or installed. "+
 				"For the repositories that the hosts have already, set only family.")
 	default:
 		return providers.Expansion{}, diag.Errorf(in.Range, "Several package sources",
@@ -210,7 +222,11 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	}
 	switch s.Kind {
 	case APT:
-		ds = append(ds, s.apt(in, b.APT)...)
+		if s.Vendor {
+			ds = s.clusterD(in, b.ClusterD)
+		} else {
+			ds = s.apt(in, b.APT)
+		}
 	case YUM:
 		ds = append(ds, s.yum(in, b.YUM)...)
 	case Deb:
@@ -219,7 +235,7 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		ds = append(ds, s.file(in, b.RPM, ".rpm")...)
 	case Archive:
 		ds = append(ds, s.file(in, &b.Archive.fileBlock, "")...)
-		s.Prefix, s.Strip = b.Archive.Prefix.Or("/opt/mesos"), b.Archive.Strip.V
+		s.Prefix, s.Strip = b.Archive.Prefix.Or(DefaultPrefix), b.Archive.Strip.V
 		ds = append(ds, checkPrefix(b.Archive.Prefix)...)
 	case FromSource:
 		builds, ds = s.build(in, b.Build)
@@ -255,7 +271,7 @@ func (s *Source) apt(in *providers.Instance, b *aptBlock) diag.List {
 	name := "clusterform-" + in.Label
 	base := "/etc/apt/keyrings/" + name
 	keyPath := base + ".asc"
-	r := &linux.Repository{}
+	r := &linux.Repository{Taken: new([]string)}
 	switch {
 	case b.Key.Set && b.KeyURL.Set:
 		ds = append(ds, diag.Errorf(b.KeyURL.At, "Two signing keys", "key and key_url are mutually exclusive. Remove one of them.")...)
@@ -276,7 +292,8 @@ func (s *Source) apt(in *providers.Instance, b *aptBlock) diag.List {
 		if b.Pin.V == 0 {
 			ds = append(ds, diag.Errorf(b.Pin.At, "Priority of zero", "priority must not be 0, which apt doesn't define. Use a negative number to block the packages, or 1 to 1000 to rank them.")...)
 		}
-		r.Pin = &linux.File{Path: "/etc/apt/preferences.d/" + name + ".pref", Content: fmt.Appendf(nil, "Package: *\nPin: origin \"%s\"\nPin-Priority: %d\n", host, b.Pin.V)}
+		r.Taken, r.Pin = nil, &linux.File{Path: linux.PinPath(name),
+			Content: fmt.Appendf(nil, "Package: *\nPin: origin \"%s\"\nPin-Priority: %d\n", host, b.Pin.V)}
 	}
 	r.Sources = linux.AptSources{URIs: []string{b.URI.V}, Suites: []string{b.Suite.V}, Components: b.Components.V, SignedBy: keyPath}.File(name)
 	r.Replaced = linux.OriginalPath(in.World.Name, r.Sources.Path)
@@ -294,7 +311,7 @@ func (s *Source) yum(in *providers.Instance, b *yumBlock) diag.List {
 	}
 	name := "clusterform-" + in.Label
 	r := linux.YumSection{BaseURL: b.BaseURL.V, GPGKey: b.GPGKey.V, GPGCheck: check}
-	s.repository = &linux.Repository{}
+	s.repository = &linux.Repository{Taken: new([]string)}
 	if b.Key.Set {
 		s.repository.Key = &linux.File{Path: "/etc/pki/rpm-gpg/" + name + ".asc", Content: []byte(b.Key.V), Parents: true}
 		r.GPGKey = "file://" + s.repository.Key.Path

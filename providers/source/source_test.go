@@ -63,6 +63,8 @@ func TestRefusals(t *testing.T) {
 		{"apt without a key", of("apt", "uri", "https://x", "suite", "bookworm"), "Repository without a signing key"},
 		{"apt trusted", of("apt", "uri", "https://x", "suite", "bookworm", "trusted", "true"), ""},
 		{"apt with a key from the net", of("apt", "uri", "https://x", "suite", "bookworm", "key_url", "https://x/key"), "Signing key without a digest"},
+		{"ClusterD without a key", of("clusterd"), "Signing key without a digest"},
+		{"ClusterD", of("clusterd", "key_sha256", digest), ""},
 		{"yum that checks with no key", of("yum", "baseurl", "https://x", "gpgcheck", "true"), "Repository without a signing key"},
 		{"family", "family = \"debian\"\n" + of("yum", "baseurl", "https://x"), "Unknown family of packages"},
 	} {
@@ -87,14 +89,14 @@ func TestRepository(t *testing.T) {
 	if got := string(s.repository.Sources.Content); got != want {
 		t.Errorf("the description is\n%s\nwant\n%s", got, want)
 	}
-	r, key := s.Repository("m1")
+	r, key := s.Repository("m1", "mesos")
 	if r == nil || r.Key() != key || key != "package_source.mesos.repository@m1" {
 		t.Fatalf("%v %q", r, key)
 	}
-	if again, same := s.Repository("m1"); again != nil || same != key {
+	if again, same := s.Repository("m1", "mesos"); again != nil || same != key {
 		t.Errorf("a second user of the host gets %v %q", again, same)
 	}
-	if other, _ := s.Repository("m2"); other == nil {
+	if other, _ := s.Repository("m2", "mesos"); other == nil {
 		t.Error("another host gets no repository")
 	}
 	if p := s.Package("mesos", "1.11.0"); p.Version != "1.11.0-2.0.1" || !p.NoStart {

@@ -122,12 +122,7 @@ func (b *certificateBlock) onHosts(in *providers.Instance, s Certificate) provid
 		s := s
 		s.CommonName = cmp.Or(s.CommonName, host.Name)
 		if !b.DNSNames.Set && !b.IPAddresses.Set && !s.IsCA {
-			s.DNS = []string{host.Name}
-			if ip := net.ParseIP(host.Address); ip != nil {
-				s.IPs = []string{ip.String()}
-			} else {
-				s.DNS = providers.SortedSet(append(s.DNS, host.Address))
-			}
+			s = s.For(host.Name, host.Address)
 		}
 		r := in.Resource("", host.Name, s)
 		r.Words.Explain = s.explain

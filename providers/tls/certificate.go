@@ -38,7 +38,9 @@ type Certificate struct {
 	Chain string
 	// Authorities, when not "", gets the certificates of the authority and of those above it,
 	// for clients that verify the certificate.
-	Authorities  string
+	Authorities string
+	// AlsoTrusted are further authorities for that file, as PEM.
+	AlsoTrusted  string `json:",omitempty"`
 	Keystore     *Keystore
 	CommonName   string
 	Organization string
@@ -415,7 +417,8 @@ func (s Certificate) compare(have steps.FileFact, now time.Time, above string, k
 		// A new certificate would end on the same day.
 		notes = append(notes, "the certificate ends on "+date+" with its authority's, and can only be renewed after that")
 	default:
-		ds = append(ds, plan.Delta{Field: "validity", Before: "until " + date, After: providers.Days(s.Validity)})
+		ds = append(ds, plan.Delta{Field: "validity", Before: "until " + date, After: providers.Days(s.Validity),
+			Inherited: true}) // nobody changed it
 		if now.After(end) {
 			why = append(why, "it expired on "+date)
 		} else {

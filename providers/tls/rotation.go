@@ -92,14 +92,14 @@ func (f *family) progress(lanes map[string]plan.Facts) (p progress) {
 			continue
 		}
 		p.distrust = p.distrust || remade || s.lacksTrust(facts, lanes) || f.behind(r.Lane, facts, s.Authorities)
-		p.surplus = p.surplus || remade && s.trusted(facts) != "" || others(s.trusted(facts), above) != ""
+		p.surplus = p.surplus || remade && s.trusted(facts) != "" || others(s.trusted(facts), above+s.AlsoTrusted) != ""
 		if s.IsCA {
 			continue
 		}
 		cert, valid := s.valid(have, facts)
 		current := cert != nil && !remade && s.signer(cert, above) == s.authority(above)
 		p.pending = p.pending || !current || f.behind(r.Lane, facts, s.paths()...)
-		if valid && !current && !selfSigned(cert) {
+		if valid && !current && (!selfSigned(cert) || s.isTrusted(cert, facts)) {
 			p.old, p.outsiders = true, p.outsiders || s.Authorities == ""
 			p.trusted = cmp.Or(p.trusted, s.trusted(facts))
 		}
@@ -156,7 +156,15 @@ func (s Certificate) trusted(f plan.Facts) string {
 }
 
 // trusting is the content of ca_path below these authorities.
-func (s Certificate) trusting(above string) string { return above + others(s.kept, above) }
+func (s Certificate) trusting(above string) string {
+	all := above + others(s.AlsoTrusted, above)
+	return all + others(s.kept, all)
+}
+
+// isTrusted reports whether peers have a certificate itself in their ca_path, or get it there.
+func (s Certificate) isTrusted(cert *x509.Certificate, f plan.Facts) bool {
+	return slices.ContainsFunc(linux.Certificates([]byte(s.trusted(f)+"\n"+s.AlsoTrusted)), cert.Equal)
+}
 
 // lacksTrust reports whether ca_path doesn't have the authorities that exist after this plan.
 func (s Certificate) lacksTrust(f plan.Facts, lanes map[string]plan.Facts) bool {

@@ -51,6 +51,9 @@ var layouts = []layout{
 		from:     "Debian 12, 3.8.0-11+deb12u2, looked at"},
 	{pkg: yumPackage, heapName: "java_env", heap: javaEnvPath, heapText: javaEnvText,
 		from: "listings of the package by others; its repository is gone"},
+	{pkg: archive, user: "zookeeper", noService: true, environment: true,
+		heapName: "java_env", heap: javaEnvPath, heapText: javaEnvText,
+		from: "clusterform makes it; see archive.go"},
 	{user: "zookeeper", environment: true,
 		heapName: "java_env", heap: javaEnvPath, heapText: javaEnvText,
 		from: "upstream's scripts (bin/zkEnv.sh)"},
@@ -66,6 +69,8 @@ func layoutOf(pkg string) layout {
 func defaultPackage(src *source.Source) string {
 	switch {
 	case src == nil:
+	case src.Kind == source.Archive:
+		return archive
 	case src.FilePackage != "":
 		return src.FilePackage
 	case src.Family == source.ClusterD:

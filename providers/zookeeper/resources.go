@@ -25,8 +25,12 @@ func findSource(in *providers.Instance, b *Block) (*source.Source, diag.List) {
 	switch {
 	case s == nil:
 		return nil, ds
+	case s.Kind == source.Archive:
+		return s, checkArchive(b, s)
 	case s.Bare():
-		return nil, diag.Errorf(b.Source.At, "Unsuitable package source", "ZooKeeper is installed from packages, but %s contains only Mesos. Use a source with apt, yum, deb or rpm, or remove source to use the hosts' own repositories.", b.Source.V.ID)
+		return nil, diag.Errorf(b.Source.At, "Unsuitable package source", "ZooKeeper is installed from a package or "+
+			"from Apache's archive, but %s has a %s block. Use a source with apt, yum, deb, rpm or archive, or remove "+
+			"source to use the hosts' own repositories.", b.Source.V.ID, s.Kind)
 	case s.FilePackage != "" && s.FilePackage != b.Package.V && !strings.Contains(s.FilePackage, "zookeeper"):
 		return nil, diag.Errorf(b.Source.At, "Not a package of ZooKeeper", "The package of %s is %s. If it does contain ZooKeeper, set package = %q.", b.Source.V.ID, s.FilePackage, s.FilePackage)
 	}
@@ -38,7 +42,9 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	me, _ := e.member(host.Name)
 	d := daemon.New(in, host.Name, fmt.Sprintf("server[%q].", host.Name), string(in.Addr), e.service)
 	var pkg *plan.Resource
-	if e.pkg != "" {
+	if e.pkg == archive {
+		e.unpack(d, src)
+	} else if e.pkg != "" {
 		pkg = d.Install(src, src.Package(e.pkg, b.Version.V))
 	}
 	for i, dir := range slices.Compact([]string{e.dataDir, e.dataLogDir}) {
@@ -59,6 +65,8 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	main := e.file
 	if e.pkg != "" {
 		main = e.startFiles(d, account)
+	}
+	if pkg != nil {
 		minimum.ZooKeeper.Guard(cfg, pkg)
 	}
 	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir),

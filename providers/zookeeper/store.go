@@ -74,7 +74,7 @@ func conf(address string) steps.TCP { return steps.TCP{Address: address, Send: "
 func (e *ensemble) store(name string, me member) daemon.Store {
 	queries := []plan.Query{srvr(me.client), conf(me.client), e.places()}
 	installed := steps.Package{Name: e.pkg}
-	if e.pkg != "" {
+	if e.pkg != "" && e.pkg != archive {
 		queries = append(queries, installed)
 	}
 	declared := storeDirs(e.dataDir, e.dataLogDir)

@@ -90,7 +90,10 @@ func (e *ensemble) trusting(in *providers.Instance, b *Block, stages []stage, pa
 		if f == nil || !e.onlyLogs(f) {
 			continue
 		}
-		v, changes := comes(packages[s.host], f)
+		v, changes := "", true // an archive doesn't tell its version
+		if e.pkg != archive {
+			v, changes = comes(packages[s.host], f)
+		}
 		switch cfg, _ := e.running().In(f); {
 		case !since(v, "3.5.3"):
 			continue

@@ -70,7 +70,7 @@ func curlHTTP(q steps.HTTP) string {
 		return fmt.Sprintf("printf %%s %s | curl -q -sS -i --raw --max-time %d -K -",
 			steps.Quote(line("url", url)+c.String()), seconds(cmp.Or(q.Timeout, httpTimeout)))
 	}
-	if at, plain := strings.CutPrefix(q.URL, "http://"); plain && q.TLS.Lenient && q.TLS.CA != "" {
+	if at, plain := strings.CutPrefix(q.URL, "http://"); plain && q.TLS.TriesTLS() {
 		// No handshake, another name, not trusted: nothing was sent yet.
 		return noCurl + curlTLS(ask("https://"+at), q.TLS) +
 			"s=$?\ncase $s in 35 | 51 | 60) ;; *) exit $s ;; esac\n" + ask(q.URL) + " || exit $s"
@@ -85,6 +85,10 @@ func curlTLS(ask string, t steps.TLS) string {
 		return fmt.Sprintf("%s\ncf-end-%d\n", strings.TrimRight(text, "\n"), fd)
 	}
 	files, texts := "", ""
+	if t.CAFiles != "" {
+		t.CA = "$(cat " + t.CAFiles + " 2>/dev/null)"
+		return ask + " --cacert /dev/fd/3 3<<cf-end-3\n" + here(3, t.CA)
+	}
 	if t.CA != "" {
 		files, texts = " --cacert /dev/fd/3 3<<'cf-end-3'", here(3, t.CA)
 	}

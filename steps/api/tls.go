@@ -23,7 +23,7 @@ func Transport(t steps.TLS, dial steps.Dial) (*http.Transport, error) {
 	}
 	out := &http.Transport{DialContext: dial, TLSClientConfig: conf}
 	out.MaxIdleConnsPerHost, out.IdleConnTimeout = 16, 30*time.Second
-	if !t.Lenient || t.CA == "" {
+	if !t.TriesTLS() {
 		return out, nil
 	}
 	relax(conf)
@@ -31,6 +31,11 @@ func Transport(t steps.TLS, dial steps.Dial) (*http.Transport, error) {
 		plain, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
+		}
+		conf := conf
+		if host, ok := plain.(steps.HostConn); ok && t.CAFiles != "" {
+			conf = conf.Clone()
+			conf.VerifyConnection = func(s tls.ConnectionState) error { return verifyOn(ctx, host, t.CAFiles, s) }
 		}
 		c := tls.Client(plain, conf)
 		if err := c.HandshakeContext(ctx); err != nil {
@@ -79,9 +84,9 @@ func (c *unsecured) Read(p []byte) (int, error) {
 
 func tlsConfig(t steps.TLS) (*tls.Config, error) {
 	conf := &tls.Config{ServerName: t.ServerName, MinVersion: tls.VersionTLS12}
-	if t.CA != "" {
+	if t.CA+t.CAFiles != "" {
 		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
+		if t.CA != "" && !conf.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
 			return nil, errors.New("its CA file contains no certificate")
 		}
 	}
@@ -100,18 +105,36 @@ func tlsConfig(t steps.TLS) (*tls.Config, error) {
 func relax(conf *tls.Config) {
 	conf.CipherSuites = suites()
 	conf.InsecureSkipVerify = true // VerifyConnection does it
-	conf.VerifyConnection = func(s tls.ConnectionState) error {
-		own, between := *s.PeerCertificates[0], x509.NewCertPool()
-		own.NotAfter = own.NotBefore.AddDate(1000, 0, 0) // it may end before it begins, or before its authority does
-		for _, c := range s.PeerCertificates[1:] {
-			between.AddCert(c)
-		}
-		o := x509.VerifyOptions{Roots: conf.RootCAs, Intermediates: between, CurrentTime: own.NotBefore}
-		if err := trusted(&own, o); err != nil {
-			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
-		}
-		return nil
+	conf.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s, conf.RootCAs) }
+}
+
+func verifyChain(s tls.ConnectionState, roots *x509.CertPool) error {
+	own, between := *s.PeerCertificates[0], x509.NewCertPool()
+	own.NotAfter = own.NotBefore.AddDate(1000, 0, 0) // it may end before it begins, or before its authority does
+	for _, c := range s.PeerCertificates[1:] {
+		between.AddCert(c)
 	}
+	o := x509.VerifyOptions{Roots: roots, Intermediates: between, CurrentTime: own.NotBefore}
+	if err := trusted(&own, o); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+	}
+	return nil
+}
+
+// verifyOn checks a chain against the files of a host. It reads them again before it fails: a run may have changed them.
+func verifyOn(ctx context.Context, host steps.HostConn, files string, s tls.ConnectionState) (err error) {
+	for _, fresh := range []bool{false, true} {
+		text, unread := host.Authorities(ctx, files, fresh)
+		if unread != nil {
+			return unread
+		}
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM([]byte(text))
+		if err = verifyChain(s, roots); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // trusted checks a certificate at a time at which all of its chain is valid. A certificate is valid

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
@@ -32,5 +33,34 @@ func TestLenientClientReportsCertificates(t *testing.T) {
 	route := &Route{Dial: new(net.Dialer).DialContext}
 	if f, err := route.roundTrip(t.Context(), q, false, nil); err != nil || f.Certificates != text {
 		t.Errorf("%+v, %v", f, err)
+	}
+}
+
+// hostWith is a connection from a host whose file of authorities has changed since it was last read.
+type hostWith struct {
+	net.Conn
+	now string
+}
+
+func (h hostWith) Authorities(_ context.Context, _ string, fresh bool) (string, error) {
+	if fresh {
+		return h.now, nil
+	}
+	return "", nil
+}
+
+func TestAuthoritiesOfTheHost(t *testing.T) {
+	s := httptest.NewTLSServer(http.NotFoundHandler())
+	defer s.Close()
+	own := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
+	q := steps.HTTP{URL: "http://" + s.Listener.Addr().String(), TLS: steps.TLS{CAFiles: "/ca.pem", Lenient: true}}
+	for _, file := range []string{own, ""} {
+		route := &Route{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			c, err := new(net.Dialer).DialContext(ctx, network, address)
+			return hostWith{c, file}, err
+		}}
+		if f, err := route.roundTrip(t.Context(), q, false, nil); (f.Status == http.StatusNotFound) != (file == own) {
+			t.Errorf("with the authorities %q: %+v, %v", file, f, err)
+		}
 	}
 }

@@ -43,6 +43,31 @@ func unified() bool { return slices.Equal(hierarchies(cgroupRoot), []string{cgro
 // HasCgroup1 reports whether hosts with HostSpec.Kubelet get writable control groups of version 1.
 func HasCgroup1() bool { return !unified() }
 
+// ContainersLack says why a container on this machine can't have a version of cgroups with these controllers; "" if it
+// can, or the version is 0.
+func ContainersLack(version int, controllers []string) string {
+	return lacks(cgroupRoot, version, controllers)
+}
+
+func lacks(root string, version int, controllers []string) string {
+	offered, err := os.ReadFile(filepath.Join(root, "cgroup.controllers"))
+	switch {
+	case version == 1 && err == nil:
+		return "this machine has only cgroups v2"
+	case version != 2:
+		return ""
+	case err != nil: // a controller belongs to one version
+		offered, _ = os.ReadFile(filepath.Join(root, "unified", "cgroup.controllers"))
+	}
+	missing := slices.DeleteFunc(slices.Clone(controllers), func(c string) bool {
+		return slices.Contains(strings.Fields(string(offered)), c)
+	})
+	if len(missing) == 0 {
+		return ""
+	}
+	return "this machine's cgroups v2 lack " + strings.Join(missing, ", ")
+}
+
 func labGroups(lab string) []string {
 	var out []string
 	for _, h := range hierarchies(cgroupRoot) {

@@ -27,7 +27,7 @@ func Down(ctx context.Context, name string, o DownOptions, events func(Event)) e
 	if ds := checkName(name); ds.HasErrors() {
 		return ds
 	}
-	facts := lookAtMachine("/", containers{})
+	facts := lookAtMachine("/", []driver{containers{}})
 	facts.Missing, facts.Overlay, facts.Groups = nil, false, true // missing tools can't have created anything
 	if ds := judge(facts); ds.HasErrors() {
 		return ds

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -32,10 +33,16 @@ type driver interface {
 	settle(ctx context.Context, s *State, h Host) error
 }
 
-// driver is the way the hosts of a lab run. All of them run in the same way.
-func (s *State) driver() driver { return driverOf(s.VM, s.Image) }
+// driver is the way a host runs.
+func (s *State) driver(h Host) driver { return driverOf(s.VM || h.VM, s.Image) }
 
-func (s Spec) driver() driver { return driverOf(s.VM, s.Image) }
+// drivers returns those of all hosts. The base of the last one suits the others too.
+func (s Spec) drivers() []driver {
+	if s.VM || !slices.ContainsFunc(s.Hosts, func(h HostSpec) bool { return h.VM }) {
+		return []driver{driverOf(s.VM, s.Image)}
+	}
+	return []driver{containers{}, vms{}}
+}
 
 func driverOf(vm bool, image string) driver {
 	switch {

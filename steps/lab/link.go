@@ -62,7 +62,7 @@ func ensureLink(ctx context.Context, s *State, h Host, relay []string) error {
 	if _, err := run(ctx, ipLimit, "", "ip", "link", "set", link, "mtu", fmt.Sprint(s.MTU), "master", s.Bridge, "up", "alias", "clusterform lab "+s.Name+" host "+h.Name); err != nil {
 		return err
 	}
-	return s.driver().attach(ctx, s, h)
+	return s.driver(h).attach(ctx, s, h)
 }
 
 // way is how a host's eth0 is connected with its link on the machine.

@@ -56,12 +56,12 @@ const Instead = "Without a lab, clusterform works with any hosts that can be rea
 // Preflight says what keeps a lab from running on this machine, without changing anything. It is
 // part of Up.
 func Preflight(spec Spec) diag.List {
-	return judge(lookAtMachine(cmp.Or(spec.Dir, DefaultRoot), spec.driver()))
+	return judge(lookAtMachine(cmp.Or(spec.Dir, DefaultRoot), spec.drivers()))
 }
 
 // Obstacles is Preflight for a lab with InstallTools: it leaves out the tools.
 func Obstacles(spec Spec) diag.List {
-	f := lookAtMachine(cmp.Or(spec.Dir, DefaultRoot), spec.driver())
+	f := lookAtMachine(cmp.Or(spec.Dir, DefaultRoot), spec.drivers())
 	f.Missing = nil
 	return judge(f)
 }
@@ -76,7 +76,7 @@ func mayAdminister() bool {
 	return err != nil || have&needed == needed
 }
 
-func lookAtMachine(dir string, d driver) machineFacts {
+func lookAtMachine(dir string, drivers []driver) machineFacts {
 	f := machineFacts{OS: runtime.GOOS, Root: os.Geteuid() == 0, Dir: dir}
 	if f.OS != "linux" {
 		return f
@@ -86,7 +86,8 @@ func lookAtMachine(dir string, d driver) machineFacts {
 		f.ID, f.Release = r["ID"]+" "+r["ID_LIKE"], r["PRETTY_NAME"]
 	}
 	for _, t := range tools {
-		if (t.Every || slices.Contains(d.tools(), t.Command)) && !installed(t.Command) {
+		calls := func(d driver) bool { return slices.Contains(d.tools(), t.Command) }
+		if (t.Every || slices.ContainsFunc(drivers, calls)) && !installed(t.Command) {
 			f.Missing = append(f.Missing, t.Command)
 		}
 	}
@@ -158,8 +159,8 @@ func packagesFor(commands []string) []string {
 
 // installTools installs the Debian packages the lab misses and returns their
 // names. It does nothing where nothing is missing.
-func installTools(ctx context.Context, d driver, announce func(packages string)) ([]string, error) {
-	f := lookAtMachine("/", d)
+func installTools(ctx context.Context, drivers []driver, announce func(packages string)) ([]string, error) {
+	f := lookAtMachine("/", drivers)
 	packages := packagesFor(f.Missing)
 	f.Missing, f.Overlay, f.Groups = nil, false, true // Up reports these, with all other problems
 	if ds := judge(f); ds.HasErrors() || len(packages) == 0 {

@@ -155,7 +155,7 @@ func intact(ctx context.Context, s *State, h Host) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if s.driver().whole(s, h, pids) {
+		if s.driver(h).whole(s, h, pids) {
 			return true, nil
 		}
 		if time.Now().After(limit) {

@@ -89,7 +89,7 @@ func runScript(s *State, h Host, groups []string) string {
 	for i, g := range groups {
 		quoted[i] = steps.Quote(g)
 	}
-	args := s.driver().command(s, h)
+	args := s.driver(h).command(s, h)
 	for i, a := range args {
 		args[i] = steps.Quote(a)
 	}

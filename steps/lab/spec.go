@@ -80,6 +80,8 @@ type HostSpec struct {
 	Containers bool
 	// Kubelet lets a node of Kubernetes run on the host, and Docker too; see kubelet.go.
 	Kubelet bool
+	// VM makes it a virtual machine in a lab of containers. Cgroup1 boots a virtual machine with cgroups v1.
+	VM, Cgroup1 bool
 }
 
 // BaseSpec says what the file system of the hosts is made from.
@@ -175,7 +177,7 @@ func (s Spec) complete() (Spec, diag.List) {
 		}
 		seen[h.Name] = true
 		least := int64(32)
-		if s.VM {
+		if s.VM || h.VM {
 			least = 128 // the kernel needs some too
 		}
 		if h.Memory != 0 && h.Memory < least<<20 {

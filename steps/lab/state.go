@@ -55,6 +55,8 @@ type Host struct {
 	Delay   time.Duration `json:"delay,omitempty"`   // nanoseconds, each direction
 	Engine  bool          `json:"engine,omitempty"`  // a container engine can run on it
 	Kubelet bool          `json:"kubelet,omitempty"` // a node of Kubernetes can, too
+	VM      bool          `json:"vm,omitempty"`      // in a lab of containers
+	Cgroup1 bool          `json:"cgroup1,omitempty"` // of a virtual machine
 }
 
 // Host finds a host by its name.
@@ -102,6 +104,9 @@ func (s *State) unable(wanted []HostSpec) (ds diag.List) {
 		if h, exists := s.Host(w.Name); exists && (w.Containers && !h.Engine || w.Kubelet && !h.Kubelet) {
 			ds = append(ds, failHost(w.Name, "Host can't run containers", "Host %q exists, and was made without "+
 				"this ability. Take the lab down first.", w.Name)...)
+		} else if _, err := os.Stat(baseDisk(s.Base)); w.VM && !s.VM && (exists && !h.VM || s.Base != "" && err != nil) {
+			ds = append(ds, failHost(w.Name, "Host can't be a virtual machine", "Host %q needs a kernel of its own, "+
+				"but the lab was made with containers. Take the lab down first, or add -vm=false.", w.Name)...)
 		}
 	}
 	return ds
@@ -118,7 +123,16 @@ func (s *State) merge(spec Spec, addresses map[string]netip.Addr) {
 			delay = w.Delay
 		}
 		s.Hosts = append(s.Hosts, Host{Name: w.Name, Address: addresses[w.Name], Index: s.Next, Memory: w.Memory,
-			Delay: delay, Engine: w.Containers || w.Kubelet, Kubelet: w.Kubelet})
+			Delay: delay, Engine: w.Containers || w.Kubelet, Kubelet: w.Kubelet, VM: w.VM, Cgroup1: w.Cgroup1})
 		s.Next++
 	}
+}
+
+// Distribution names that of the hosts, "" for a cloud image.
+func (s *State) Distribution() string {
+	if s.Base == "" {
+		return ""
+	}
+	text, _ := os.ReadFile(filepath.Join(s.Base, "usr/lib/os-release")) // every base has it
+	return osRelease(string(text))["PRETTY_NAME"]
 }

@@ -33,13 +33,13 @@ func Up(ctx context.Context, spec Spec, events func(Event)) (*State, error) {
 	}
 	note := reporter(events)
 	if s, err := Load(spec.Dir); err == nil {
-		if spec.VM && (spec.driver() != s.driver() || spec.Image != s.Image) {
-			return nil, fail("Hosts of another kind", "The hosts of lab %q are %s, and new ones run like them. Take the lab down first, or choose another name.", spec.Name, s.driver())
+		if spec.VM && (!s.VM || spec.Image != s.Image) {
+			return nil, fail("Hosts of another kind", "The hosts of lab %q are %s, and new ones run like them. Take the lab down first, or choose another name.", spec.Name, driverOf(s.VM, s.Image))
 		}
 		spec.VM, spec.Image = s.VM, s.Image
 	}
 	if spec.InstallTools {
-		packages, err := installTools(ctx, spec.driver(), func(names string) { note("", "tools", "installing "+names) })
+		packages, err := installTools(ctx, spec.drivers(), func(names string) { note("", "tools", "installing "+names) })
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +90,8 @@ func prepare(ctx context.Context, spec Spec, note func(host, stage, detail strin
 	if ds = append(ds, s.unable(spec.Hosts)...); ds.HasErrors() {
 		return nil, ds
 	}
-	if err := s.driver().base(ctx, spec, s, func(stage, detail string) { note("", stage, detail) }); err != nil {
+	drivers := spec.drivers()
+	if err := drivers[len(drivers)-1].base(ctx, spec, s, func(stage, detail string) { note("", stage, detail) }); err != nil {
 		return nil, err
 	}
 	routes, err := machineRoutes(ctx)
@@ -170,11 +171,11 @@ func bootAll(ctx context.Context, spec Spec, s *State, note func(host, stage, de
 		return err
 	}
 	return eachHost(ctx, s.Hosts, func(h Host) error {
-		if err := awaitSSH(ctx, s, h, cmp.Or(spec.BootTimeout, s.driver().bootTimeout())); err != nil {
+		if err := awaitSSH(ctx, s, h, cmp.Or(spec.BootTimeout, s.driver(h).bootTimeout())); err != nil {
 			return err
 		}
 		note(h.Name, "ready", h.Address.String())
-		return s.driver().settle(ctx, s, h)
+		return s.driver(h).settle(ctx, s, h)
 	})
 }
 
@@ -188,14 +189,14 @@ func setUp(ctx context.Context, spec Spec, s *State, h Host, f furnishing) (bool
 	if err != nil {
 		return false, err
 	}
-	if err := s.driver().disk(ctx, s, h, f); err != nil {
+	if err := s.driver(h).disk(ctx, s, h, f); err != nil {
 		return false, err
 	}
 	// Before the network: a relay has a group of the host too.
 	if err := ensureKubeletGroups(s.Name, h); err != nil {
 		return false, err
 	}
-	if err := ensureGroups(s.Name, h.Name, s.driver().memoryLimit(h)); err != nil {
+	if err := ensureGroups(s.Name, h.Name, s.driver(h).memoryLimit(h)); err != nil {
 		return false, err
 	}
 	if err := ensureNetwork(ctx, s, h, spec.RelayCommand); err != nil || whole {

@@ -110,7 +110,7 @@ func (vms) command(s *State, h Host) []string {
 		// The kernel hands these to bootScript as its environment.
 		"LAB_FILES=/dev/" + name(1), fmt.Sprintf("LAB_ADDRESS=%s/%d", h.Address, s.Network.Bits()), "LAB_GATEWAY=" + s.Gateway.String(), fmt.Sprintf("LAB_MTU=%d", s.MTU),
 	}
-	if s.Cgroup1 {
+	if s.Cgroup1 || h.Cgroup1 {
 		options = append(options, "systemd.unified_cgroup_hierarchy=0", "SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1")
 	}
 	return qemu(s, h, 512, device, "-kernel", filepath.Join(filepath.Dir(s.Base), "vmlinuz"), "-append", strings.Join(options, " "))

@@ -32,7 +32,7 @@ func TestVMCommand(t *testing.T) {
 			s := exampleState("/l")
 			s.VM, s.Base, s.MTU = true, base, 1400
 			c.change(s, &s.Hosts[0])
-			command := strings.Join(s.driver().command(s, s.Hosts[0]), " ")
+			command := strings.Join(s.driver(s.Hosts[0]).command(s, s.Hosts[0]), " ")
 			for _, w := range c.want {
 				if !strings.Contains(command, w) {
 					t.Errorf("%q is missing in %s", w, command)

@@ -19,6 +19,7 @@ cf_apt() {
       -o Acquire::Check-Valid-Until=false -o Acquire::PDiffs=false "$@"
     unset no_proxy NO_PROXY
   fi
+  [ -z "${cf_pins-}" ] || set -- -o Dir::Etc::Preferences="$cf_pins" "$@"
   export DEBIAN_FRONTEND=noninteractive DEBIAN_PRIORITY=critical UCF_FORCE_CONFFOLD=1 \
     APT_LISTCHANGES_FRONTEND=none APT_LISTBUGS_FRONTEND=none NEEDRESTART_SUSPEND=1
   apt-get -y -q -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
@@ -184,6 +185,21 @@ cf_recommended() {
   done
 }
 
+# cf_dependency_pins: prints apt's preferences, with the usual priority for the dependencies of the packages that blocks
+# take from a limited repository. It fails if the host has no such repository.
+cf_dependency_pins() {
+  cf_q=
+  cat "$cf_root/etc/apt/preferences" 2>/dev/null
+  for cf_o in "$cf_root"/etc/apt/preferences.d/clusterform-*.pref; do
+    cf_v=$(sed -n '1s/^Package: \([^*]\)/\1/p' "$cf_o" 2>/dev/null)
+    [ -n "$cf_v" ] || continue
+    # shellcheck disable=SC2086 # a list of packages
+    cf_q=$(apt-cache depends --recurse --important $cf_v | grep '^[a-z0-9]' | tr '\n' ' ')
+    printf '\nPackage: %s\n%s\nPin-Priority: 500\n' "$cf_v $cf_q" "$(sed -n 2p "$cf_o")"
+  done
+  [ -n "$cf_q" ]
+}
+
 cf_install_apt() {
   if [ "$cf_ns" = 1 ]; then
     trap cf_start_again EXIT
@@ -194,7 +210,7 @@ cf_install_apt() {
   cf_apt_ready
   # Old ones know no local files and no --allow-downgrades.
   case $(apt-get --version) in 'apt 0.'* | 'apt 1.0'*) cf_e=1 ;; *) cf_e= ;; esac
-  cf_n= cf_f= cf_g= cf_k=1 cf_u=
+  cf_n= cf_f= cf_g= cf_k=1 cf_u= cf_pins=
   while [ "$cf_k" -le $# ]; do
     eval "cf_a=\${$cf_k} cf_b=\${$((cf_k + 1))} cf_c=\${$((cf_k + 2))}"
     if [ -n "$cf_c" ]; then
@@ -237,12 +253,20 @@ cf_install_apt() {
         fi
       }
     fi
+    # The distribution's version of a dependency may be too old.
+    if [ "$cf_k" != 0 ] && [ -z "$cf_pins" ] && ! eval "cf_apt -s install $cf_n $cf_f" >/dev/null 2>&1 &&
+      cf_dependency_pins >"$cf_state/preferences"; then
+      cf_pins=$cf_state/preferences
+      continue
+    fi
     # A mirror throws old versions away, also those in the lists that the host has.
     if [ "$cf_k" = 0 ] || [ "$cf_rf" = 0 ] || [ -n "$cf_u" ] || eval "cf_apt $cf_d --download-only install $cf_n $cf_f" >/dev/null 2>&1; then break; fi
     printf 'Not everything could be downloaded: the package lists are updated, then it is tried again.\n'
     cf_u=1
     cf_apt_update || printf 'The package lists could not be updated completely.\n' >&2
   done
+  cf_pins=
+  rm -f "$cf_state/preferences"
   cf_spare '*.dpkg-dist' '*.ucf-dist'
   # shellcheck disable=SC2086 # a list of packages
   [ -z "$cf_needed" ] || apt-mark auto $cf_needed >/dev/null

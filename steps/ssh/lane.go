@@ -28,6 +28,7 @@ type lane struct {
 
 	route       *api.Route
 	credentials sync.Map // paths of the credentials files that were read
+	authorities sync.Map // texts, by steps.TLS.CAFiles
 
 	machine Machine // in tests, instead of a connection; see Over
 

@@ -57,6 +57,14 @@ func (l *Lanes) Dial(ctx context.Context, host, network, address string) (net.Co
 
 // dialThere connects to an address through the host that is declared with it.
 func (l *Lanes) dialThere(ctx context.Context, network, address string) (net.Conn, error) {
+	host, err := l.hostAt(address)
+	if err != nil {
+		return nil, err
+	}
+	return l.Dial(ctx, host, network, address)
+}
+
+func (l *Lanes) hostAt(address string) (string, error) {
 	name, _, _ := net.SplitHostPort(address) // without one, it matches no host
 	l.mu.Lock()
 	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(l.targets)), func(host string) bool {
@@ -64,9 +72,9 @@ func (l *Lanes) dialThere(ctx context.Context, network, address string) (net.Con
 	})
 	l.mu.Unlock()
 	if len(hosts) != 1 { // hosts behind different jump hosts may share an address
-		return nil, fmt.Errorf("no single host has the address %s", name)
+		return "", fmt.Errorf("no single host has the address %s", name)
 	}
-	return l.Dial(ctx, hosts[0], network, address)
+	return hosts[0], nil
 }
 
 // forward connects to an address as seen from the host.
@@ -81,6 +89,8 @@ func (h *lane) forward(ctx context.Context, network, address string) (net.Conn, 
 	c, err := conn.Client.DialContext(ctx, network, address)
 	refused, ok := errors.AsType[*cryptossh.OpenChannelError](err)
 	switch {
+	case err == nil && network != "unix":
+		return hostConn{c, h, address}, nil
 	case !ok:
 		return c, err
 	case refused.Reason == cryptossh.Prohibited || refused.Reason == cryptossh.UnknownChannelType:

@@ -124,7 +124,7 @@ func (a *app) root() *cobra.Command {
 It installs, adopts, upgrades and backs up Apache Mesos, Docker Swarm and Kubernetes over
 SSH, runs apps and jobs on them, and moves those from Mesos to the other two. plan reads
 the hosts and shows what would change, and in which order; apply does exactly that.`,
-		Example: `  clusterform init -from=quickstart try             start from an example
+		Example: `  clusterform init -from=production prod            start from an example
   clusterform adopt -host='m[1-3]' -host=a1 prod    start from a running cluster
   clusterform plan prod                             show what would change
   clusterform apply prod                            change it

@@ -35,19 +35,24 @@ func TestTestsOfExamples(t *testing.T) {
 			var out, errs bytes.Buffer
 			asked := false
 			w := World{Args: []string{"test", dir}, Stdout: &out, Stderr: &errs, Hosts: localHosts,
-				Machines: func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
+				Machines: func(context.Context, []configtest.Machine, string) (*configtest.Machines, error) {
 					asked = true
 					return nil, errors.New("there are none here")
 				}}
 			switch name {
 			case "small":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1")}
+			case "production":
+				w.Environ = []string{"CLUSTERFORM_VAR_libmesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1"),
+					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1"),
+					"CLUSTERFORM_VAR_clusterd_key_sha256=" + strings.Repeat("0", 64),
+					`CLUSTERFORM_VAR_secrets={agent="sesame-1",marathon="sesame-2",operator="sesame-3",api="sesame-4"}`}
 			case "leaving-mesos", "shop":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.12.0-2.0.1"),
 					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
 			}
 			code := Main(t.Context(), w)
-			onHosts := []string{"small", "high-availability", "upgrade", "tls", "authentication"}
+			onHosts := []string{"small", "high-availability", "upgrade", "tls", "authentication", "production"}
 			if want := slices.Contains(onHosts, name); asked != want || (code != exitOK) != want {
 				t.Errorf("exit code %d:\n%s%s", code, &out, &errs)
 			}
@@ -92,7 +97,7 @@ func TestTestingPage(t *testing.T) {
 	asked := false
 	var out bytes.Buffer
 	Main(t.Context(), World{Args: []string{"test", dir}, Stdout: &out, Stderr: &out, Hosts: localHosts,
-		Machines: func(context.Context, []configtest.Machine) (*configtest.Machines, error) {
+		Machines: func(context.Context, []configtest.Machine, string) (*configtest.Machines, error) {
 			asked = true
 			return nil, errors.New("there are none here")
 		}})

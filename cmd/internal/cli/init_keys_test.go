@@ -71,8 +71,7 @@ func TestPublishedKeysAreNamedInEveryBlock(t *testing.T) {
 
 func TestPublishedKeysAreNamedAndReplaced(t *testing.T) {
 	variables := map[string]string{
-		"quickstart": `-var=secrets={agent="sesame-1",marathon="sesame-2",ops="sesame-3"}`,
-		"production": "-var=marathon_secret=sesame-1 -var=agent_secret=sesame-2 -var=operator_secret=sesame-3"}
+		"quickstart": `-var=secrets={agent="sesame-1",marathon="sesame-2",ops="sesame-3"}`}
 	for _, key := range privateKeys(t, examples.FS) {
 		name, _, _ := strings.Cut(key, "/")
 		validate := func(dir string) (string, int) {

@@ -36,7 +36,7 @@ you to fill in, and a .gitignore that keeps this file out of version control.
 If -from names a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
 with an image block for each target of the default group, or each build section. It
 names the settings that it can't carry over.`,
-		Example: `  clusterform init -from=quickstart try     a new directory with an example
+		Example: `  clusterform init -from=production prod    a new directory with the recommended cluster
   clusterform init -from=compose.yaml       image blocks for its build sections
   clusterform init`}
 	f.register(c.Flags())
@@ -63,7 +63,7 @@ names the settings that it can't carry over.`,
 		}
 		missing, form := "", ""
 		f.prompt = func(name, description string, _ bool) (string, error) {
-			missing += strings.TrimRight(fmt.Sprintf("\n  %-16s %s", name, description), " ")
+			missing += strings.TrimRight(fmt.Sprintf("\n  %-20s %s", name, description), " ")
 			form += fmt.Sprintf("\n# %s\n# %s =\n", description, name)
 			return "", errors.New("init asks nothing")
 		}

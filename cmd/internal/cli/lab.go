@@ -6,14 +6,13 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
@@ -34,34 +33,6 @@ removes them without a trace.`, a.labUp(), a.labDown(), a.labStatus(), a.labSSH(
 }
 
 const defaultLab = "lab"
-
-// vmFlags choose virtual machines instead of containers.
-type vmFlags struct {
-	vm    bool
-	image string
-}
-
-func (f *vmFlags) register(fl *pflag.FlagSet) {
-	fl.BoolVar(&f.vm, "vm", false, "virtual machines with their own kernel instead of containers")
-	fl.StringVar(&f.image, "vm-image", "", "virtual machines from the cloud image `FILE` of a distribution")
-}
-
-// of makes a lab have these hosts.
-func (f *vmFlags) of(spec *lab.Spec) diag.List {
-	spec.VM = f.vm || f.image != ""
-	if f.image == "" {
-		return nil
-	}
-	path, err := filepath.Abs(f.image)
-	if err == nil {
-		_, err = os.Stat(path)
-	}
-	if err != nil {
-		return fileProblem(f.image, "Cloud image cannot be read", err)
-	}
-	spec.Image = path
-	return nil
-}
 
 type labUpFlags struct {
 	load            loadFlags
@@ -172,8 +143,10 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 	case len(args) > 0 && len(names) > 0:
 		return spec, problem("Hosts given twice", "The directory %s and the flags -hosts, -masters and -agents are mutually exclusive.", args[0])
 	case len(args) > 0:
-		res, ds := a.load(ctx, f.load, args[0], false)
-		if ds.HasErrors() {
+		o := a.evaluation(ctx, f.load, args[0])
+		o.Expanded = func(handle any) { configtest.AddAgents(needs, handle) }
+		res, ds := run.Load(ctx, o)
+		if a.hide(res); ds.HasErrors() {
 			a.err.PrintDiagnostics(ds, sourcesOf(res))
 			return spec, problem("No hosts to make", "The configuration in %s has errors.", args[0])
 		}
@@ -199,6 +172,12 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 			h.Address = addr // a host block may also carry a name: any address will do
 		}
 		spec.Hosts = append(spec.Hosts, h)
+	}
+	if f.cgroups == "" {
+		inOrder := providers.Map(spec.Hosts, func(h lab.HostSpec) configtest.Machine { return needs[h.Name] })
+		for _, note := range f.vm.suit(&spec, inOrder) {
+			a.out.Println(note)
+		}
 	}
 	return spec, nil
 }

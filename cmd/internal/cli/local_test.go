@@ -71,7 +71,7 @@ func named(variable, name string) bool {
 
 // localMachines stands in for the hosts of tests, and logs in $STATE/machines which ones were made
 // and removed.
-func localMachines(_ context.Context, hosts []configtest.Machine) (*configtest.Machines, error) {
+func localMachines(_ context.Context, hosts []configtest.Machine, _ string) (*configtest.Machines, error) {
 	log := filepath.Join(os.Getenv("STATE"), "machines")
 	m := &configtest.Machines{Kept: "kept", Remove: func(context.Context) error {
 		text, err := os.ReadFile(log)

@@ -19,6 +19,7 @@ import (
 type testFlags struct {
 	loadFlags
 	vm                  vmFlags
+	suite               string
 	json, verbose, keep bool
 	again               bool
 	junit               string
@@ -49,12 +50,14 @@ The exit code is 1 if a test fails.`,
   clusterform test
   clusterform test -filter=web                 web.cftest.hcl
   clusterform test -filter="after a reboot"    a run, and those before it in its file
-  clusterform test -vm                         on virtual machines, not containers
+  clusterform test -vm                         on virtual machines only
   clusterform test -keep                       leave the hosts to look around
   clusterform test -again                      check the last run's conditions there again
   clusterform test -junit-xml=report.xml       for build servers`}
 	f.register(c.Flags())
 	f.vm.register(c.Flags())
+	c.Flags().StringVar(&f.suite, "suite", "",
+		"the `CODENAME` of the hosts' distribution, such as bookworm (default: that of the lab block, or this machine's)")
 	c.Flags().BoolVar(&f.json, "json", false, "one JSON object per line")
 	c.Flags().BoolVar(&f.verbose, "verbose", false, "show the plan and the progress of each run")
 	c.Flags().BoolVar(&f.keep, "keep", false, "leave the hosts, and show how to log in and how to remove them")
@@ -105,11 +108,8 @@ func (f *testFlags) files(ctx context.Context, t *configtest.Tests) ([]*config.T
 	return files, ds
 }
 
-// slowdown is about how much longer programs take on virtual machines without KVM.
-const slowdown = 10
-
 func (a *app) test(ctx context.Context, f testFlags, dir string) int {
-	hosts := lab.Spec{InstallTools: true}
+	hosts := lab.Spec{InstallTools: true, Base: lab.BaseSpec{Suite: f.suite}}
 	if ds := f.vm.of(&hosts); ds.HasErrors() {
 		return a.fail(ds)
 	}
@@ -127,12 +127,9 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 		v = view.NewTestsJSON(a.out, version)
 	}
 	report := &view.TestsJUnit{Tests: v, Redact: func(text string) string { return a.secrets.Redact(text) }}
-	t.View, t.Make = report, a.makeHosts(v, hosts)
+	t.View, t.Make = report, a.makeHosts(v, hosts, f.vm)
 	if f.again {
 		t.Again = a.keptHosts
-	}
-	if hosts.VM && !lab.HasKVM() {
-		t.Slowdown = slowdown
 	}
 	t.Options.View = func(res *eval.Result) view.Run {
 		a.hide(res)

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
@@ -12,26 +14,22 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// memberMemory is that of a virtual machine with daemons, several of which may run on Java. It only takes what it uses.
-const memberMemory = 3 << 30
+// slowdown is about how much longer programs take on virtual machines without KVM.
+const slowdown = 10
 
 // makeHosts makes lab hosts for a test, in a lab like spec.
-func (a *app) makeHosts(v view.Tests, spec lab.Spec) configtest.Maker {
+func (a *app) makeHosts(v view.Tests, spec lab.Spec, vm vmFlags) configtest.Maker {
 	if a.Machines != nil {
 		return a.Machines
 	}
 	made := 0
-	return func(ctx context.Context, hosts []configtest.Machine) (*configtest.Machines, error) {
+	return func(ctx context.Context, hosts []configtest.Machine, suite string) (*configtest.Machines, error) {
 		made++
 		// The process id keeps the labs of parallel runs apart.
 		spec := spec
 		spec.Name = fmt.Sprintf("test-%d-%d", os.Getpid(), made)
+		suite = cmp.Or(spec.Base.Suite, suite)
 		for _, h := range hosts {
-			// Like a kubelet, an agent makes control groups of its own.
-			host := lab.HostSpec{Name: h.Name, Containers: h.Engine, Kubelet: h.Kubelet || h.Agent}
-			if spec.VM && h.Member {
-				host.Memory = memberMemory
-			}
 			switch {
 			case spec.Image != "":
 			case h.Agent:
@@ -39,14 +37,18 @@ func (a *app) makeHosts(v view.Tests, spec lab.Spec) configtest.Maker {
 			case h.Curl && spec.Base.Packages == nil:
 				spec.Base.Packages = []string{"curl"}
 			}
-			spec.Hosts, spec.Cgroup1 = append(spec.Hosts, host), spec.Cgroup1 || spec.VM && h.Cgroup1
+			spec.Hosts = append(spec.Hosts, lab.HostSpec{Name: h.Name, Containers: h.Engine, Kubelet: h.Kubelet})
 		}
+		spec.Base.Suite = suite
+		notes := vm.suit(&spec, hosts)
 		s, err := lab.Up(ctx, spec, func(e lab.Event) {
 			firstStart := strings.HasPrefix(e.Detail, "installing ") || strings.HasPrefix(e.Detail, "building ")
 			v.Running("hosts", strings.TrimSpace(e.Host+" "+e.Detail), firstStart)
 		})
 		if s != nil {
-			return machinesOf(s), err
+			m := machinesOf(s)
+			m.Notes = append(m.Notes, notes...)
+			return m, err
 		}
 		if ds := lab.Preflight(spec); ds.HasErrors() { // nothing was made, because this machine can't run labs
 			for i, d := range ds {
@@ -64,7 +66,7 @@ func (a *app) makeHosts(v view.Tests, spec lab.Spec) configtest.Maker {
 // keptHosts lists the labs of this machine.
 func (a *app) keptHosts() (all []*configtest.Machines, err error) {
 	if a.Machines != nil {
-		m, err := a.Machines(context.Background(), nil)
+		m, err := a.Machines(context.Background(), nil, "")
 		return []*configtest.Machines{m}, err
 	}
 	names, err := lab.List()
@@ -77,7 +79,7 @@ func (a *app) keptHosts() (all []*configtest.Machines, err error) {
 }
 
 func machinesOf(s *lab.State) *configtest.Machines {
-	return &configtest.Machines{SSH: labLogin(s), Dir: s.Dir, Gateway: s.Gateway, Network: s.Network,
+	m := &configtest.Machines{SSH: labLogin(s), Dir: s.Dir, Gateway: s.Gateway, Network: s.Network,
 		Address: func(host string) string {
 			if h, exists := s.Host(host); exists {
 				return h.Address.String()
@@ -90,6 +92,13 @@ func machinesOf(s *lab.State) *configtest.Machines {
 		Kept: "\nThe hosts were kept. The same command with -again continues on them." +
 			strings.TrimRight(view.LabReady(labState(s, nil)), "\n"),
 	}
+	if name := s.Distribution(); name != "" {
+		m.Notes = []string{"The hosts run " + name + "."}
+	}
+	if (s.VM || slices.ContainsFunc(s.Hosts, func(h lab.Host) bool { return h.VM })) && !lab.HasKVM() {
+		m.Slowdown = slowdown
+	}
+	return m
 }
 
 // labLogin is the way to the hosts of a lab.

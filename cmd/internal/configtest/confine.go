@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/source"
 )
 
 // This file adapts blocks to isolated hosts. Whatever it misses fails at their firewall, except the work that an image
@@ -57,6 +58,9 @@ var downloads = map[string][]string{
 	"app":            {"fetch", "uri", "uris"},
 	"job":            {"fetch", "uri"},
 }
+
+// repositories are the nested blocks whose URL has a tree of files.
+var repositories = []string{"/apt", "/yum", "/clusterd"}
 
 // imageNames are the arguments and fields, of any block, that name an image which hosts pull.
 var imageNames = []string{"image", "base_image", "fetch_image", "image_repository"}
@@ -103,6 +107,14 @@ func (a *adapter) confine(in *providers.Instance) bool {
 		for _, nested := range in.Body.Blocks {
 			if (nested.Type == "tls" || nested.Type == "ssl") && a.reissue(nested.Body, in.World) {
 				a.remark("The certificate of %s is issued again, for the addresses of the test.", in.Addr)
+			}
+		}
+	case "package_source":
+		for _, nested := range in.Body.Blocks {
+			for name, usual := range map[string]string{"url": source.ClusterDServer, "key_url": source.ClusterDKey} {
+				if nested.Type == "clusterd" && stringIn(nested.Body.Attrs[name].Value) == "" {
+					a.noteRead(in, "/clusterd", name, usual)
+				}
 			}
 		}
 	case "kubernetes":
@@ -162,7 +174,7 @@ func (a *adapter) noteRead(in *providers.Instance, path, name, text string) {
 	}
 	text, _, _ = strings.Cut(text, "$") // a variable of yum
 	if u := webURL(text); u != nil && !a.isOwn(u.Host, in.World) {
-		a.sources = append(a.sources, mirror.Source{URL: u, Tree: path == "/apt" || path == "/yum"})
+		a.sources = append(a.sources, mirror.Source{URL: u, Tree: slices.Contains(repositories, path)})
 	}
 }
 

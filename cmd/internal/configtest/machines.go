@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/mirror"
 	"github.com/clusterform/clusterform/cmd/internal/run"
@@ -12,6 +13,8 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kubernetes/kubeadm"
+	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -20,15 +23,17 @@ type Machine struct {
 	Name    string
 	Engine  bool // a container engine runs on it
 	Kubelet bool // it is a node of Kubernetes
-	// Agent says that a Mesos agent runs on it, and Cgroup1 that this needs control groups of version 1.
-	Agent, Cgroup1 bool
-	Member         bool // of a quorum or another group of daemons
+	// Agent says that a Mesos agent runs on it, which needs these Cgroups.
+	Agent   bool
+	Cgroups process.Cgroups
+	Member  bool // of a quorum or another group of daemons
 	// Curl says that it has that program from the start, as servers do. Downloads and the checks of tasks need it.
 	Curl bool
 }
 
-// Maker makes the hosts for a file. After an error, it returns those that must be removed.
-type Maker func(context.Context, []Machine) (*Machines, error)
+// Maker makes the hosts for a file, with the distribution of that code name; "" is this machine's. After an error, it
+// returns those that must be removed.
+type Maker func(ctx context.Context, hosts []Machine, suite string) (*Machines, error)
 
 // Machines are hosts that were made.
 type Machines struct {
@@ -45,6 +50,10 @@ type Machines struct {
 	Isolate func(context.Context, lab.Isolation) error
 	Remove  func(context.Context) error
 	Kept    string // says how to look at the hosts and how to remove them
+	// Notes say what kind of hosts they are.
+	Notes []string
+	// Slowdown is about how many times longer than usual programs take on them; 0 means 1.
+	Slowdown time.Duration
 
 	mirror *mirror.Mirror // nil unless they are isolated
 }
@@ -73,12 +82,27 @@ func AddMachines(machines map[string]Machine, res *eval.Result) {
 	}
 }
 
+// AddAgents notes the agents of a block, by its handle.
+func AddAgents(machines map[string]Machine, handle any) {
+	cluster, ok := handle.(*mesos.Handle)
+	if !ok {
+		return
+	}
+	for host, needs := range cluster.DeclaredAgents().Cgroups {
+		m := machines[host]
+		if m.Agent = true; m.Cgroups.Version != 1 { // a test may run several versions of Mesos
+			m.Cgroups = needs
+		}
+		machines[host] = m
+	}
+}
+
 // provide makes the hosts of a file, or finds its kept ones. It returns the index of the run to begin with.
 func (f *file) provide(ctx context.Context) (first int, err error) {
 	if f.Again != nil {
 		first, err = f.resume()
 	} else {
-		f.machines, err = f.Make(ctx, f.site.wanted())
+		f.machines, err = f.Make(ctx, f.site.wanted(), f.Lab.Suite)
 	}
 	if err == nil && f.Lab.Isolated {
 		f.View.Running("hosts", "isolating them", false)

@@ -17,7 +17,6 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos"
 )
 
 // site adapts the configurations of a test file to its hosts, as the lab block asks. It learns what they need while
@@ -118,17 +117,10 @@ func (s *site) unknownOmissions() (ds diag.List) {
 
 // expanded is eval.Options.Expanded.
 func (s *site) expanded(handle any) {
-	switch h := handle.(type) {
-	case *images.Builder:
-		s.registries = append(s.registries, h.Registries...)
-	case *mesos.Handle:
-		agents := h.DeclaredAgents()
-		for _, host := range agents.Hosts {
-			m := s.machines[host]
-			m.Agent, m.Cgroup1 = true, m.Cgroup1 || !agents.Cgroup2
-			s.machines[host] = m
-		}
+	if builder, ok := handle.(*images.Builder); ok {
+		s.registries = append(s.registries, builder.Registries...)
 	}
+	AddAgents(s.machines, handle)
 }
 
 // evaluated notes the hosts of a configuration, and what it lacks.

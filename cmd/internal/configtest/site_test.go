@@ -148,7 +148,7 @@ run "more agents" {
 		}
 	}
 	for _, m := range f.site.wanted() {
-		if isAgent := m.Name != "m1"; m.Agent != isAgent || m.Cgroup1 != isAgent {
+		if isAgent := m.Name != "m1"; m.Agent != isAgent || (m.Cgroups.Version == 1) != isAgent {
 			t.Errorf("%+v", m)
 		}
 	}

@@ -29,8 +29,6 @@ type Tests struct {
 	Keep    bool // leaves the hosts
 	// Again lists the hosts that earlier tests left. If it is set, each file continues on its own ones.
 	Again func() ([]*Machines, error)
-	// Slowdown is about how many times longer than usual programs take on the hosts; 0 means 1.
-	Slowdown time.Duration
 	// Interrupted says after a run that the user stopped it.
 	Interrupted bool
 }
@@ -94,6 +92,9 @@ func (f *file) run(ctx context.Context) bool {
 			return false
 		}
 		f.View.Hosts(f.site.hostNames(), time.Since(began))
+		for _, note := range f.machines.Notes {
+			f.View.Note(note)
+		}
 	}
 	for _, note := range append(f.site.notes(), f.versions.notes...) {
 		f.View.Note(note)
@@ -198,7 +199,12 @@ func (f *file) forRun(i int) (run.Options, *config.TestRun) {
 	return o, r
 }
 
-func (t *Tests) slower(d time.Duration) time.Duration { return d * max(t.Slowdown, 1) }
+func (f *file) slower(d time.Duration) time.Duration {
+	if f.machines == nil {
+		return d
+	}
+	return d * max(f.machines.Slowdown, 1)
+}
 
 // skip reports the runs that are not started: a run builds on those before it.
 func (f *file) skip(from int, why string) {

@@ -78,7 +78,7 @@ func (d *Daemon) Add(name string, spec plan.Spec, needs ...string) *plan.Resourc
 // With a nil source, it comes from the host's own repositories. A first installation disturbs
 // nobody, so it doesn't wait for the host's turn.
 func (d *Daemon) Package(name string, from *source.Source, pkg linux.Package) *plan.Resource {
-	repository, key := from.Repository(d.Host)
+	repository, key := from.Repository(d.Host, pkg.Name)
 	if repository != nil {
 		*d.resources = append(*d.resources, repository)
 	}

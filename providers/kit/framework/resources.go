@@ -53,6 +53,11 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	own := map[string]linux.File{}
 	if f.Mesos != nil {
 		_, own = f.Mesos.TLS(f.tlsDir(), f.user())
+		if c, signed := f.Mesos.Certificate(f.tlsDir(), f.user(), host, host, i.ip, i.address, i.hostname); signed {
+			r := d.Add("certificate", c, slices.Concat(d.Needs, etc)...)
+			r.Words.Explain = c.ExplainAs(ofMesos(""))
+			d.Reads(r.Key(), c.Path, c.Authorities)
+		}
 	}
 	if f.secret {
 		own[secretPart] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400,

@@ -42,27 +42,39 @@ var (
 	DockerImages = Pair{Program: "The containerizer docker of Apache's Mesos", Needs: "a Docker before 26",
 		Otherwise: "every new Docker task fails",
 		Remedy: `Set env = { ` + DockerAPI + ` = "1.44" } in the agents block (with Docker's classic image store), ` +
-			"or use ClusterD 0.5.0 or later",
+			"or use ClusterD 0.9.0 or later",
 		Pin:   `Or declare version = "< 26" for Docker`,
-		Below: 26, Packages: []string{"docker.io", "docker-ce", "docker-ee", "docker", "moby-engine"},
-		Version: steps.Output{Script: `PATH=$PATH:/usr/sbin:/usr/local/bin dockerd --version 2>/dev/null |
-  sed -n 's/^Docker version \([0-9.]*\).*/\1/p'`}}
+		Below: 26, Packages: dockerPackages, Version: dockerVersion}
+	// Up to 0.8.0, agents need the Entrypoint of each image (commit abc0162cc). Docker's API 1.52 omits an empty one.
+	DockerEntrypoints = Pair{Program: "The containerizer docker of ClusterD before 0.9.0", Needs: "a Docker before 29",
+		Otherwise: "every new task whose image has no entrypoint fails",
+		Remedy:    `Use ClusterD 0.9.0 or later, or set env = { ` + DockerAPI + ` = "1.51" } in the agents block`,
+		Pin:       `Or declare version = "< 29" for Docker`,
+		Below:     29, Packages: dockerPackages, Version: dockerVersion}
 	// With containerd's store, the default of a new Docker 29, no version of the API has that field (moby,
 	// daemon/containerd/image_inspect.go).
 	ClassicStore = Pair{Program: "Apache's Mesos with " + DockerAPI, Needs: "Docker's classic image store",
 		Otherwise: "every new Docker task fails",
 		Remedy: "Set features = { containerd-snapshotter = false } in Docker's daemon settings, " +
-			"or use ClusterD 0.5.0 or later"}
+			"or use ClusterD 0.9.0 or later"}
 	// It is the default of the flags authenticators and authenticatee. source.CRAMMD5 installs it.
 	CRAMMD5 = Pair{Program: "Mesos with credentials", Needs: "the SASL mechanism CRAM-MD5",
 		Otherwise: "nobody can authenticate"}
+)
+
+var (
+	dockerPackages = []string{"docker.io", "docker-ce", "docker-ee", "docker", "moby-engine"}
+	dockerVersion  = steps.Output{Script: `PATH=$PATH:/usr/sbin:/usr/local/bin dockerd --version 2>/dev/null |
+  sed -n 's/^Docker version \([0-9.]*\).*/\1/p'`}
 )
 
 // DockerAPI is the variable that makes Docker's client ask for an older version of the API.
 const DockerAPI = "DOCKER_API_VERSION"
 
 // Pairs returns the whole table.
-func Pairs() []Pair { return []Pair{JavaBindings, DockerImages, ClassicStore, CRAMMD5} }
+func Pairs() []Pair {
+	return []Pair{JavaBindings, DockerImages, DockerEntrypoints, ClassicStore, CRAMMD5}
+}
 
 // Problem describes a pair that doesn't work. cause is a sentence about the other program.
 func (p Pair) Problem(cause string) string {

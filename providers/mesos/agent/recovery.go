@@ -310,6 +310,8 @@ func executorsApart(running, want map[string]string) string {
 		return "executors that were started without TLS can't register again with a TLS-only agent"
 	case was && !is:
 		return "executors that were started with TLS can't register again with an agent without TLS"
+	case was && ownKey.MatchString(running[executorVariables]) != ownKey.MatchString(want[executorVariables]):
+		return "its executors have another certificate than new ones get, and can't register again"
 	case unverified.MatchString(running[executorVariables]) && verified.MatchString(want[executorVariables]) &&
 		!verified.MatchString(running[executorVariables]):
 		return "executors may still have an old certificate, which the agent would reject"
@@ -325,6 +327,9 @@ var (
 	unverified = lazy.Compile(`SSL_VERIFY_(SERVER_)?CERT":"false"`)
 	verified   = lazy.Compile(`SSL_(VERIFY|REQUIRE)_\w*CERT":"true"`)
 )
+
+// ownKey matches executorVariables with signed_by.
+var ownKey = lazy.Compile(`/executors\.key"`)
 
 // anew replaces an agent that won't recover: it comes back as a new one, without its previous
 // tasks.

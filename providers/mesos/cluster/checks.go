@@ -145,6 +145,12 @@ func checkPEM(b *sslBlock) diag.List {
 	if b == nil {
 		return nil
 	}
+	if b.SignedBy.Set {
+		return checkCA(b)
+	}
+	if !b.Certificate.Set || !b.Key.Set {
+		return diag.Errorf(b.Range, "Missing required argument", "A tls block needs signed_by, or certificate and key.")
+	}
 	var ds diag.List
 	cert, key := []byte(b.Certificate.V.Reveal()), []byte(b.Key.V.Reveal())
 	if p, _ := pem.Decode(cert); p == nil || p.Type != "CERTIFICATE" {
@@ -161,10 +167,15 @@ func checkPEM(b *sslBlock) diag.List {
 			ds = append(ds, diag.Errorf(b.Key.At, "Certificate and key don't match", "The daemons would fail to start with this certificate and key: %s.", strings.TrimPrefix(err.Error(), "tls: "))...)
 		}
 	}
+	return append(ds, checkCA(b)...)
+}
+
+func checkCA(b *sslBlock) diag.List {
 	if b.CA.Set && !x509.NewCertPool().AppendCertsFromPEM([]byte(b.CA.V.Reveal())) {
-		ds = append(ds, diag.Errorf(b.CA.At, "Not a certificate", "ca must be the content of a PEM file with the certificates of authorities; this contains none.")...)
+		return diag.Errorf(b.CA.At, "Not a certificate",
+			"ca must be the content of a PEM file with the certificates of authorities; this contains none.")
 	}
-	return ds
+	return nil
 }
 
 // privateKey is the first key of a PEM text, which may have its curve before it.

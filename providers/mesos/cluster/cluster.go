@@ -231,6 +231,7 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	if a.Isolators.Set {
 		s.usual("isolation", strings.Join(a.Isolators.V, ",")) // isolators.Check knows more of it
 	}
+	s.forCgroups2(a)
 	s.agentAccess(a)
 	s.docker(in, a, g)
 	s.registries(in, a)

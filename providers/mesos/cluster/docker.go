@@ -67,7 +67,7 @@ func (s *settling) docker(in *providers.Instance, a *agentsBlock, g *Group) {
 
 // needsOldAPI reports whether the agents ask for an old version of Docker's API because they can't read later ones.
 func (g *Group) needsOldAPI() bool {
-	return asksOldAPI(g.environment[minimum.DockerAPI]) && !release.Docker26.In(g.Version)
+	return g.asksOldAPI() && !release.Docker26.In(g.Version)
 }
 
 // ImageStore returns the question to the engines of such agents, and nil for others.
@@ -79,10 +79,10 @@ func (g *Group) ImageStore() *process.ImageStore {
 	return process.AskImageStore(socket, g.environment[minimum.DockerAPI])
 }
 
-// asksOldAPI reports whether a version of Docker's API still describes images as Apache's Mesos expects.
-func asksOldAPI(api string) bool {
-	minor, err := strconv.Atoi(strings.TrimPrefix(api, "1."))
-	return err == nil && minor <= 44
+// asksOldAPI reports whether the agents ask for a version of Docker's API that still describes images as they expect.
+func (g *Group) asksOldAPI() bool {
+	minor, err := strconv.Atoi(strings.TrimPrefix(g.environment[minimum.DockerAPI], "1."))
+	return err == nil && (minor <= 44 || minor <= 51 && release.Docker26.In(g.Version))
 }
 
 // engine returns the engine that the block declares or refers to.

@@ -10,7 +10,6 @@ import (
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
 	"github.com/clusterform/clusterform/providers/mesos/process"
@@ -77,6 +76,9 @@ func (c *Cluster) RoleDefaults(d *Daemons, n Node) process.NamedFile {
 		name, path, text = "agent_defaults", l.AgentDefault, "MASTER="+c.Election.setting()+"\n"
 	case !c.Election.Standalone:
 		text += "ZK=" + c.Election.setting() + "\n"
+	}
+	if d.Of == release.Agent && c.TLS.On && c.TLS.Signed() {
+		text += c.tlsPrefix() + "CA_DIR=" + executorsDir + "\n"
 	}
 	for _, k := range slices.Sorted(maps.Keys(d.environment)) {
 		text += k + "=" + steps.Quote(d.environment[k]) + "\n"
@@ -173,7 +175,7 @@ func (c *Cluster) Preflight(d *Daemons, n Node) *process.Preflight {
 		}
 		p.Engine, p.Added, p.Ephemeral = g.Engine != nil, g.companions, amount.Parse(g.resources["ephemeral_ports"]).Ranges
 		p.PullTimeout, p.Store = g.pullTimeout, g.ImageStore()
-		p.OwnDockerAPI = inImage(g.From) || asksOldAPI(g.environment[minimum.DockerAPI])
+		p.OwnDockerAPI = inImage(g.From) || g.asksOldAPI()
 		for _, disk := range g.disks {
 			if disk.Kind.V != "path" {
 				p.Mounts = append(p.Mounts, disk.Path)

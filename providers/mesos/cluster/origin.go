@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -37,6 +38,18 @@ func (c *Cluster) origin(in *providers.Instance, b *Block, at providers.Attr[pro
 			id, s.FileVersion, declared)
 	}
 	return process.Origin{Source: s, Declared: def.Declared}, nil
+}
+
+// forCgroups2 gives the agents from a clusterd block the flags without which they fail to start with cgroups v2, or
+// crash at their first task (src/linux/systemd.cpp, src/slave/main.cpp).
+func (s *settling) forCgroups2(a *agentsBlock) {
+	if from := s.d.From; from.Source == nil || !from.Vendor {
+		return
+	}
+	s.usual("systemd_enable_support", false)
+	if cmp.Or(s.byHand["launcher"].Value, a.Launcher.V) != "posix" {
+		s.usual("agent_subsystems", "cpu,memory")
+	}
 }
 
 // origins are those of the masters and of every group of agents.

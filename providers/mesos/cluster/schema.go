@@ -31,7 +31,7 @@ type Block struct {
 	Masters        *mastersBlock        `cf:"masters,block" doc:"the masters"`
 	Agents         []agentsBlock        `cf:"agents,block" doc:"a group of agents with the same settings"`
 	Rollout        *rolloutBlock        `cf:"rollout,block" doc:"how many agents may be unavailable at a time, in which order, and how many may fail"`
-	SSL            *sslBlock            `cf:"tls,block" implies:"LIBPROCESS_SSL_CERT_FILE LIBPROCESS_SSL_KEY_FILE LIBPROCESS_SSL_CA_FILE LIBPROCESS_SSL_CIPHERS executor_environment_variables" was:"ssl" doc:"TLS for all connections of the daemons"`
+	SSL            *sslBlock            `cf:"tls,block" implies:"LIBPROCESS_SSL_CERT_FILE LIBPROCESS_SSL_KEY_FILE LIBPROCESS_SSL_CA_FILE LIBPROCESS_SSL_CA_DIR LIBPROCESS_SSL_CIPHERS executor_environment_variables" was:"ssl" doc:"TLS for all connections of the daemons"`
 	Credentials    []credentialBlock    `cf:"credential,block" feeds:"credentials" doc:"a principal and its secret, known to the masters"`
 	ACLs           []acl.Block          `cf:"acl,block" feeds:"acls" doc:"an access control rule for masters and, where it applies to them, agents; rules are tried in order"`
 	Authentication *authenticationBlock `cf:"authentication,block" doc:"who must authenticate"`
@@ -108,10 +108,11 @@ func (a *agentsBlock) isolation() isolators.Agents {
 
 type sslBlock struct {
 	Range             diag.Range                     `cf:",range"`
-	Certificate       providers.Attr[providers.Text] `cf:"certificate,required" feeds:"ssl_certificate" doc:"PEM text of the certificate, with its chain"`
-	Key               providers.Attr[providers.Text] `cf:"key,required" feeds:"ssl_key" doc:"PEM text of the private key"`
-	KeyGroup          providers.Attr[string]         `cf:"key_group" doc:"a group that may read the key on the hosts, because executors read it as the user of their task; default: root only"`
-	CA                providers.Attr[providers.Text] `cf:"ca" feeds:"ssl_ca" doc:"PEM text of the trusted authorities; while you replace a self-signed certificate, both the old and the new one"`
+	SignedBy          providers.Attr[providers.Ref]  `cf:"signed_by" doc:"a certificate block with is_ca, which signs a certificate for each host. Plans renew these"`
+	Certificate       providers.Attr[providers.Text] `cf:"certificate" feeds:"ssl_certificate" doc:"instead of signed_by: PEM text of one certificate for all hosts, with its chain"`
+	Key               providers.Attr[providers.Text] `cf:"key" feeds:"ssl_key" doc:"PEM text of its private key"`
+	KeyGroup          providers.Attr[string]         `cf:"key_group" doc:"a group that may read the key on the hosts, because executors read it as the user of their task; default: root only. With signed_by, executors have a key of their own, which all users may read by default"`
+	CA                providers.Attr[providers.Text] `cf:"ca" feeds:"ssl_ca" doc:"PEM text of the trusted authorities, in addition to signed_by; while you replace a self-signed certificate, both the old and the new one"`
 	Enabled           providers.Attr[bool]           `cf:"enabled" feeds:"LIBPROCESS_SSL_ENABLED" doc:"default: true; false switches TLS off, with a pass in which daemons accept both"`
 	SupportDowngrade  providers.Attr[bool]           `cf:"support_downgrade" feeds:"LIBPROCESS_SSL_SUPPORT_DOWNGRADE" doc:"also accept connections without TLS permanently; not needed for switching TLS on or off"`
 	VerifyCertificate providers.Attr[bool]           `cf:"verify_server" feeds:"LIBPROCESS_SSL_VERIFY_SERVER_CERT" doc:"verify server certificates; without ca, plan checks that the hosts' trust store verifies them"`

@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
+	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -39,6 +40,7 @@ type TLS struct {
 	downgrade bool // they take plain connections as well
 	byAddress bool // the certificate has the addresses of all daemons
 	client    steps.TLS
+	signer    *tls.Signer // nil if the block has the certificate; see signed.go
 }
 
 // Alone reports whether the daemons accept only TLS.
@@ -51,6 +53,9 @@ func newTLS(in *providers.Instance, b *Block, v *version.Version) (TLS, diag.Lis
 	s := b.SSL
 	if s == nil {
 		return TLS{}, nil
+	}
+	if s.SignedBy.Set {
+		return signedTLS(in, s, v)
 	}
 	byAddress, ds := namesHosts(in, b, v)
 	return TLS{block: s, On: !s.off(), downgrade: s.SupportDowngrade.V, client: s.ownTLS(), byAddress: byAddress}, ds
@@ -91,7 +96,7 @@ func (c *Cluster) tlsSettings() []setting {
 		{prefix + "KEY_FILE", tlsKey},
 		{prefix + ciphers, c.ciphers()},
 	}
-	if c.TLS.block.CA.Set {
+	if c.TLS.block.CA.Set || c.TLS.Signed() {
 		out = append(out, setting{prefix + "CA_FILE", tlsCA})
 	}
 	verify, require := "VERIFY_CERT", "REQUIRE_CERT"
@@ -173,7 +178,7 @@ func (s *settling) executors() {
 	if !release.ExecutorLibraries.In(s.c.Version) {
 		return
 	}
-	vars := s.c.tlsSettings()
+	vars := s.c.executorSettings()
 	if from := s.d.From; fromArchive(from) {
 		vars = append(vars, setting{"LD_LIBRARY_PATH", from.Prefix + "/lib"})
 	}
@@ -195,7 +200,7 @@ func (s *settling) executors() {
 	}
 	flag.Value = operator.Compact(env)
 	s.joined[executorVariables] = flag
-	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set {
+	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set && !s.c.TLS.Signed() {
 		s.note("only root can read the TLS key, so tasks of other users fail; key_group lets a group read it")
 	}
 }
@@ -214,7 +219,7 @@ func (c *Cluster) HidesKeyFrom(user string) bool {
 // tlsFiles are the files that the variables name. They stay as long as the block
 // does, since TLS is switched off over a pass that needs them.
 func (c *Cluster) tlsFiles() []process.NamedFile {
-	if c.TLS.block == nil {
+	if c.TLS.block == nil || c.TLS.Signed() {
 		return nil
 	}
 	key := linux.File{Path: tlsKey, Secret: c.TLS.block.Key.V.Text, Mode: 0o600, Parents: true}
@@ -235,6 +240,9 @@ func (c *Cluster) tlsFiles() []process.NamedFile {
 func (c *Cluster) VerificationFiles() map[string][]byte {
 	if !c.TLS.On {
 		return nil
+	}
+	if c.TLS.Signed() { // only the hosts know the certificates
+		return map[string][]byte{process.DefaultsPath: c.DefaultsFile().File.Content, tlsCertificate: nil, tlsCA: nil}
 	}
 	return map[string][]byte{process.DefaultsPath: c.DefaultsFile().File.Content,
 		tlsCertificate: []byte(c.TLS.block.Certificate.V.Reveal()), tlsCA: []byte(c.TLS.block.CA.V.Reveal())}

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -171,4 +172,24 @@ func (p *Preflight) onlyCgroups2() (notes []string) {
 			`Add agent_subsystems = "cpu,memory" to flags`)
 	}
 	return notes
+}
+
+// Cgroups is what an agent needs of its kernel. The zero value needs nothing.
+type Cgroups struct {
+	Version     int
+	Controllers []string // of version 2
+}
+
+// Cgroups returns what the agent needs to limit its tasks as it is declared.
+func (p *Preflight) Cgroups() Cgroups {
+	onlyV1 := p.isolatorNames(func(i release.Isolator) bool { return i.CgroupsV1 })
+	switch {
+	case len(onlyV1) > 0, p.looksForSystemd(steps.SystemFact{Init: "systemd"}):
+		return Cgroups{Version: 1}
+	case !p.linuxLauncher() && p.docker() == "":
+		return Cgroups{}
+	case !release.ControlGroups2.In(p.Version):
+		return Cgroups{Version: 1}
+	}
+	return Cgroups{2, strings.Split(cmp.Or(p.Want["agent_subsystems"], "cpu,memory"), ",")}
 }

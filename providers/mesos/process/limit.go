@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-version"
+
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -13,8 +15,18 @@ var _ minimum.Limited = Daemon{}
 
 // limit returns the pair that bounds the version of Docker, nil if any version may do.
 func (p *Preflight) limit() *minimum.Pair {
-	if p == nil || p.OwnDockerAPI || release.Docker26.In(p.Version) || !callsDocker(p.Want) {
+	if p == nil || p.OwnDockerAPI || !callsDocker(p.Want) {
 		return nil
+	}
+	return limitOf(p.Version)
+}
+
+func limitOf(mesos *version.Version) *minimum.Pair {
+	switch {
+	case release.Docker29.In(mesos):
+		return nil
+	case release.Docker26.In(mesos):
+		return &minimum.DockerEntrypoints
 	}
 	return &minimum.DockerImages
 }
@@ -36,7 +48,7 @@ func (s Daemon) HadLimit(f plan.Facts) bool {
 		file, _ := FlagFile(s.Dirs[0] + "/containerizers").In(f)
 		now.Flags = map[string]string{"containerizers": strings.TrimSpace(string(file.Content))}
 	}
-	if from := s.Jump.From(f); from != nil && release.Docker26.In(from) {
+	if from := s.Jump.From(f); from != nil && limitOf(from) != s.Limit() {
 		return false
 	}
 	return callsDocker(now.Flags) && !slices.Contains(now.Env, minimum.DockerAPI)

@@ -25,6 +25,7 @@ const (
 	WithoutJava    Feature = "1.11.0+clusterd.0.4.0" // it builds no Java bindings: commit df506035f
 	DockerCgroups2 Feature = "1.11.0+clusterd.0.4.0" // the containerizer docker needs no cgroups v1: CHANGELOG.md
 	Docker26       Feature = "1.11.0+clusterd.0.5.0" // it reads the images of Docker 26: commit 6a8cbbff2
+	Docker29       Feature = "1.11.0+clusterd.0.9.0" // and those of Docker 29: commit abc0162cc
 )
 
 var clusterDPackage = lazy.Compile(`^(?:\d+:)?1\.11\.0-(0\.\d+\.\d+)(\.[a-z]\w*)?$`)
@@ -86,6 +87,7 @@ var clusterDChanges = []struct {
 	{"0.5.0", Agent, "works with Docker 26 and later, and on hosts with only cgroups v2"},
 	{"0.6.0", Agent, "requires cgroups v2, according to its README"},
 	{"0.8.0", "", "corrects which files cleanup_log_files deletes"},
+	{"0.9.0", Agent, "works with Docker 29 and later"},
 }
 
 // ClusterDChanges describes the releases of ClusterD that a daemon enters between two versions.

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	goversion "github.com/hashicorp/go-version"
 
@@ -42,6 +43,7 @@ func (h *Host) do(op plan.Operation) error {
 		parts, err := o.Expand()
 		for _, p := range parts {
 			if err == nil {
+				h.Now = h.Now.Add(-time.Second) // together, they take one second
 				err = h.do(p)
 			}
 		}
