@@ -276,7 +276,7 @@ const (
   content = var.secrets.db
 }`
 	authority = `certificate "ca" {
-  on       = host.m
+  on       = host.m["m1"]
   path     = "/etc/ca.pem"
   key_path = "/etc/ca.key"
   is_ca    = true
@@ -288,13 +288,14 @@ const (
 var authentication = both(in(`agents "default"`, "\n", "\n credential = \"agent\"\n"), in(`mesos "prod"`, "\n",
 	"\n credential \"agent\" { secret = \"agent-secret\" }\n authentication { agents = true }\n"))
 
-// TestSignedCertificates switches TLS on with a CA on a host, and replaces the CA. Then it changes to one certificate
-// for all hosts, and back.
+// TestSignedCertificates switches TLS on for three masters with a CA on a host, and replaces the CA. Then it changes to
+// one certificate for all hosts, and back.
 func TestSignedCertificates(t *testing.T) {
 	sample.Omit(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeek(t, hosts)
+		w.start = in(`host "m"`, `"10.0.0.11"`, `"10.0.0.11", m2 = "10.0.0.12", a3 = "10.0.0.15"`)(w.start)
 		w.output(w.start, "apply", "-auto-approve")
 		signed := both(add(authority), in(`mesos "prod"`, "\n", "\n tls {\n signed_by = certificate.ca\n}\n"))(w.start)
 		settles := func(config, says string) {

@@ -223,25 +223,27 @@ func (p *draft) await(it *Item) {
 // were made. A removal that waits for a successor delays only removals that must come after it:
 // those of the same group that also wait, and that of the directory it is in.
 type removing struct {
-	last    string            // the last removal that waits for no successor
+	last    []string          // the last removals that wait for no successor
 	groups  []string          // of those: they may wait for the rollouts
+	staying map[string]string // by group: the last of those from a member that stays
 	waiting map[string]string // by group: the last one that waits for a successor
 	within  map[string]*Item  // by directory: the last of those in it
 }
 
 func (r *removing) add(it *Item, awaits []string) {
-	if r.last != "" {
-		it.Needs = []string{r.last}
-	}
+	it.Needs = slices.Clone(r.last)
 	held := r.within[it.Entry.ID]
 	if held != nil && it.Group != "" && it.Group != held.Group {
 		held = nil // this must not reverse the order of two groups
 	}
 	if it.successor == "" && held == nil && len(awaits) == 0 {
-		r.last = it.Key()
 		if it.Group != "" && !slices.Contains(r.groups, it.Group) {
 			r.groups = append(r.groups, it.Group)
 		}
+		if r.inOwnTurn(it) {
+			return
+		}
+		r.last = []string{it.Key()}
 		if r.groups == nil || !it.departs && slices.Equal(r.groups, []string{it.Group}) {
 			// At most its member's turn comes before it, so declared resources can react to it.
 			it.In = removedFrom(string(it.Addr), it.Entry, it.Lane)
@@ -271,6 +273,27 @@ func (r *removing) add(it *Item, awaits []string) {
 			r.within[dir] = it
 		}
 	}
+}
+
+// inOwnTurn frees a removal from a member that stays from those of other such members, and reports whether there are
+// any. Their groups change in the order of their dependencies, not in the reverse.
+func (r *removing) inOwnTurn(it *Item) bool {
+	if it.Group == "" || it.departs {
+		return false
+	}
+	if r.staying == nil {
+		r.staying = map[string]string{}
+	}
+	before := r.staying[it.Group]
+	if r.staying[it.Group] = it.Key(); len(r.staying) == 1 {
+		return false
+	}
+	it.Needs, it.In = nil, removedFrom(string(it.Addr), it.Entry, it.Lane)
+	if before != "" {
+		it.Needs = []string{before}
+	}
+	r.last = append(r.last, it.Key())
+	return true
 }
 
 // handOver lets the successor of a removed object do the removal itself, right after it is in
