@@ -39,6 +39,7 @@ var notAdopted = map[string]string{
 	"containers":      "a host in memory has no Docker",
 	"jobs":            "a host in memory has no Metronome that takes jobs",
 	"packages-centos": "a host in memory has apt",
+	"production":      "a host in memory builds no image",
 	"quickstart":      "a host in memory builds no image",
 	"roles":           "a host in memory has no operator API that takes reservations",
 	"web-apps":        "a host in memory has no Marathon that takes apps",
@@ -328,12 +329,6 @@ func mesosHost() *conformance.Host {
 		// Of the modules that an example loads.
 		"/usr/lib/mesos/modules/libfixed_resource_estimator.so": file(""), "/usr/lib/mesos/modules/libload_qos_controller.so": file(""),
 	}, Services: map[string]conformance.Service{"mesos-master": off, "mesos-slave": off}}
-	h.Offers["aventer-mesos"] = []string{"1.11.0-0.9.0.debian12", "1.11.0-0.9.0"}
-	h.Brings["aventer-mesos"] = conformance.Brought{
-		Files: map[string]conformance.Node{"/usr/bin/mesos-init-wrapper": file("#!/bin/sh\n"),
-			"/etc/default/locale": file("")},
-		Services: map[string]conformance.Service{"mesos-master": off, "mesos-agent": off},
-	}
 	h.Brings["docker.io"] = conformance.Brought{Services: map[string]conformance.Service{"docker": off}}
 	h.Brings["containernetworking-plugins"] = conformance.Brought{Files: map[string]conformance.Node{"/usr/lib/cni/bridge": file(""), "/usr/lib/cni/host-local": file("")}}
 	h.Brings["docker-registry"] = conformance.Brought{Files: map[string]conformance.Node{"/etc/docker/registry": {Kind: steps.Dir, Mode: 0o755, Owner: "root", Group: "root"}}, Services: map[string]conformance.Service{"docker-registry": off}}

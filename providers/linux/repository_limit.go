@@ -41,9 +41,9 @@ func (s Repository) limited(distinct bool) Repository {
 		rest := strings.Replace(section, "["+name+"]", "["+name+"-dependencies]", 1)
 		s.Sources.Content = []byte(section + "includepkgs=" + taken + "\n\n" + rest + "priority=150\n")
 	case distinct:
-		s.Pin = &File{Path: PinPath(name), Content: fmt.Appendf(nil, pinText, taken, s.server())}
+		s.Pin = &File{Path: PinPath(name), Content: fmt.Appendf(nil, pinText, taken, s.server()), Parents: true}
 	default:
-		s.Pin = &File{Path: PinPath(name), Content: []byte("# Other repositories have the same server.\n")}
+		s.Pin = &File{Path: PinPath(name), Content: []byte("# Other repositories have the same server.\n"), Parents: true}
 	}
 	s.Taken = nil
 	return s
