@@ -23,7 +23,7 @@ libmesos_deb        = %[4]q
 busybox             = "%[5]s/busybox:1"
 `
 
-// The recommended cluster passes its own test, with servers of this machine in the place of the vendor's and Docker Hub.
+// The recommended cluster passes its own test, with local servers instead of the vendor's and Docker Hub.
 func TestAcceptanceProduction(t *testing.T) {
 	suite.AskForResources(t)
 	suite.InTurn(t)

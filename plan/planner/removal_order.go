@@ -275,8 +275,8 @@ func (r *removing) add(it *Item, awaits []string) {
 	}
 }
 
-// inOwnTurn frees a removal from a member that stays from those of other such members, and reports whether there are
-// any. Their groups change in the order of their dependencies, not in the reverse.
+// inOwnTurn orders a removal only within its group, if the host loses parts of several members that stay. Such groups
+// change in the order of their dependencies, so the reverse order would make a cycle. It reports whether it applied.
 func (r *removing) inOwnTurn(it *Item) bool {
 	if it.Group == "" || it.departs {
 		return false
@@ -285,7 +285,8 @@ func (r *removing) inOwnTurn(it *Item) bool {
 		r.staying = map[string]string{}
 	}
 	before := r.staying[it.Group]
-	if r.staying[it.Group] = it.Key(); len(r.staying) == 1 {
+	r.staying[it.Group] = it.Key()
+	if len(r.staying) == 1 {
 		return false
 	}
 	it.Needs, it.In = nil, removedFrom(string(it.Addr), it.Entry, it.Lane)

@@ -60,8 +60,8 @@ func (s Repository) forHost(f plan.Facts) (_ Repository, notes []string, refusal
 	}
 	other := s.sameServer(f)
 	if other != "" {
-		notes = []string{"it offers all its packages, also in place of the distribution's: apt can't tell it from " +
-			other + " on the same server. To limit it to the declared ones, give it a host name of its own"}
+		notes = []string{"its packages may replace the distribution's, because the repository in " + other +
+			" has the same server. To limit it to the declared packages, give it another host name"}
 	}
 	return s.limited(other == ""), notes, nil
 }

@@ -24,6 +24,8 @@ Pin: origin "%[2]s"
 Pin-Priority: 100
 `
 
+const noPinText = "# Other repositories have the same server.\n"
+
 // PinPath returns the file of apt's preferences for the repository with this name.
 func PinPath(name string) string { return "/etc/apt/preferences.d/" + name + ".pref" }
 
@@ -43,7 +45,7 @@ func (s Repository) limited(distinct bool) Repository {
 	case distinct:
 		s.Pin = &File{Path: PinPath(name), Content: fmt.Appendf(nil, pinText, taken, s.server()), Parents: true}
 	default:
-		s.Pin = &File{Path: PinPath(name), Content: []byte("# Other repositories have the same server.\n"), Parents: true}
+		s.Pin = &File{Path: PinPath(name), Content: []byte(noPinText), Parents: true}
 	}
 	s.Taken = nil
 	return s

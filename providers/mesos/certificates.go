@@ -54,8 +54,8 @@ func (c *deployment) refuseSigned(former, declared libprocess.TLS) *plan.Refusal
 	if former.Chain == nil || former.Authorities != nil || !declared.Verifies() || c.block.SSL.CA.Set {
 		return nil
 	}
-	return plan.Unsafe("Daemons that restart would reject the present certificate of the others. Set ca in the tls " +
-		"block to the certificate of its authority, or to itself if it is self-signed. Remove ca after this change.")
+	return plan.Unsafe("Restarted daemons would reject the old certificate of their peers. Set ca in the tls block " +
+		"to the old CA, or to the old certificate if it is self-signed. Remove ca after this change.")
 }
 
 func sameCertificate(a, b libprocess.TLS) bool {

@@ -9,7 +9,7 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// written returns the files that a host gets for a source from which blocks take a package, and the notes or the refusal.
+// written returns the files and notes that a host gets for a source, or the refusal.
 func written(t *testing.T, block string, h *conformance.Host) (text string) {
 	t.Helper()
 	s, _, ds := load(t, block)

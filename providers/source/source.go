@@ -214,8 +214,8 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	case 1:
 	case 0:
 		return providers.Expansion{}, diag.Errorf(in.Range, "Package source is missing",
-			"A package_source needs one of these blocks: clusterd, apt, yum, deb, rpm, archive, source, container or installed. "+
-				"For the repositories that the hosts have already, set only family.")
+			"A package_source needs one of these blocks: clusterd, apt, yum, deb, rpm, archive, source, container or "+
+				"installed. For the repositories that the hosts have already, set only family.")
 	default:
 		return providers.Expansion{}, diag.Errorf(in.Range, "Several package sources",
 			"This package_source has %s, but it can have only one of them. Declare a package_source for each.", strings.Join(kinds, " and "))

@@ -28,7 +28,7 @@ JAVA=java
 
 func checkArchive(b *Block, s *source.Source) (ds diag.List) {
 	if s.Prefix == source.DefaultPrefix || s.Strip != 1 {
-		ds = diag.Errorf(b.Source.At, "Archive of ZooKeeper isn't unpacked right", "Apache's archive has its files in "+
+		ds = diag.Errorf(b.Source.At, "Invalid settings for ZooKeeper's archive", "Apache's archive has its files in "+
 			`one directory, and needs a prefix of its own. Set prefix = "/opt/zookeeper" and strip = 1 in %s.`, s.Addr)
 	}
 	if b.Package.Set || b.Version.Set || b.Service.V == "package" {

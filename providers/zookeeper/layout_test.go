@@ -111,7 +111,7 @@ func TestLayoutRefusals(t *testing.T) {
 		}, "User of the server is unknown"},
 		{"a package of something else", wrong, nil, "Not a package of ZooKeeper"},
 		{"an archive below the prefix of Mesos", &source.Source{Kind: source.Archive, Prefix: source.DefaultPrefix, Strip: 1},
-			nil, "Archive of ZooKeeper isn't unpacked right"},
+			nil, "Invalid settings for ZooKeeper's archive"},
 		{"one that is said to be right", wrong, func(b *Block) { b.Package = str("mesos") }, ""},
 	} {
 		in, b := block(c.src, c.change)

@@ -121,7 +121,7 @@ func verifyChain(s tls.ConnectionState, roots *x509.CertPool) error {
 	return nil
 }
 
-// verifyOn checks a chain against the files of a host. It reads them again before it fails: a run may have changed them.
+// verifyOn checks a chain against the files of a host. It rereads them before it fails: a run may change them.
 func verifyOn(ctx context.Context, host steps.HostConn, files string, s tls.ConnectionState) (err error) {
 	for _, fresh := range []bool{false, true} {
 		text, unread := host.Authorities(ctx, files, fresh)

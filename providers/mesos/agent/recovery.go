@@ -311,7 +311,7 @@ func executorsApart(running, want map[string]string) string {
 	case was && !is:
 		return "executors that were started with TLS can't register again with an agent without TLS"
 	case was && ownKey.MatchString(running[executorVariables]) != ownKey.MatchString(want[executorVariables]):
-		return "its executors have another certificate than new ones get, and can't register again"
+		return "running executors keep their old certificate, which the agent would reject"
 	case unverified.MatchString(running[executorVariables]) && verified.MatchString(want[executorVariables]) &&
 		!verified.MatchString(running[executorVariables]):
 		return "executors may still have an old certificate, which the agent would reject"

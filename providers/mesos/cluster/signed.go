@@ -16,9 +16,9 @@ import (
 
 // With signed_by, each host has a certificate of its own, which plans renew.
 //
-// An executor loads its certificate once, and may run for years. So the executors of a host share a self-signed one that
-// doesn't expire. Only their own agent trusts it, so its key is worth nothing elsewhere. They connect only to that
-// agent, and don't verify it, so a new CA doesn't concern them either.
+// An executor loads its certificate once, and may run for years. So the executors of a host share a self-signed one
+// that doesn't expire. Only their own agent trusts it, so its key is useless elsewhere. They connect only to that agent
+// and don't verify it, so a new CA doesn't affect them.
 
 const (
 	executorsDir = tlsDir + "/executors"
@@ -64,7 +64,8 @@ func (c *Cluster) Certificate(dir, host string, names ...string) tls.Certificate
 // HostCertificate returns the one that the master and the agent of a host share.
 func (c *Cluster) HostCertificate(n Node) tls.Certificate {
 	names := []string{n.Host.Name}
-	for _, d := range append(providers.Map(c.Groups, func(g *Group) *Daemons { return &g.Daemons }), &c.Masters.Daemons) {
+	agents := providers.Map(c.Groups, func(g *Group) *Daemons { return &g.Daemons })
+	for _, d := range append(agents, &c.Masters.Daemons) {
 		if at := slices.IndexFunc(d.Nodes, func(m Node) bool { return m.Host == n.Host }); at >= 0 {
 			names = append(names, d.Nodes[at].IP, d.Nodes[at].Hostname, d.Flags["advertise_ip"].Value)
 		}
