@@ -74,7 +74,10 @@ func (w *examined) apply(t *testing.T) diag.List {
 func (w *examined) values(name string) (all string) {
 	for i := range w.n {
 		lane := fmt.Sprint("m", i+1)
-		all += w.Lanes[lane].Values[strings.ReplaceAll(name, "HOST", lane)]
+		l := w.Lanes[lane]
+		l.Mutex.Lock() // an examiner calls this while other lanes run
+		all += l.Values[strings.ReplaceAll(name, "HOST", lane)]
+		l.Mutex.Unlock()
 	}
 	return all
 }
