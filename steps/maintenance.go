@@ -102,9 +102,10 @@ func Uninhibited(timeout time.Duration) WaitFor {
 }
 
 // RebootReasons asks why the host needs a reboot, one reason in each line. Debian writes
-// reboot-required only if unattended-upgrades is installed, so the kernels are checked too.
+// reboot-required only if unattended-upgrades is installed, so the kernels are checked too. The boot is the
+// start of process 1, because that of a container is later than its kernel's.
 var RebootReasons = Output{Script: `[ ! -e /run/reboot-required ] || echo 'a package asks for a reboot'
-booted=$(sed -n 's/^btime //p' /proc/stat)
+booted=$(($(sed -n 's/^btime //p' /proc/stat) + $(sed 's/.*) //' /proc/1/stat | cut -d' ' -f20) / 100))
 for k in /boot/vmlinuz-*; do
   if [ -f "$k" ] && [ "$(stat -c %Z "$k")" -gt "$booted" ]; then
     echo "${k#/boot/} was installed after the last boot"

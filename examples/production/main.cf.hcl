@@ -11,7 +11,7 @@ variable "secrets" {
 }
 
 variable "clusterd_key_sha256" {
-  description = "Digest of ClusterD's key: curl -fsS https://www.aventer.biz/assets/support_aventer.asc | sha256sum"
+  description = "Digest of ClusterD's key: curl -fsS https://www.aventer.biz/assets/support_aventer.asc | sha256sum | head -c64"
   type        = string
 }
 

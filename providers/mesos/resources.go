@@ -270,6 +270,11 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	if r.from.OwnUnits() || ro.Foreign {
 		c.unit(ro)
 	}
+	if ro.Of == release.Agent && !r.from.OwnUnits() {
+		if file, needed := c.Preflight(ro.Daemons, ro.node).Controllers(ro.Service); needed {
+			d.QuietDropIn("controllers", file)
+		}
+	}
 	d.RestartOn(flagDir)
 	c.cramMD5(ro)
 	d.Service.Settle, d.Service.Named = settle, namedFiles(ro.Daemons)

@@ -26,16 +26,16 @@ var clusterDRepositories = map[string]struct{ path, suite string }{
 type clusterDBlock struct {
 	Range     diag.Range             `cf:",range"`
 	KeySHA256 providers.Attr[string] `cf:"key_sha256" doc:"digest of the signing key, which the hosts download"`
-	KeyURL    providers.Attr[string] `cf:"key_url" doc:"URL of the signing key; default: https://www.aventer.biz/assets/support_aventer.asc"`
+	KeyURL    providers.Attr[string] `cf:"key_url" reaches:"url" doc:"URL of the signing key; default: https://www.aventer.biz/assets/support_aventer.asc"`
 	Key       providers.Attr[string] `cf:"key" doc:"the signing key itself, ASCII-armoured, instead of a download: file(\"key.asc\")"`
-	URL       providers.Attr[string] `cf:"url" doc:"address of a mirror with the directories Debian and Ubuntu; default: http://rpm.aventer.biz"`
+	URL       providers.Attr[string] `cf:"url" reaches:"tree" doc:"address of a mirror with the directories Debian and Ubuntu; default: http://rpm.aventer.biz"`
 }
 
 func (s *Source) clusterD(in *providers.Instance, b *clusterDBlock) diag.List {
 	if !b.Key.Set && !sha256Digest.MatchString(b.KeySHA256.V) {
-		return diag.Errorf(b.KeySHA256.Place(b.Range), "Signing key without a digest", "key_sha256 must be the digest "+
-			"of ClusterD's signing key, with 64 hexadecimal digits. Download the key, check it, and take its digest:"+
-			"\n  curl -fsS %s | sha256sum", b.KeyURL.Or(ClusterDKey))
+		return diag.Errorf(b.KeySHA256.Place(b.Range), "Signing key without a valid digest", "key_sha256 must be the "+
+			"digest of ClusterD's signing key, with 64 hexadecimal digits. Download the key, check it, and take "+
+			"its digest:\n  curl -fsS %s | sha256sum | head -c64", b.KeyURL.Or(ClusterDKey))
 	}
 	apt := &aptBlock{Range: b.Range, URI: b.URL, Key: b.Key, KeyURL: b.KeyURL, KeySHA256: b.KeySHA256}
 	if !b.Key.Set {

@@ -63,7 +63,7 @@ func TestRefusals(t *testing.T) {
 		{"apt without a key", of("apt", "uri", "https://x", "suite", "bookworm"), "Repository without a signing key"},
 		{"apt trusted", of("apt", "uri", "https://x", "suite", "bookworm", "trusted", "true"), ""},
 		{"apt with a key from the net", of("apt", "uri", "https://x", "suite", "bookworm", "key_url", "https://x/key"), "Signing key without a digest"},
-		{"ClusterD without a key", of("clusterd"), "Signing key without a digest"},
+		{"ClusterD without a key", of("clusterd"), "Signing key without a valid digest"},
 		{"ClusterD", of("clusterd", "key_sha256", digest), ""},
 		{"yum that checks with no key", of("yum", "baseurl", "https://x", "gpgcheck", "true"), "Repository without a signing key"},
 		{"family", "family = \"debian\"\n" + of("yum", "baseurl", "https://x"), "Unknown family of packages"},

@@ -64,3 +64,25 @@ func TestWaysOnCgroups2(t *testing.T) {
 		}
 	}
 }
+
+func TestControllersForTasks(t *testing.T) {
+	for _, c := range []struct{ version, flags, want string }{
+		{"1.11.0+clusterd.0.9.0", "agent_subsystems=cpu,memory", "mkdir -p mesos && for c in cpu memory;"},
+		{"1.11.0+clusterd.0.9.0", "agent_subsystems=memory cgroups_root=tasks", "+$$c >tasks/cgroup.subtree_control"},
+		{"1.11.0+clusterd.0.9.0", "agent_subsystems=cpu cgroups_root=a'b", ""},
+		{"1.11.0+clusterd.0.9.0", "agent_subsystems=cpu launcher=posix", ""},
+		{"1.11.0+clusterd.0.9.0", "", ""},
+		{"1.11.0", "agent_subsystems=cpu", ""},
+	} {
+		p := Preflight{Version: version.Must(version.NewVersion(c.version)), Of: release.Agent,
+			Want: map[string]string{"systemd_enable_support": "false"}}
+		for flag := range strings.FieldsSeq(c.flags) {
+			name, value, _ := strings.Cut(flag, "=")
+			p.Want[name] = value
+		}
+		file, needed := p.Controllers("mesos-agent")
+		if needed != (c.want != "") || !strings.Contains(string(file.Content), c.want) {
+			t.Errorf("%+v: %v\n%s", c, needed, file.Content)
+		}
+	}
+}

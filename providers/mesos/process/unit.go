@@ -1,10 +1,12 @@
 package process
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/distro"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -246,4 +248,24 @@ func removeUnit(c plan.Orphan) plan.Spec {
 		return out
 	}
 	return r
+}
+
+// controllersText lets the cgroups of tasks use the controllers. ClusterD up to 0.9.0 and Apache's 1.12 enable them
+// only at the top, so each task of the Mesos containerizer fails (src/slave/main.cpp, initializeCgroups2).
+const controllersText = madeMark + `
+[Service]
+ExecStartPre=-/bin/sh -c 'cd /sys/fs/cgroup && test -f cgroup.controllers && mkdir -p %[1]s && for c in %[2]s; do \
+  echo +$$c >cgroup.subtree_control && echo +$$c >%[1]s/cgroup.subtree_control; done'
+`
+
+// plainName matches the names of cgroups and controllers that need no quotes.
+var plainName = lazy.Compile(`^\w[\w.,-]*$`)
+
+// Controllers returns the drop-in that an agent with cgroups v2 needs; ok is false if it needs none.
+func (p *Preflight) Controllers(service string) (file linux.File, ok bool) {
+	root, names := cmp.Or(p.Want["cgroups_root"], "mesos"), p.Want["agent_subsystems"]
+	text := fmt.Appendf(nil, controllersText, root, strings.ReplaceAll(names, ",", " "))
+	file = linux.File{Path: unitPath("systemd", service) + ".d/clusterform-cgroups.conf", Content: text, Parents: true}
+	isPlain := plainName.MatchString(root) && plainName.MatchString(names)
+	return file, p.linuxLauncher() && p.Cgroups().Version == 2 && isPlain
 }

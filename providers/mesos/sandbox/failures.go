@@ -29,8 +29,11 @@ var failures = []struct {
 		app.Reason{Text: "can't run as its user", Advice: "Add the user to the agents, or correct", Attribute: "user"}},
 	{lazy.Compile(`Executor did not register`), app.Reason{Text: "it takes too long to start",
 		Advice: "Speed up its downloads, or raise executor_registration_timeout in flags of the agents"}},
-	{lazy.Compile(`^Container exited with status 137`), app.Reason{Text: "killed by SIGKILL, usually for lack of memory",
-		Advice: "If dmesg on the host confirms that, raise", Attribute: "memory"}},
+	// With cgroups v2, ClusterD often notices the end of a task or its executor before the lack of memory.
+	{lazy.Compile(`^(Container|Command) exited with status 137`),
+		app.Reason{Text: "killed by SIGKILL, usually for lack of memory", Advice: ifOutOfMemory, Attribute: "memory"}},
+	{lazy.Compile(`^Executor terminated$`), app.Reason{Text: "its executor has ended, often for lack of memory",
+		Logged: ownLine, Advice: ifOutOfMemory, Attribute: "memory"}},
 	{lazy.Compile(`^Container exited with status 125`), app.Reason{Text: "docker run has failed",
 		Logged: `^docker: (?P<quote>.+)`, Advice: "Remove the cause on that host, or correct", Attribute: "container"}},
 	{lazy.Compile(`^Abnormal executor termination|^Failed to launch container`), app.Reason{
@@ -39,6 +42,8 @@ var failures = []struct {
 		Advice:    "Give the agents what it needs, such as a containerizer or a network, or correct",
 		Attribute: "container"}},
 }
+
+const ifOutOfMemory = "If dmesg on the host confirms that, raise"
 
 // notItsFault matches the reasons for which a task is lost with its agent or its master, as in a drain.
 var notItsFault = lazy.Compile(`^REASON_(AGENT_|SLAVE_|MASTER_|RECONCILIATION|INVALID_OFFERS|FRAMEWORK_REMOVED)`)
