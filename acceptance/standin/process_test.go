@@ -27,7 +27,8 @@ import (
 
 // TestMain lets the test binary be a double: the tests start themselves.
 func TestMain(m *testing.M) {
-	build := daemon.Build{Version: os.Getenv("STANDIN_VERSION"), Options: "USE_SSL_SOCKET,ENABLE_SECCOMP_ISOLATOR"}
+	build := daemon.Build{Version: os.Getenv("STANDIN_VERSION"), ClusterD: os.Getenv("STANDIN_CLUSTERD"),
+		Options: "USE_SSL_SOCKET,ENABLE_SECCOMP_ISOLATOR"}
 	switch name := os.Getenv("STANDIN_AS"); name {
 	case "mesos-master":
 		os.Exit(master.Main(build, name, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))

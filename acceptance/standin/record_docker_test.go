@@ -71,6 +71,12 @@ func playDocker(s *stage) {
 	e := newEngine(s)
 	r := newRig(s)
 	flags := []string{"--containerizers=docker,mesos", "--docker=" + e.client, "--docker_socket=" + e.socket()}
+	if s.versions["clusterd"] != "" { // its executor doesn't start without them
+		none := s.t.TempDir()
+		flags = append(flags, "--network_cni_config_dir="+none, "--network_cni_plugins_dir="+none)
+		// Only the real agent mounts this.
+		s.t.Cleanup(func() { _ = exec.Command("umount", r.work+"-run/isolators/network/cni").Run() })
+	}
 	r.startMaster()
 	r.startAgent(flags...)
 	f := subscribe(s.t, r.master.url, "", durable)

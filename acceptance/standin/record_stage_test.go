@@ -21,21 +21,43 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/clusterform/clusterform/acceptance/standin"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 )
+
+// clusterDFile has the scenarios in which ClusterD differs from recordFile.
+const clusterDFile = "testdata/record-clusterd.txtar"
 
 // TestRecord plays the scenarios. On the real programs it writes the record, and otherwise it holds the stand-ins
 // to the record.
 func TestRecord(t *testing.T) {
-	r := readRecord(t)
-	cast := castOf(t, r)
+	apache, fork := readRecord(t), readRecordAt(t, clusterDFile)
+	c := castOf(t, apache)
+	switch {
+	case c.real && c.versions["clusterd"] != "":
+		playAll(t, c, fork, clusterDFile, &apache)
+	case c.real:
+		playAll(t, c, apache, recordFile, nil)
+	default:
+		playAll(t, c, apache, recordFile, nil)
+		t.Run("clusterd", func(t *testing.T) {
+			t.Parallel()
+			playAll(t, castOf(t, fork), fork, clusterDFile, &apache)
+		})
+	}
+}
+
+// playAll plays the scenarios of a record. With a base, the record has only those of Mesos that differ from it.
+func playAll(t *testing.T, cast *cast, r record, file string, base *record) {
 	var writing sync.Mutex
 	for _, scenario := range scenarios {
+		recorded := r.paragraphs(scenario.name)
+		if base != nil && (strings.HasPrefix(scenario.name, "marathon") || recorded == nil && !cast.real) {
+			continue
+		}
 		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
-			s := &stage{cast: cast, t: t, known: map[string]facts{}, order: map[string][]string{}, last: time.Now()}
-			writing.Lock()
-			s.recorded = r.paragraphs(scenario.name)
-			writing.Unlock()
+			s := &stage{cast: cast, t: t, known: map[string]facts{}, order: map[string][]string{}, last: time.Now(),
+				recorded: recorded}
 			scenario.play(s)
 			if !cast.real {
 				if n := len(s.scenes); n < len(s.recorded) && !s.cut {
@@ -45,13 +67,23 @@ func TestRecord(t *testing.T) {
 			}
 			writing.Lock()
 			defer writing.Unlock()
-			r.put(programsPart, "mesos "+cast.versions["mesos"]+"\nmarathon "+cast.versions["marathon"])
+			r.put(programsPart, cast.programs())
 			r.put(scenario.name, strings.Join(s.scenes, "\n\n"))
-			if err := os.WriteFile(recordFile, txtar.Format(r.Archive), 0o644); err != nil {
+			if base != nil && slices.Equal(s.scenes, base.paragraphs(scenario.name)) {
+				r.Files = slices.DeleteFunc(r.Files, func(f txtar.File) bool { return f.Name == scenario.name })
+			}
+			if err := os.WriteFile(file, txtar.Format(r.Archive), 0o644); err != nil {
 				t.Error(err)
 			}
 		})
 	}
+}
+
+func (c *cast) programs() string {
+	if release := c.versions["clusterd"]; release != "" {
+		return "mesos " + c.versions["mesos"] + "\nclusterd " + release
+	}
+	return "mesos " + c.versions["mesos"] + "\nmarathon " + c.versions["marathon"]
 }
 
 func (r record) put(part, text string) {
@@ -66,7 +98,7 @@ func (r record) put(part, text string) {
 type cast struct {
 	real     bool
 	root     string            // where the packages are unpacked
-	versions map[string]string // of mesos and marathon
+	versions map[string]string // of mesos, and of marathon or clusterd
 	names    []string
 }
 
@@ -87,23 +119,32 @@ func castOf(t *testing.T, r record) *cast {
 		write(t, filepath.Join(c.launcherDir(), "mesos-containerizer"), "")
 		return c
 	}
-	for name := range c.versions {
-		deb := os.Getenv("CLUSTERFORM_ACCEPTANCE_" + strings.ToUpper(name))
-		if deb == "" {
-			t.Fatal("set both CLUSTERFORM_ACCEPTANCE_MESOS and CLUSTERFORM_ACCEPTANCE_MARATHON, or neither")
-		}
-		p, err := standin.PackageOf(t.Context(), deb, standin.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		unpack := exec.CommandContext(t.Context(), "dpkg-deb", "--extract", p.File, c.root)
-		if out, err := unpack.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		c.versions[name] = p.Version
+	c.unpack(t, "mesos")
+	if c.versions["clusterd"] == "" {
+		c.unpack(t, "marathon")
 	}
 	c.names = leaves(productReads(t), r.gaps())
 	return c
+}
+
+func (c *cast) unpack(t *testing.T, name string) {
+	deb := os.Getenv("CLUSTERFORM_ACCEPTANCE_" + strings.ToUpper(name))
+	if deb == "" {
+		t.Fatal("with Apache's Mesos in CLUSTERFORM_ACCEPTANCE_MESOS, also set CLUSTERFORM_ACCEPTANCE_MARATHON")
+	}
+	p, err := standin.PackageOf(t.Context(), deb, standin.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const script = `dpkg-deb --extract "$0" "$1" && dpkg-deb --field "$0" Version`
+	version, err := exec.CommandContext(t.Context(), "sh", "-c", script, p.File, c.root).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, version)
+	}
+	c.versions[name] = p.Version
+	if _, err := os.Stat(filepath.Join(c.root, "usr/bin/mesos-agent")); err == nil {
+		c.versions["clusterd"] = release.ClusterDRelease(strings.TrimSpace(string(version)))
+	}
 }
 
 // telling are facts that explain scenes. They are recorded even if the product doesn't read them.
@@ -158,9 +199,13 @@ func (s *stage) run(name string, env []string, args ...string) *process {
 	s.t.Helper()
 	project, _, _ := strings.Cut(name, "-")
 	if !s.real {
+		env = append(env, "STANDIN_CLUSTERD="+s.versions["clusterd"])
 		return startVersion(s.t, s.versions[project], name, env, args...)
 	}
 	dir := map[string]string{"mesos": "usr/sbin", "marathon": "usr/share/marathon/bin"}[project]
+	if s.versions["clusterd"] != "" {
+		dir = "usr/bin"
+	}
 	env = append([]string{"LD_LIBRARY_PATH=" + s.root + "/usr/lib"}, env...)
 	return startFile(s.t, filepath.Join(s.root, dir, name), env, args...)
 }

@@ -36,9 +36,11 @@ type observation struct {
 
 type record struct{ *txtar.Archive }
 
-func readRecord(t *testing.T) record {
+func readRecord(t *testing.T) record { return readRecordAt(t, recordFile) }
+
+func readRecordAt(t *testing.T, file string) record {
 	t.Helper()
-	archive, err := txtar.ParseFile(recordFile)
+	archive, err := txtar.ParseFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
