@@ -72,6 +72,7 @@ func (x *expander) templateText(t templateBlock) (text []byte, ok bool) {
 var syntaxes = map[string]rules.Quoting{
 	".json": rules.JSON, ".yaml": rules.YAML, ".yml": rules.YAML, ".sh": rules.Shell, ".bash": rules.Shell, ".xml": rules.XML,
 	".toml": rules.TOML, ".properties": rules.Properties, ".env": rules.Env,
+	".js": rules.JavaScript, ".mjs": rules.JavaScript, ".cjs": rules.JavaScript,
 }
 
 // syntax returns the quoting that fits the rendered file, "" if there is none.
@@ -83,8 +84,16 @@ func (t templateBlock) syntax() rules.Quoting {
 	return known
 }
 
+// inOtherQuotes matches a string in single quotes that begins with a variable.
+var inOtherQuotes = lazy.Compile(`'\$\{?\w+\}?[^'"\n]*'`)
+
 // unquoted warns of variables whose values could break a file of a known syntax, and of secrets in any file.
 func (x *expander) unquoted(t templateBlock, text []byte) {
+	if t.Quoting.V.Quoting == rules.JSON && t.syntax() == rules.JavaScript && inOtherQuotes.Match(text) {
+		x.ds = append(x.ds, diag.Warnf(t.Quoting.At, "Quoting doesn't fit the file", "The template %q has a "+
+			"variable in single quotes, which JSON lacks, so the app would get another value. Set quoting = %q.",
+			t.Name, rules.JavaScript)...)
+	}
 	if t.Quoting.Set {
 		return
 	}

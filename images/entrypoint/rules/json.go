@@ -7,7 +7,7 @@ import "unicode/utf8"
 func (s *scanner) json() {
 	for s.more() {
 		switch {
-		case s.bareScalar():
+		case s.bareScalar(scalar):
 		case s.take(`"`):
 			s.escapedString("\"\n")
 		default:
@@ -17,13 +17,13 @@ func (s *scanner) json() {
 }
 
 // bareScalar scans a scalar without quotes, if one comes next.
-func (s *scanner) bareScalar() bool {
+func (s *scanner) bareScalar(w writer) bool {
 	start := s.at
 	for s.peek(0) == gap || isAlphanumeric(s.peek(0)) || among(s.peek(0), "_.+-") {
 		s.at++
 	}
 	if s.at > start {
-		s.regions = append(s.regions, region{start, s.at, scalar, true})
+		s.regions = append(s.regions, region{start, s.at, w, true})
 	}
 	return s.at > start
 }
@@ -71,12 +71,14 @@ func printable(r rune) bool {
 // scalar writes a value that has no quotes in its template: true, false and decimal numbers keep their
 // type, and all else is a string.
 func scalar(value string) (text, problem string) {
-	if value == "true" || value == "false" || isDecimal(value) {
+	if keepsType(value) {
 		return value, ""
 	}
 	text, problem = escaped(value)
 	return `"` + text + `"`, problem
 }
+
+func keepsType(value string) bool { return value == "true" || value == "false" || isDecimal(value) }
 
 // isDecimal is false for numbers with a leading zero, which YAML reads as octal.
 func isDecimal(value string) bool {

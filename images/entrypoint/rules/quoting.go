@@ -16,12 +16,15 @@ const (
 	// Properties is that of Java, and Env that of .env files.
 	Properties Quoting = "properties"
 	Env        Quoting = "env"
+	// EnvExpand is for .env files whose reader also replaces $NAME in quotes, as dotenv-expand does.
+	EnvExpand  Quoting = "env-expand"
+	JavaScript Quoting = "javascript"
 	// URL encodes a part of a URL. The quoting of the template applies to the result.
 	URL Quoting = "url"
 )
 
 // Quotings are all valid ones.
-var Quotings = []Quoting{JSON, YAML, Shell, XML, TOML, Properties, Env, URL, None}
+var Quotings = []Quoting{JSON, YAML, Shell, XML, TOML, Properties, Env, EnvExpand, JavaScript, URL, None}
 
 func (q Quoting) valid() bool {
 	for _, known := range Quotings {
@@ -52,7 +55,13 @@ func (q Quoting) regions(text []byte) []region {
 	case Properties:
 		s.properties()
 	case Env:
-		s.dotenv()
+		s.dotenv(dotenvValue)
+	case EnvExpand:
+		s.dotenv(expandedValue)
+	case JavaScript:
+		for s.javascript(); s.take("}"); {
+			s.javascript()
+		}
 	}
 	return s.regions
 }

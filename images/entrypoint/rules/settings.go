@@ -39,7 +39,7 @@ func property(value string) (text, problem string) {
 func (s *scanner) toml() {
 	for s.more() {
 		switch start := s.at; {
-		case s.bareScalar():
+		case s.bareScalar(scalar):
 		case s.take("#"):
 			s.upTo("\n", escaped)
 		case s.take(`"""`):
@@ -69,14 +69,14 @@ func basicString(literal string) (text, problem string) {
 }
 
 // dotenv finds the values of lines NAME=VALUE, and comments.
-func (s *scanner) dotenv() {
+func (s *scanner) dotenv(value writer) {
 	for ; s.more(); s.upTo("\n", escaped) {
 		s.skipAll("\n")
 		if s.skipTo("=#\n"); !s.take("=") {
 			continue
 		}
 		s.skipAll(" \t")
-		start, write := s.at, dotenvValue
+		start, write := s.at, value
 		if quote := string(s.peek(0)); among(s.peek(0), `"'`) {
 			s.skip(1)
 			for s.skipTo(quote + `\`); s.take(`\`); s.skipTo(quote + `\`) {
@@ -85,7 +85,7 @@ func (s *scanner) dotenv() {
 			if !s.take(quote) {
 				return
 			}
-			write = func(quoted string) (string, string) { return dotenvValue(quoted[1 : len(quoted)-1]) }
+			write = func(quoted string) (string, string) { return value(quoted[1 : len(quoted)-1]) }
 		} else {
 			for s.skipTo("#\r\n"); s.at > start && among(s.text[s.at-1], " \t"); {
 				s.at--
@@ -114,6 +114,30 @@ func dotenvValue(value string) (text, problem string) {
 		return `"` + value + `"`, ""
 	}
 	return "", "readers of .env files disagree about its quotes, backslashes, ${ or control characters. " +
+		"Let the app read the variable itself, or encode it, for example with base64"
+}
+
+// expandedValue writes for dotenv-expand, which removes the quotes, and then replaces each $ that has no backslash.
+func expandedValue(value string) (text, problem string) {
+	has := func(part string) bool { return bytes.Contains([]byte(value+"\x00"), []byte(part)) }
+	text = replaced(value, '$', `\$`)
+	switch {
+	case value != "" && isWord(value):
+		return value, ""
+	case !utf8.ValidString(value):
+		return "", notUTF8
+	case has("$("):
+		return "", "some versions of dotenv-expand run what follows $( as a command. " +
+			"Let the app read the variable itself"
+	case hasAny(value, "\r\x00") || has("\\\x00"):
+	case !has(`"`) && !has(`\n`) && !has(`\r`):
+		return `"` + text + `"`, ""
+	case !has("'"):
+		return "'" + text + "'", ""
+	case !has("`"):
+		return "`" + text + "`", ""
+	}
+	return "", "dotenv can't read a carriage return, a final backslash, or all kinds of quotes together. " +
 		"Let the app read the variable itself, or encode it, for example with base64"
 }
 
