@@ -23,7 +23,7 @@ const Credential = "credential"
 var credentials = []struct{ dir, name string }{
 	{"", "id_rsa"}, {"", "id_dsa"}, {"", "id_ecdsa"}, {"", "id_ed25519"}, {"", ".netrc"}, {"", ".git-credentials"}, {"", ".pypirc"}, {"", ".npmrc"}, {"", ".pgpass"}, {"", ".htpasswd"},
 	{".docker", "config.json"}, {".aws", "credentials"}, {".kube", "config"}, {".m2", "settings.xml"}, {".gnupg", "secring.gpg"}, {"private-keys-v1.d", "*.key"},
-	{"ssh", "ssh_host_*_key"},
+	{"ssh", "ssh_host_*_key"}, {"apt", "auth.conf"}, {"auth.conf.d", "*.conf"},
 	{"", ".env"}, {"", ".env.local"}, {"", ".env.*.local"}, {"", ".env.prod*"}, {"", ".envrc"}, {"", ".vault-token"},
 	{"", "*.tfstate"}, {"", "cosign.key"}, {".cargo", "credentials.toml"}, {".gem", "credentials"},
 	{"config", "master.key"}, {"gcloud", "*credentials*"}, {"", "*keystore.p12"}, {"", "*keystore.jks"}, {"", "*.pfx"},

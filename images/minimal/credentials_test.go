@@ -27,6 +27,7 @@ func TestCredentialsByContent(t *testing.T) {
 		{name: "app/prod.env", text: "DB_PASSWORD=word"},
 		{name: "app/kubeconfig", text: "users:\n- user: {token: word}"},
 		{name: "app/.s3cfg", text: "secret_key = word"},
+		{name: "etc/apt/auth.conf.d/own.conf", text: "machine apt.example login me password word"},
 		{name: "app/parser.py", text: `START = "` + begin + `"`},
 		{name: "app/node_modules/a/test/key.pem", text: key},
 		{name: "lib/.git/config", text: "url = https://git.example:8443/a"},
@@ -39,6 +40,7 @@ warning credential /app/both.pem
 warning credential /app/deleted
 warning credential /app/kubeconfig
 warning credential /app/prod.env
+warning credential /etc/apt/auth.conf.d/own.conf
 `
 	if got := shown(only(r.Findings, Credential)); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

@@ -166,8 +166,8 @@ func (t *tree) descriptions(patterns []string) map[string]string {
 
 func (n *node) describe() string {
 	text := fmt.Sprintf("mode %04o, owner %d:%d", n.mode, n.uid, n.gid)
-	if n.caps {
-		text += ", capabilities"
+	if n.caps != "" {
+		text += fmt.Sprintf(", capabilities 0x%x", n.caps) // as getfattr -e hex shows them
 	}
 	switch {
 	case n.typ == tar.TypeSymlink:

@@ -28,6 +28,7 @@ var unread = []struct {
 	{"Snap", []string{"meta/snap.yaml", "snap/manifest.yaml", "snappy/dpkg.yaml"}},
 	{"opkg", []string{"lib/opkg/status", "lib/opkg/info/*.control"}},
 	{"Bitnami", []string{".spdx-*.spdx"}},
+	{"Yarn Plug'n'Play", []string{".pnp.cjs", ".pnp.js"}},
 	{"Conan", []string{"conaninfo.txt"}},
 	{"PEAR and PECL", []string{".registry/*.reg", ".registry/*/*.reg"}},
 	{"WordPress", []string{"wp-content/plugins/*/*.php", "wp-includes/version.php"}},

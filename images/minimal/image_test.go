@@ -3,6 +3,7 @@ package minimal
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"io"
 	"os"
 	"os/exec"
@@ -26,7 +27,7 @@ type f struct {
 	uid, gid   int
 	link, hard string
 	time       int64
-	xattr      string
+	xattr      string // NAME, or NAME=VALUE
 }
 
 func archive(t *testing.T, files ...f) []byte {
@@ -49,7 +50,8 @@ func archive(t *testing.T, files ...f) []byte {
 			h.Mode = 0o644
 		}
 		if e.xattr != "" {
-			h.PAXRecords = map[string]string{"SCHILY.xattr." + e.xattr: "x"}
+			name, value, _ := strings.Cut(e.xattr, "=")
+			h.PAXRecords = map[string]string{"SCHILY.xattr." + name: cmp.Or(value, "x")}
 		}
 		if err := w.WriteHeader(h); err != nil {
 			t.Fatal(err)

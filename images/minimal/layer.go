@@ -10,11 +10,13 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"runtime"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/klauspost/compress/gzip"
+	"golang.org/x/sync/errgroup"
 
 	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
 )
@@ -27,7 +29,7 @@ type member struct {
 	Mode     int64  // permissions with setuid, setgid and sticky
 	UID, GID int
 	Link     string
-	Caps     bool
+	Caps     string
 	Size     int64
 	Sum      uint64
 	Script   string
@@ -45,7 +47,7 @@ func (e *member) content() *content {
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member, with the guess of secrets, and with what is looked for in programs.
 var form = func() string {
-	text := "10"
+	text := "11"
 	for _, n := range needs {
 		text += fmt.Sprintf(" %q", n.markers)
 	}
@@ -55,6 +57,26 @@ var form = func() string {
 type keptLayer struct {
 	Form    string
 	Members []member
+}
+
+// membersOfAll reads several layers at a time.
+func membersOfAll(ctx context.Context, layers []v1.Layer, memory Memory) ([][]member, error) {
+	members := make([][]member, len(layers))
+	var g errgroup.Group
+	g.SetLimit(min(runtime.NumCPU(), 4)) // each holds a whole program in memory
+	for i, l := range layers {
+		g.Go(func() error {
+			digest, err := l.Digest()
+			if err == nil {
+				members[i], err = membersOf(ctx, l, digest.String(), memory)
+			}
+			if err != nil {
+				return fmt.Errorf("layer %d of the image: %w", i+1, err)
+			}
+			return nil
+		})
+	}
+	return members, g.Wait()
 }
 
 // membersOf reads a layer, or gets its members from memory.
@@ -84,9 +106,7 @@ func membersOf(ctx context.Context, l v1.Layer, digest string, memory Memory) ([
 			return nil, err
 		}
 		e := member{Name: path.Clean("/" + h.Name), Type: h.Typeflag, Mode: h.Mode & 0o7777, UID: h.Uid, GID: h.Gid, Link: h.Linkname}
-		for k := range h.PAXRecords {
-			e.Caps = e.Caps || k == "SCHILY.xattr.security.capability"
-		}
+		e.Caps = h.PAXRecords["SCHILY.xattr.security.capability"]
 		if e.Type == tar.TypeReg || e.Type == tar.TypeGNUSparse {
 			e.Type, e.Size = tar.TypeReg, h.Size
 			if err := e.read(tr); err != nil {

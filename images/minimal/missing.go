@@ -326,7 +326,7 @@ func (t *tree) risks() []Finding {
 		switch {
 		case runs && n.mode&0o6000 != 0 && !t.ignores("setuid", p):
 			setuid.add(n.layer, p, 0)
-		case runs && n.caps && !t.ignores("setuid", p):
+		case runs && n.caps != "" && !t.ignores("setuid", p):
 			capable.add(n.layer, p, 0)
 		case n.mode&0o002 != 0 && n.mode&0o1000 == 0 && !t.ignores("world-writable", p) && !t.opened(p):
 			writable.add(n.layer, p, 0)

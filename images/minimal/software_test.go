@@ -69,6 +69,7 @@ func TestSoftware(t *testing.T) {
 		"others": {[]f{{name: "env/conda-meta/zlib-1.3-0.json", text: `{"name": "zlib", "version": "1.3"}`},
 			{name: "rocks/lua-cjson-2.1.0-1.rockspec", text: "\n"}, {name: "lib/ssl/ebin/ssl.app", text: `[{vsn, "10.8"}]`}},
 			"conda zlib 1.3, luarocks lua-cjson 2.1.0-1, otp ssl 10.8"},
+		"Yarn": {[]f{{name: "app/.pnp.cjs", text: "x"}}, "unread Yarn Plug'n'Play /app/.pnp.cjs"},
 		"unread": {[]f{{name: "var/lib/rpm/rpmdb.sqlite", text: "x"}, {name: "nix/store/abc-zlib-1.3/"}},
 			"unread Nix /nix/store/abc-zlib-1.3, unread RPM /var/lib/rpm/rpmdb.sqlite"},
 		"without a package": {[]f{{name: "nginx", text: nginx}, {name: "tool", text: program}}, "generic nginx 1.27.0, unknown /tool"},

@@ -41,7 +41,7 @@ type node struct {
 	mode     int64 // permissions with setuid, setgid and sticky
 	uid, gid int
 	link     string // of a symbolic link
-	caps     bool   // has file capabilities
+	caps     string // the attribute with its file capabilities
 	layer    int
 	content  *content // of a regular file
 }
@@ -95,6 +95,10 @@ func read(ctx context.Context, img v1.Image, base int, memory Memory) (*tree, er
 	if base == 0 {
 		base = below(config.History)
 	}
+	members, err := membersOfAll(ctx, layers, memory)
+	if err != nil {
+		return nil, err
+	}
 	for i, l := range layers {
 		about := Layer{Number: i + 1, Base: i < base}
 		if i < len(made) {
@@ -111,10 +115,7 @@ func read(ctx context.Context, img v1.Image, base int, memory Memory) (*tree, er
 			about.Compressed, err = l.Size()
 		}
 		if err == nil {
-			var members []member
-			if members, err = membersOf(ctx, l, about.Digest, memory); err == nil {
-				err = t.add(members, &about)
-			}
+			err = t.add(members[i], &about)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("layer %d of the image: %w", i+1, err)
