@@ -10,6 +10,8 @@ os.umask(0o022)
 for directory, below, files in os.walk(image):
     below.sort()
     place = directory[len(image):] + "/"
+    if part == "libraries" and any(p.startswith(place) and p != place for p in libraries):
+        os.utime(directory, (time, time))  # the layer repeats it, and must not have the time of the app
     if place.startswith(libraries) != (part == "libraries"):
         continue
     before = os.stat(directory)

@@ -33,9 +33,12 @@ type Base struct {
 // Resolve finds a base. It is asked once for each reference and platform.
 type Resolve func(ref string, p ocispecs.Platform) (Base, error)
 
+// DefaultEpoch is the time of images outside of Git: the first that a ZIP archive can hold, in 1980.
+const DefaultEpoch = 315532800
+
 // fileTime is the time of what clusterform adds to images itself: directories, the
 // entrypoint and its templates. It is the same in all images, so that they share layers.
-var fileTime = time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)
+var fileTime = time.Unix(DefaultEpoch, 0).UTC()
 
 // Graph makes the LLB of recipes. Images share what they have in common, so that a builder makes
 // it only once.
@@ -59,6 +62,8 @@ type Graph struct {
 	Run string
 	// NoCache runs every step again, without the cache.
 	NoCache bool
+	// FixedTimes says that the run has set an epoch for all images.
+	FixedTimes bool
 	// SmallSteps is for the builder of Docker 20.10. If a step has many copies from one stage, they
 	// compete for it, and fail with "flightcontrol: exceeded retry timeout".
 	SmallSteps bool

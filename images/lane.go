@@ -121,7 +121,22 @@ type Product struct {
 	// Inner says that other images are made from this one. Asked says that somebody needs the
 	// image itself, by its name or its digest.
 	Inner, Asked bool
+	// Withheld says that the image is checked as for a push, but isn't pushed.
+	Withheld bool `json:",omitempty"`
 }
+
+// Withhold makes a build of the image write nothing to other machines: no image, and no cache.
+func (p *Product) Withhold() {
+	isPush := func(o Output) bool { return o.Kind == Push }
+	p.Withheld = p.Withheld || slices.ContainsFunc(p.Outputs, isPush)
+	p.Outputs = slices.DeleteFunc(p.Outputs, isPush)
+	for i, c := range p.Caches {
+		p.Caches[i].Write = c.Write && (c.Kind == "local" || c.Kind == "inline")
+	}
+}
+
+// IsChecked reports whether the image must be able to start.
+func (p *Product) IsChecked() bool { return len(p.Outputs) > 0 || p.Withheld }
 
 // Signer signs the document that names an image (see package signature).
 type Signer interface {
@@ -148,7 +163,7 @@ type Node struct {
 // Alone reports whether an image is built on its own. Without outputs, an inner image is only
 // built as part of the images that are made from it.
 func (p *Product) Alone() bool {
-	return !p.Inner || p.Asked || len(p.Outputs) > 0 || p.MaxSize > 0 || p.Metadata != "" || p.Recipe.Tests != nil ||
+	return !p.Inner || p.Asked || p.IsChecked() || p.MaxSize > 0 || p.Metadata != "" || p.Recipe.Tests != nil ||
 		p.Scanners != nil
 }
 

@@ -81,12 +81,15 @@ func (s Source) Under(image llb.State, accounts map[string][]byte) llb.State {
 // StartReport is the file that the state of a watched test has; see ParseStart.
 const StartReport = "/report"
 
+// Unsettled is the exit status of a watched test that reaches its time limit.
+const Unsettled = "3"
+
 // StartCheck is a watched test without variables and volumes.
 func StartCheck(at diag.Range, idle time.Duration) Test {
 	return Test{At: at, noVolumes: true}.Watched(idle)
 }
 
-// Watched returns a test that starts the app in the same way. It never fails, and reports what the app
+// Watched returns a test that starts the app in the same way. It reports what the app
 // did until it was idle for some time.
 func (t Test) Watched(idle time.Duration) Test {
 	t.idle, t.Timeout = idle, 10*idle
@@ -100,6 +103,8 @@ func (t Test) IsWatched() bool { return t.idle > 0 }
 type Start struct {
 	Status int // also 0 if the app kept running
 	Output string
+	// Unsettled says that the app was still busy at the time limit, which proves nothing.
+	Unsettled bool
 }
 
 // ParseStart reads a StartReport.

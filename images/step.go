@@ -204,7 +204,7 @@ func fileName(url string) string {
 	return "download"
 }
 
-// copy doesn't set times. The export sets all times later than the image's epoch back to it. With
+// copy doesn't set times. They are set back after the build, if at all. With
 // the epoch in the graph, each commit would run all later steps again. With a fixed time, two
 // versions of a web page would have the same ETag.
 func (g *Graph) copy(r *Recipe, st *Step, b *built, name string) error {

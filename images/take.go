@@ -24,6 +24,19 @@ func (r *Recipe) Shrinks() bool {
 	return len(steps) > 0 && steps[0].Copy != nil && steps[0].Copy.Take != nil && steps[0].Copy.Take.Shrink != nil
 }
 
+// KeepsTimes reports whether an image has layers of a Dockerfile or a shrink block. These stand for an image that
+// works, and anything in it may depend on the times of its files.
+func (r *Recipe) KeepsTimes() bool {
+	if r.Dockerfile != nil || r.Shrinks() {
+		return true
+	}
+	from := r.Final().From
+	for from.Kind == FromStage {
+		from = r.Stage(from.Name).From
+	}
+	return from.Kind == FromImage && from.Image.KeepsTimes()
+}
+
 // Original returns what an image shrinks or first takes files from, or else its base.
 func (r *Recipe) Original() Origin {
 	for _, st := range r.Final().Steps {
@@ -86,10 +99,13 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 		Path:        cmp.Or(lookup(from.config.Config.Env, "PATH"), defaultPath),
 		LibraryPath: lookup(from.config.Config.Env, "LD_LIBRARY_PATH"),
 		Locale:      localeOf(from.config.Config.Env), RemovesTargets: g.RemovesTargets}
+	before, written := recentSteps(from.state, from.platform)
+	source.Written = written
 	if source.Files, err = g.Open(from.state, from.platform); err != nil {
 		return err
 	}
-	target := take.Target{User: cmp.Or(r.Config.User, config.User), HasLocale: localeOf(config.Env) != nil}
+	target := take.Target{User: cmp.Or(r.Config.User, config.User), HasLocale: localeOf(config.Env) != nil,
+		FixedTimes: g.FixedTimes || r.Epoch != nil}
 	if b.state.Output() != nil {
 		if target.Files, err = g.Open(b.state, b.platform); err != nil {
 			return err
@@ -113,7 +129,7 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 		origin := " (" + part.Origin + ")"
 		b.history(st.Describe()+origin, false)
 		opts := g.options(st.At, name+origin)
-		files := g.copyPart(b, from.state, part, opts)
+		files := g.copyPart(b, append([]llb.State{from.state}, before...), part, opts)
 		if i == len(layer.Parts)-1 && b.withApp != nil {
 			files, b.withApp = b.withApp(files), nil
 		}
@@ -135,7 +151,7 @@ func localeOf(env []string) (out []string) {
 
 // copyPart copies the files of one layer from another stage. They are collected apart from the stage, so that
 // removing a part of a copied directory can't remove a file of the stage.
-func (g *Graph) copyPart(b *built, from llb.State, part take.Part, opts []llb.ConstraintsOpt) *llb.FileAction {
+func (g *Graph) copyPart(b *built, from []llb.State, part take.Part, opts []llb.ConstraintsOpt) *llb.FileAction {
 	files := llb.Scratch().Platform(b.platform)
 	for actions := range slices.Chunk(part.Actions, g.actionsPerStep(len(part.Actions))) {
 		files = files.File(fileActions(from, actions), opts...)
@@ -158,13 +174,13 @@ func (g *Graph) actionsPerStep(actions int) int {
 }
 
 // fileActions turns the actions into those of BuildKit. It uses no patterns: older builders lack
-// them, and the cache key then covers only the copied paths.
-func fileActions(from llb.State, actions []take.Action) *llb.FileAction {
+// them, and the cache key then covers only the copied paths. from has the stage for each age.
+func fileActions(from []llb.State, actions []take.Action) *llb.FileAction {
 	var a *llb.FileAction
 	for _, x := range actions {
 		switch x.Kind {
 		case take.Copy:
-			a = a.Copy(from, x.Path, cmp.Or(x.To, x.Path), &llb.CopyInfo{CreateDestPath: x.To != ""})
+			a = a.Copy(from[x.Age], x.Path, cmp.Or(x.To, x.Path), &llb.CopyInfo{CreateDestPath: x.To != ""})
 		case take.Remove:
 			a = a.Rm(x.Path, llb.WithAllowNotFound(true)) // BuildKit doesn't find a link whose target is missing
 		case take.MakeDir:

@@ -42,6 +42,7 @@ type Event struct {
 	OpTotal  int
 	Line     string // output, waiting text, reason
 	Warning  bool   // as in Progress
+	Log      bool   // as in Progress
 	Because  string // key whose failure made this one skip
 	Elapsed  time.Duration
 	Done     int // resources done so far

@@ -105,6 +105,8 @@ type Progress struct {
 	Line string // a line of output, may be empty
 	// Warning says that users must see Line, and not only those who watch.
 	Warning bool
+	// Log says that Line belongs to the log of a build, which is shown whole where nobody watches.
+	Log bool
 	// Waiting, when not empty, says what is being waited for and Last what
 	// was last seen ("quorum of 2: 1 of 3 serving").
 	Waiting string

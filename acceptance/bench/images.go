@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,11 +36,12 @@ type imageBench struct {
 }
 
 // imagesCommand measures builds against buildctl solving the same graph, plans of images
-// that did not change, and many images that share a stage.
+// that did not change, many images that share a stage, and commits.
 func imagesCommand(ctx context.Context, args []string) (err error) {
 	flags := newFlags("images")
 	runs := flags.Int("runs", 5, "runs of each; the median counts")
 	binary := flags.String("binary", "", "clusterform to measure; it is built from the sources by default")
+	only := flags.String("only", "", "one part: builds, unchanged, sharing, tracing or commits")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -56,8 +59,17 @@ func imagesCommand(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	for _, part := range []func(context.Context) error{b.builds, b.unchanged, b.sharing, b.tracing} {
-		if err := part(ctx); err != nil {
+	parts := map[string]func(context.Context) error{"builds": b.builds, "unchanged": b.unchanged, "sharing": b.sharing,
+		"tracing": b.tracing, "commits": b.commits}
+	names := slices.Sorted(maps.Keys(parts))
+	if *only != "" {
+		names = []string{*only}
+	}
+	for _, name := range names {
+		if parts[name] == nil {
+			return fmt.Errorf("-only: there is no part %q", name)
+		}
+		if err := parts[name](ctx); err != nil {
 			return err
 		}
 		fmt.Println()

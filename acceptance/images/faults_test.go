@@ -35,7 +35,7 @@ image "a" {
 `})
 	r := must(t, d, 1, "image", "build")
 	want(t, r.Stdout+r.Stderr, "main.cf.hcl line 7", "about to fail", "No such file or directory", "status 2")
-	if strings.Contains(r.Stdout+r.Stderr, "not reached\n") {
+	if strings.Contains(r.Stdout, "| not reached\n") {
 		t.Error("the shell went on after a line that failed")
 	}
 	if _, err := os.Stat(filepath.Join(d.Path, "out")); !os.IsNotExist(err) || remoteDigest(t, shared.Registry.Host+"/team/failed:1") != "" {

@@ -92,7 +92,7 @@ func environment(t *testing.T) []string {
 	if shared.Daemon != nil {
 		builder += shared.Daemon.Address
 	}
-	return []string{builder, "XDG_CACHE_HOME=" + t.TempDir(), "DOCKER_CONFIG=" + t.TempDir(), "SOURCE_DATE_EPOCH=1700000000",
+	return []string{builder, "XDG_CACHE_HOME=" + t.TempDir(), "DOCKER_CONFIG=" + t.TempDir(),
 		"CLUSTERFORM_VAR_images=" + shared.Bases()}
 }
 

@@ -157,6 +157,19 @@ func (b *Builders) Status(ctx context.Context, name string, ps ...*images.Produc
 	return l.read(ctx, ps)
 }
 
+// Contexts returns the digests of the files that an image is made from. It asks no builder and no registry.
+func (b *Builders) Contexts(ctx context.Context, p *images.Product) (digests []string, err error) {
+	l, err := b.lane(images.DefaultBuilder)
+	if err != nil {
+		return nil, err
+	}
+	byRecipe, err := l.contexts(ctx, []*images.Product{p}, nil)
+	for _, r := range p.Recipe.All() {
+		digests = append(digests, byRecipe[r].digest)
+	}
+	return digests, err
+}
+
 // Last returns what this run has last read about an image, if anything. After a build, that is the
 // state that the build was verified with.
 func (b *Builders) Last(name string, p *images.Product) (images.StatusFact, bool) {

@@ -46,14 +46,17 @@ func (l *lane) announce(r *images.Recipe, warn func(string)) {
 }
 
 // findingLines has the credentials first, then what is missing, then the other warnings about the
-// image's own layers.
+// image's own layers. What the base lacks takes one line, because users can't mend it.
 func findingLines(findings []minimal.Finding) (lines []string) {
 	var credentials, missing, others []minimal.Finding
+	ofBase := 0
 	for _, f := range findings {
 		switch {
 		case f.Rule == minimal.Credential:
 			credentials = append(credentials, f)
 		case f.Severity == minimal.Note || f.Base && f.Kind != minimal.Missing:
+		case f.Base:
+			ofBase++
 		case f.Kind == minimal.Missing:
 			missing = append(missing, f)
 		default:
@@ -64,8 +67,12 @@ func findingLines(findings []minimal.Finding) (lines []string) {
 	for _, f := range slices.Concat(credentials, rest[:min(len(rest), mostFindings)]) {
 		lines = append(lines, strings.TrimSpace(f.Rule+" "+f.Path)+": "+f.Why)
 	}
-	if lines != nil {
-		lines = append(lines, fmt.Sprintf("clusterform image inspect shows all findings (%d) with their remedies.", len(findings)))
+	last := fmt.Sprintf("clusterform image inspect shows all findings (%d) with their remedies.", len(findings))
+	if ofBase > 0 {
+		last = fmt.Sprintf("Warnings about the base image: %d. ", ofBase) + last
+	}
+	if lines != nil || ofBase > 0 {
+		lines = append(lines, last)
 	}
 	return lines
 }

@@ -1,14 +1,12 @@
 package buildkit
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"sync"
 
-	"github.com/containerd/containerd/v2/core/content"
 	"github.com/containerd/platforms"
 	"github.com/opencontainers/go-digest"
 	"github.com/opencontainers/image-spec/specs-go"
@@ -51,7 +49,7 @@ func (l *lane) join(ctx context.Context, m images.Make, say func(string)) (strin
 			return "", x.failed
 		}
 	}
-	digest, err := l.index(ctx, m, parts)
+	digest, err := l.index(m, parts)
 	if err != nil {
 		return "", &solve.Failure{Err: fmt.Errorf("the images for its platforms can't be joined: %w", err)}
 	}
@@ -84,7 +82,7 @@ func (l *lane) parts(p *images.Product) ([]*part, error) {
 
 // index puts what the builders made into one index and keeps that. It has the bytes that
 // one builder would write for all platforms.
-func (l *lane) index(ctx context.Context, m images.Make, parts []*part) (string, error) {
+func (l *lane) index(m images.Make, parts []*part) (string, error) {
 	index := ocispecs.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispecs.MediaTypeImageIndex}
 	input := m.Input
 	for _, x := range parts {
@@ -116,15 +114,8 @@ func (l *lane) index(ctx context.Context, m images.Make, parts []*part) (string,
 		return "", err
 	}
 	index.Annotations = solve.Annotations(m.Product.Recipe, input, string(text))
-	if text, err = json.MarshalIndent(index, "", "  "); err != nil {
-		return "", err
-	}
-	cs, err := l.b.store.Content()
+	d, err := l.b.store.PutIndex(index)
 	if err != nil {
-		return "", err
-	}
-	d := ocispecs.Descriptor{MediaType: index.MediaType, Digest: digest.FromBytes(text), Size: int64(len(text))}
-	if err := content.WriteBlob(ctx, cs, d.Digest.String(), bytes.NewReader(text), d); err != nil {
 		return "", err
 	}
 	return d.Digest.String(), l.b.store.Add(m.Name(), input, d)

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	stdcontext "context"
 	"fmt"
+	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/opencontainers/go-digest"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
+	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/minimal"
 )
 
@@ -19,8 +22,10 @@ type Reproduced struct {
 	First, Second string // digests
 	// Difference is the first thing that differs, nil when nothing does.
 	Difference *minimal.Difference
-	Err        error
-	Output     string // of the step that failed
+	// OnlyTimes says that the digests differ, but nothing else than the times of files.
+	OnlyTimes bool
+	Err       error
+	Output    string // of the step that failed
 }
 
 // Reproduce builds images twice from nothing and compares the results. Nothing is
@@ -70,7 +75,8 @@ func (b *Builders) Reproduce(ctx stdcontext.Context, builder string, ps []*image
 		}
 		r.First, r.Second = l.result(name(p, 0)), l.result(name(p, 1))
 		if r.First != r.Second {
-			r.Difference, r.Err = b.compare(ctx, r.First, r.Second)
+			r.Difference, r.Err = b.compareUntimed(ctx, name(p, 0), name(p, 1))
+			r.OnlyTimes = r.Difference == nil && r.Err == nil
 		}
 	}
 	for _, p := range ps {
@@ -81,6 +87,27 @@ func (b *Builders) Reproduce(ctx stdcontext.Context, builder string, ps []*image
 		}
 	}
 	return out, nil
+}
+
+// compareUntimed compares the images that the store has under two names, without the times of their files.
+func (b *Builders) compareUntimed(ctx stdcontext.Context, first, second string) (*minimal.Difference, error) {
+	x, _ := b.store.Last(first)
+	y, _ := b.store.Last(second)
+	inX, errX := b.store.DiffIDs(x)
+	inY, errY := b.store.DiffIDs(y)
+	if err := cmp.Or(errX, errY); err != nil {
+		return nil, err
+	}
+	common := slices.DeleteFunc(inX, func(id digest.Digest) bool { return !slices.Contains(inY, id) })
+	x, errX = b.store.Clamp(ctx, x, store.Clamping{Except: common, Force: true})
+	y, errY = b.store.Clamp(ctx, y, store.Clamping{Except: common, Force: true})
+	if err := cmp.Or(errX, errY); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(b.store.Add(first, images.Input{}, x), b.store.Add(second, images.Input{}, y)); err != nil {
+		return nil, err
+	}
+	return b.compare(ctx, x.Digest.String(), y.Digest.String())
 }
 
 func (b *Builders) compare(ctx stdcontext.Context, first, second string) (*minimal.Difference, error) {

@@ -53,7 +53,7 @@ func (l *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 	for i := range b.Steps {
 		wg.Go(func() { w.step(ctx, i) })
 	}
-	l.build(ctx, makes, func(step int, line string) { w.tell(plan.Progress{Step: step, Line: line}) },
+	l.build(ctx, makes, func(step int, line string) { w.tell(plan.Progress{Step: step, Line: line, Log: true}) },
 		func(step int, f *solve.Failure) { w.built[step] <- f })
 	wg.Wait()
 	return out, nil
@@ -97,17 +97,20 @@ func (w *work) step(ctx context.Context, i int) {
 	for n, op := range w.batch.Steps[i].Ops {
 		var err error
 		text := ""
+		warn := func(line string) { w.tell(plan.Progress{Step: i, Op: n, Line: line, Warning: true}) }
 		switch op := op.(type) {
 		case images.Make:
 			if failed != nil {
 				err, text = failed.Err, failed.Output
+			} else if op.Product.Withheld {
+				w.l.announce(op.Product.Recipe, warn)
 			}
 		case images.Scan:
 			w.tell(plan.Progress{Step: i, Op: n})
 			err = w.l.scanBuilt(ctx, op, func(line string) { w.tell(plan.Progress{Step: i, Op: n, Line: line}) })
 		case images.Deliver:
 			w.tell(plan.Progress{Step: i, Op: n})
-			err = w.l.deliver(ctx, op, func(line string) { w.tell(plan.Progress{Step: i, Op: n, Line: line, Warning: true}) })
+			err = w.l.deliver(ctx, op, warn)
 		default:
 			err = fmt.Errorf("a builder cannot %s", op.Describe())
 		}
@@ -148,7 +151,7 @@ func (l *lane) build(ctx context.Context, makes map[int]images.Make, say func(in
 		l.results[makes[k].Name()] = digest
 		l.resultsMu.Unlock()
 		// Images that are built only to be compared aren't delivered, so they may have any faults.
-		delivered := makes[k].Keep == "" && len(makes[k].Product.Outputs) > 0
+		delivered := makes[k].Keep == "" && makes[k].Product.IsChecked()
 		if err := l.examineKept(ctx, makes[k].Product, digest, delivered); err != nil {
 			f = &solve.Failure{Err: err}
 		}

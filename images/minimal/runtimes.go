@@ -2,6 +2,7 @@ package minimal
 
 import (
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
@@ -181,4 +182,12 @@ func (c *chain) plugins(r Runtime) {
 					"If the app doesn't use the file, exclude it.")
 		}
 	}
+}
+
+// IsClassArchive reports whether a file is an app's archive of Java classes, which records the times of its jars. The
+// runtime's own archives record none. Sources: JEP 310 and JEP 483.
+func IsClassArchive(file string) bool {
+	dir := path.Base(path.Dir(file))
+	isOfRuntime := strings.HasPrefix(path.Base(file), "classes") && (dir == "server" || dir == "client")
+	return path.Ext(file) == ".aot" || path.Ext(file) == ".jsa" && !isOfRuntime
 }

@@ -61,7 +61,7 @@ func (v *inventory) head(n *node) string {
 // layouts of Docker's official images.
 var foreignDirs = []string{"/usr/{,local/}lib/{python*,pypy*,ruby,php,perl*,erlang,elixir,R,jvm,locale,*-linux-*,lib*}",
 	"/usr/{,local/}include", "/usr/local/{go,rustup,cargo}", "/usr/share/{mime,dotnet}", "/opt/{java,yarn-*}",
-	"/usr/local/bin/{node,python*,ruby,php,phpize,pecl,*-config,docker-php-ext-*,docker-php-source}",
+	"/usr/local/bin/{node,python*,ruby,php,phpize,pecl,*-config,docker-php-ext-{install,configure},docker-php-source}",
 	"/var/{lib,cache}/{dpkg,apt,debconf,ucf}", "/{,usr/}lib/apk", "/go/pkg",
 	"/{root,home/*}/{.cache,.npm,.nvm,.pyenv,.rbenv,.rustup,.cargo,.m2,.gradle,go/pkg}"}
 

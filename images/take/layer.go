@@ -31,8 +31,9 @@ type Part struct {
 	Origin string // such as "runtime"
 	// Actions make its files, beginning with an empty file system.
 	Actions []Action
-	// KeepsTimes is set for files of the app, from whose times web servers derive ETags. All other
-	// parts get one fixed time, so that equal files give equal digests.
+	// KeepsTimes is set for files of the app, from whose times web servers derive ETags, and for those of a
+	// shrunk image, whose bytecode records them. Other parts get one fixed time, so that equal files give equal
+	// digests.
 	KeepsTimes bool
 }
 
@@ -52,6 +53,7 @@ type Action struct {
 	Kind     Kind
 	Path     string
 	To       string      // of a Copy to another path
+	Age      int         // of a Copy: how many steps of Stage.Written leave its files alone
 	Mode     fs.FileMode // as chmod takes it; of MakeDir, as are UID and GID
 	UID, GID int
 	Content  []byte // of Write

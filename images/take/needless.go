@@ -173,8 +173,8 @@ func (s *subtraction) isClosedToApp(n *node) bool {
 	return !slices.Contains([]string{"", "0", "root"}, user) && within(n, isClosed)
 }
 
-// isStale reports whether a file is bytecode that is bound to the time of its source (PEP 552). An image gets new
-// times, so Python would reject it. The first file of a directory stands for all.
+// isStale reports whether a file is bytecode that is bound to the time of its source (PEP 552). With an epoch,
+// Python would reject it. The first file of a directory stands for all.
 func (s *subtraction) isStale(n *node) bool {
 	module, _, _ := strings.Cut(n.Name, ".")
 	if !isBytecodeDir(n.parent) || path.Ext(n.Name) != ".pyc" || n.parent.parent.child(module+".py") == nil {

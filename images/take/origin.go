@@ -63,7 +63,7 @@ func needsOrigin(p pending) origin {
 func (s *selection) originOf(n *node) origin {
 	brought := s.origins[n]
 	switch {
-	case within(n, isSiteDir):
+	case within(n, isSiteDir), s.archivesClasses && path.Ext(n.Name) == ".jar" && brought >= dependencies:
 		return appFiles
 	case within(n, isInstallDir):
 		return dependencies

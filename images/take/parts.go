@@ -17,6 +17,7 @@ type part struct {
 	own, needed map[*node]bool
 	// trimmed are directories that are cheaper to copy whole, and to remove from.
 	trimmed map[*node]bool
+	isLast  bool
 }
 
 func (p *part) need(n *node) {
@@ -31,8 +32,8 @@ func (p *part) act(a Action) { p.Actions = append(p.Actions, a) }
 func (s *selection) finish() {
 	parts := map[origin]*part{}
 	for o := cLibrary; o <= appFiles; o++ {
-		parts[o] = &part{Part: Part{Origin: o.String()}, own: map[*node]bool{}, needed: map[*node]bool{},
-			trimmed: map[*node]bool{}}
+		parts[o] = &part{Part: Part{Origin: o.String(), KeepsTimes: s.keepsTimes && o != cLibrary},
+			own: map[*node]bool{}, needed: map[*node]bool{}, trimmed: map[*node]bool{}, isLast: o == appFiles}
 	}
 	app, generated := parts[appFiles], parts[dependencies]
 	for n := range s.taken {
@@ -57,7 +58,7 @@ func (s *selection) finish() {
 	}
 	for _, n := range s.sorted() {
 		if to := s.moved[n]; to != "" {
-			parts[s.originOf(n)].act(Action{Kind: Copy, Path: n.path, To: to})
+			parts[s.originOf(n)].act(Action{Kind: Copy, Path: n.path, To: to, Age: s.age(n)})
 		}
 	}
 	for _, file := range written {
@@ -116,8 +117,8 @@ func (s *selection) emit(p *part, n *node, present bool) {
 		}
 		return
 	case present:
-	case s.walked[n] && p.own[n] || p.trimmed[n] || p.complete(n):
-		p.act(Action{Kind: Copy, Path: n.path})
+	case (s.walked[n] && p.own[n] || p.trimmed[n]) && (p.isLast || !s.isAboveWritten(n)) || p.complete(n):
+		p.act(Action{Kind: Copy, Path: n.path, Age: s.age(n)})
 		present = true
 	default:
 		p.act(Action{Kind: MakeDir, Path: n.path, Mode: chmodBits(n.Mode), UID: n.UID, GID: n.GID})
@@ -126,6 +127,34 @@ func (s *selection) emit(p *part, n *node, present bool) {
 		s.emit(p, child, present)
 	}
 }
+
+// age counts the last steps of the stage that write nothing in or above a node.
+func (s *selection) age(n *node) int {
+	for age, paths := range s.stage.Written {
+		for _, file := range paths {
+			end, links := s.resolve(file)
+			if end == nil || end == s.root || links != nil {
+				return age
+			}
+			if n.isIn(end) || end.isIn(n) {
+				return age
+			}
+		}
+	}
+	return len(s.stage.Written)
+}
+
+// isAboveWritten reports whether the last steps of the stage write into a directory. A part that copied it whole would
+// be made again for each commit.
+func (s *selection) isAboveWritten(n *node) bool {
+	return slices.ContainsFunc(slices.Concat(s.stage.Written...), func(file string) bool {
+		end := s.find(file)
+		return end != nil && end.isIn(n)
+	})
+}
+
+// isIn reports whether a node is a directory, or is below it.
+func (n *node) isIn(dir *node) bool { return within(n, func(above *node) bool { return above == dir }) }
 
 // complete reports whether a node is needed with everything below it.
 func (p *part) complete(n *node) bool {

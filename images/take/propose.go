@@ -24,8 +24,8 @@ type Outcome struct {
 	Notes []string `json:"notes,omitempty"`
 	// Proposals are entries for remove that no probe has used, largest first.
 	Proposals []Saving `json:"proposals,omitempty"`
-	// LosesBytecode says that Python compiles modules at each start which the original had compiled.
-	LosesBytecode bool `json:"loses_bytecode,omitempty"`
+	// Advice says what the result risks, and what would save more.
+	Advice []string `json:"advice,omitempty"`
 }
 
 // Saving is a kind, a package or a path, with the bytes that go with it.
@@ -45,7 +45,8 @@ func (o Original) Subtract() (*Outcome, error) {
 	request := &Request{Shrink: &Removal{Without: Names{List: Kinds()}}, start: o.Start}
 	s := newSubtraction(newSelection(request, o.Stage, Target{User: o.User}))
 	out := &Outcome{}
-	if used := s.usedFiles(o.Accesses); used != nil {
+	used := s.usedFiles(o.Accesses)
+	if used != nil {
 		s.keepAll(used)
 		out.Proposals = s.proposePackages(used)
 		for _, p := range out.Proposals {
@@ -59,6 +60,7 @@ func (o Original) Subtract() (*Outcome, error) {
 		s.decide()
 	}
 	s.describe(out)
+	out.Advice = s.advice(out, used)
 	return out, s.err
 }
 
@@ -68,7 +70,6 @@ func (s *subtraction) describe(out *Outcome) {
 	for _, n := range s.all {
 		out.Original.Size += n.bytes()
 		sizes[s.gone[n]] += n.bytes()
-		out.LosesBytecode = out.LosesBytecode || isBytecodeDir(n) && s.gone[n] != ""
 		if s.gone[n] == credentials {
 			out.Credentials = append(out.Credentials, n.path)
 		}
@@ -221,7 +222,7 @@ func (s *subtraction) proposePackages(used []*node) (out []Saving) {
 	}
 	for i, p := range lines {
 		holders := slices.DeleteFunc(slices.Clone(lines[:i]), func(other *pkg) bool {
-			return reachable([]*pkg{other}, func(p *pkg) []*pkg { return s.depends[p] })[p] == nil
+			return reachable([]*pkg{other}, s.dependenciesOf)[p] == nil
 		})
 		out = append(out, Saving{Name: p.name, Size: left(lines[:i]) - left(lines[:i+1]), After: namesOf(holders)})
 	}
@@ -230,22 +231,23 @@ func (s *subtraction) proposePackages(used []*node) (out []Saving) {
 
 // unusedPackages returns those that can go, each before its dependencies.
 func (s *subtraction) unusedPackages() []*pkg {
-	depends := func(p *pkg) []*pkg { return s.depends[p] }
-	held := reachable(s.where(func(p *pkg) bool { return s.pinned[p] != "" || p.isVital() }), depends)
+	held := reachable(s.where(func(p *pkg) bool { return s.pinned[p] != "" || p.isVital() }), s.dependenciesOf)
 	depth := map[*pkg]int{}
 	unused := s.where(func(p *pkg) bool {
 		_, isHeld := held[p]
-		depth[p] = len(reachable([]*pkg{p}, depends))
+		depth[p] = len(reachable([]*pkg{p}, s.dependenciesOf))
 		return !isHeld && !s.goes(p)
 	})
 	slices.SortStableFunc(unused, func(a, b *pkg) int { return cmp.Compare(depth[b], depth[a]) })
 	return unused
 }
 
-// proposePaths returns the largest directories and files of which nothing is used.
+// proposePaths returns the largest directories and files of which nothing is used. A package that stays, stays whole:
+// another one may come to depend on it.
 func (s *subtraction) proposePaths(used []*node) (out []Saving) {
 	busy, sizes := map[*node]bool{s.root: true}, map[*node]int64{}
-	for _, n := range slices.Concat(used, s.pinNeeded(), s.pinKept(), s.entries(vitalPlaces...)) {
+	packaged := slices.DeleteFunc(slices.Collect(maps.Keys(s.owner)), func(n *node) bool { return s.gone[n] != "" })
+	for _, n := range slices.Concat(used, packaged, s.pinNeeded(), s.pinKept(), s.entries(vitalPlaces...)) {
 		for ; !busy[n]; n = n.parent {
 			busy[n] = true
 		}

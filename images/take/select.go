@@ -20,6 +20,8 @@ type Stage struct {
 	Path, LibraryPath string
 	// Locale are its variables LANG, LANGUAGE and LC_*, as NAME=VALUE.
 	Locale []string
+	// Written are the paths at or below which its last steps write, the last step first.
+	Written [][]string
 	// RemovesTargets says that its builder, when told to remove a link, removes the target. Docker 20.10 does.
 	RemovesTargets bool
 }
@@ -29,6 +31,8 @@ type Target struct {
 	Files     Files  // nil if it is empty
 	User      string // of the image, "" if it has none
 	HasLocale bool   // its variables choose one
+	// FixedTimes says that its files get the time of an epoch.
+	FixedTimes bool
 }
 
 // rank says what happens if the target has a file already. The highest rank of a file counts.
@@ -65,6 +69,11 @@ type selection struct {
 	target  *tree
 	user    string // of the image
 	layer   Layer
+	// keepsTimes is set for a shrink block, unless its files get the time of an epoch.
+	keepsTimes bool
+	// archivesClasses puts jars into the layer of their class archive. A builder ignores times in its cache keys, so
+	// another layer could have other times than the archive has recorded.
+	archivesClasses bool
 
 	taken   map[*node]cause
 	origins map[*node]origin // the lowest of a taken file's causes
@@ -93,7 +102,7 @@ type selection struct {
 func newSelection(r *Request, from Stage, to Target) *selection {
 	return &selection{tree: newTree(from.Files), request: r, stage: from, target: newTree(to.Files), user: to.User,
 		taken: map[*node]cause{}, walked: map[*node]bool{}, queued: map[*node]bool{}, written: map[string]generated{},
-		origins: map[*node]origin{}}
+		origins: map[*node]origin{}, keepsTimes: r.Shrink != nil && !to.FixedTimes}
 }
 
 // Select returns the layers that add the requested files of a stage to the target. If something

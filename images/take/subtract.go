@@ -254,7 +254,7 @@ func (s *subtraction) dropPlaces() {
 		}
 	}
 	for _, n := range s.all {
-		if slices.Contains(s.without, caches) && s.isStale(n) {
+		if !s.keepsTimes && slices.Contains(s.without, caches) && s.isStale(n) {
 			s.gone[n] = caches
 		}
 		isSettings := slices.Contains(startSettings, n.Name) && s.isOwn(n) // each project may have its own
@@ -357,6 +357,9 @@ func isPackageDir(n *node) bool {
 // selectRest takes what stays.
 func (s *subtraction) selectRest() {
 	s.warnOfEntries()
+	s.warnOfBrokenPackages()
+	s.archivesClasses = s.keepsTimes &&
+		slices.ContainsFunc(s.all, func(n *node) bool { return minimal.IsClassArchive(n.path) })
 	for _, n := range slices.Backward(s.all) {
 		if s.gone[n] != "" {
 			continue

@@ -68,7 +68,7 @@ func goneFrom(t *testing.T, fat memory, r Removal, user string) (names []string,
 
 func TestSubtract(t *testing.T) {
 	const compiler = "cc gcc libisl.so.1 libown.a pq.h"
-	const usual = compiler + " .npmrc A.pm a apt-get manual timed.pyc wheel"
+	const usual = compiler + " .npmrc A.pm a apt-get manual wheel"
 	for name, c := range map[string]struct {
 		files                     memory
 		removal                   Removal
@@ -102,7 +102,12 @@ func TestSubtract(t *testing.T) {
 		"remove a dependency": {removal: Removal{Remove: list("gs-data")}, warning: "gs depends on gs-data"},
 		"remove what a script has gained": {files: memory{"/a.sh": "gs"}, removal: Removal{Remove: list("gs")},
 			warning: "/a.sh uses gs"},
-		"a typo": {removal: Removal{Keep: list("libpq-dve")}, warning: `Did you mean "libpq-dev"`},
+		"remove a program that a package needs": {removal: Removal{Remove: list("/usr/bin/perl")}, also: "perl",
+			files: workshop().install("exiftool", "Depends: perl-base",
+				memory{"/usr/bin/exiftool": "#!/usr/bin/perl"}),
+			warning: "exiftool stays and depends on perl-base, but remove covers its file /usr/bin/perl"},
+		"remove data of a package": {removal: Removal{Remove: list("/usr/share/gs")}, also: "init.ps"},
+		"a typo":                   {removal: Removal{Keep: list("libpq-dve")}, warning: `Did you mean "libpq-dev"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, small, warnings := goneFrom(t, workshop().plus(c.files), c.removal, c.user)
@@ -148,7 +153,7 @@ func TestSubtractByOtherRecords(t *testing.T) {
 func TestTraceKeepsAndProposes(t *testing.T) {
 	for trace, want := range map[string]string{
 		"exec /usr/bin/flock":                                       "[] gs /root",
-		"exec /usr/bin/gs\nopen /root/.netrc":                       "[] /root/.cache /usr/share/gs",
+		"exec /usr/bin/gs\nopen /root/.netrc":                       "[] /root/.cache",
 		"exec /usr/bin/cc\nopen /usr/include/pq.h":                  "[gcc] gs /root",
 		"open /usr/share/gs/init.ps\nopen /usr/share/doc/gs/manual": "[/usr/share/doc/gs/manual] /root",
 	} {
@@ -169,6 +174,63 @@ func TestSettingsOutlastTheirLogins(t *testing.T) {
 		_, small, _ := goneFrom(t, memory{"/app/.npmrc": login + settings}, Removal{}, "")
 		if small["/app/.npmrc"] != settings {
 			t.Errorf("with %q, the image has %q", login, small)
+		}
+	}
+}
+
+func TestTimesOfShrunkFiles(t *testing.T) {
+	for _, fixed := range []bool{false, true} {
+		layer := mustSelect(t, Request{Shrink: &Removal{Without: list(caches)}}, stage(workshop()),
+			Target{FixedTimes: fixed})
+		small, _ := made(t, workshop(), layer)
+		if (small["/srv/__pycache__/timed.pyc"] == "") != fixed || small["/opt/__pycache__/hashed.pyc"] == "" {
+			t.Errorf("with fixed times %v, the image has %v", fixed, slices.Sorted(maps.Keys(small)))
+		}
+		for _, p := range layer.Parts {
+			if p.KeepsTimes != (p.Origin == "app" || !fixed && p.Origin != "C library") {
+				t.Errorf("with fixed times %v, KeepsTimes of %s is %v", fixed, p.Origin, p.KeepsTimes)
+			}
+		}
+	}
+}
+
+// The last steps of the stage write to /srv/app, and before that to /opt.
+func TestUnchangedFilesComeFromEarlierSteps(t *testing.T) {
+	files := debian.plus(memory{"/srv/app/a.js": "a", "/srv/app/node_modules/m/m.js": "m", "/opt/b": "b",
+		"/data/c": "c"})
+	for written, want := range map[string]string{
+		"/srv/app/ /opt": "map[/data:2 /opt:1 /srv:0 /srv/app/node_modules:0]",
+		"/srv/app/a.js":  "map[/data:1 /opt:1 /srv:0 /srv/app/node_modules:1]",
+		"/lib/through":   "map[/data:0 /opt:0 /srv:0 /srv/app/node_modules:0]",
+		"/":              "map[/data:0 /opt:0 /srv:0 /srv/app/node_modules:0]",
+	} {
+		from := stage(files)
+		from.Written = slices.Collect(slices.Chunk(strings.Fields(written), 1))
+		ages := map[string]int{}
+		for _, p := range mustSelect(t, Request{Paths: list("/srv /opt /data")}, from, Target{}).Parts {
+			for _, a := range p.Actions {
+				if a.Kind == Copy {
+					ages[a.Path] = a.Age
+				}
+			}
+		}
+		if got := fmt.Sprint(ages); got != want {
+			t.Errorf("%s: %s", written, got)
+		}
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	huge := strings.Repeat("x", 30*smallestProposal)
+	for want, fat := range map[string]memory{
+		"compiler is removed":  workshop(),
+		"saves nearly nothing": debian.plus(memory{"/app": huge}),
+		"second stage":         debian.install("imagemagick", "Priority: optional", memory{"/usr/bin/convert": huge}),
+		"A take block leaves":  debian.install("coreutils", "Essential: yes", memory{"/usr/bin/ls": huge}),
+	} {
+		outcome, err := Original{Stage: stage(fat)}.Subtract()
+		if err != nil || !strings.Contains(strings.Join(outcome.Advice, " "), want) {
+			t.Errorf("%q is missing in %q: %v", want, outcome.Advice, err)
 		}
 	}
 }

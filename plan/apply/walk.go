@@ -385,7 +385,7 @@ func (w *walker) progressed(b *rollout.Batch, p plan.Progress) {
 	w.progress[b.Nodes[p.Step]] = p
 	it := w.p.Node(b.Nodes[p.Step])
 	e := plan.Event{Type: plan.ApplyLine, Lane: b.Lane, Key: it.Key(), Addr: it.Addr, Action: it.Change.Action,
-		OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line, Warning: p.Warning}
+		OpN: p.Op + 1, OpTotal: len(it.Change.Ops), Line: p.Line, Warning: p.Warning, Log: p.Log}
 	if p.Op < len(it.Change.Ops) {
 		e.Op = it.Change.Ops[p.Op].Describe()
 	}

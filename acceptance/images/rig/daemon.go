@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -206,6 +207,18 @@ func (d *Daemon) Stop() error {
 func lastLines(text string, n int) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
+}
+
+// CPU returns the time that the daemon and its ended children have used. Source: proc_pid_stat(5).
+func (d *Daemon) CPU() (used time.Duration) {
+	const tick = 10 * time.Millisecond
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", d.cmd.Process.Pid)) // an ended daemon uses none
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	for i := 11; i < min(15, len(fields)); i++ {
+		ticks, _ := strconv.Atoi(string(fields[i]))
+		used += time.Duration(ticks) * tick
+	}
+	return used
 }
 
 // Log is what the daemon wrote.

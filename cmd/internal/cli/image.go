@@ -22,7 +22,8 @@ images, together with everything else.`,
 
 func (a *app) imageBuild() *cobra.Command {
 	var f planFlags
-	var twice, detailed, load bool
+	var twice, detailed, load, push bool
+	var tags []string
 	engine := ""
 	c := &cobra.Command{Use: "build [IMAGE...]", Short: "Builds and delivers changed images",
 		Args: argsBetween(0, 1<<20, "addresses or names of images"),
@@ -31,8 +32,13 @@ delivers them to registries and files. It doesn't rebuild an image from the same
 recipe, files and base images. Uses the configuration of this directory (or of
 -chdir).
 
+With -push=false, it builds, tests and scans them, but writes nothing to registries or
+remote caches. With -tag, it pushes them under a further tag: a name such as v1.2 goes
+to each repository of the image, and a whole reference is used as it is.
+
 With -check-reproducible, it builds every image twice without a cache and compares
-them. If they differ, it shows the first file, delivers nothing, and exits with 7.
+them. If more than the times of files differs, it shows the first file and exits with 7.
+It delivers nothing.
 
 With -load, it also loads the images into the local Docker or podman, under their tags
 or as localhost/NAME.
@@ -42,16 +48,25 @@ itself, or Docker's; "clusterform image doctor" checks them.`,
 		Example: `  clusterform image build                      all of them
   clusterform image build web                  image.web and the images it is based on
   clusterform image build -no-cache web        without the cache
+  clusterform image build -push=false          for a pull request
+  clusterform image build -tag=v1.2            for a release
   clusterform image build -check-reproducible  compare two builds`}
 	f.hostFlags.register(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(imageNames) })
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "don't use the build cache")
+	c.Flags().BoolVar(&push, "push", true, "push images and caches to registries")
+	c.Flags().StringArrayVar(&tags, "tag", nil, "also push under `TAG`; repeatable")
 	c.Flags().BoolVar(&twice, "check-reproducible", false, "build twice from nothing and compare, without delivering")
 	c.Flags().BoolVar(&load, "load", false, "load the images into the local Docker or podman, too")
 	engineFlag(c.Flags(), &engine)
 	c.Flags().BoolVar(&f.expand, "expand", false, "show the operations")
 	c.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit code 2 when something was built, 0 when nothing had to be")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
+		if tags != nil && (!push || twice) {
+			return a.fail(problem("Conflicting flags",
+				"-tag pushes images, but -push=false and -check-reproducible don't. Remove one of the flags."))
+		}
+		f.noPush = !push
 		return a.with(ctx, f.hostFlags, ".", "image build", func(s *session) int {
 			if twice {
 				list, ds := imageops.Choose(s.Session, args)
@@ -60,7 +75,7 @@ itself, or Docker's; "clusterform image doctor" checks them.`,
 				}
 				return s.report(imageops.Reproduce(s.ctx, s.Session, list))
 			}
-			request := imageops.Request{Names: args, Options: f.options(), Expand: f.expand}
+			request := imageops.Request{Names: args, Options: f.options(), Expand: f.expand, Tags: tags}
 			list, built, ds := imageops.Build(s.ctx, s.Session, request)
 			if ds.HasErrors() {
 				return exitCode(ds)

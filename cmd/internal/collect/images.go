@@ -32,7 +32,8 @@ func (s *session) bundleImages(ctx context.Context, m *bundle.Maker, o plan.Opti
 		ps := byBuilder[name]
 		s.View().Say(fmt.Sprintf("Making %s: earlier builds are used where nothing changed", providers.Count(len(ps), "image")))
 		kept, err := s.Builders().Keep(ctx, name, ps, func(addr, line string) {
-			s.View().Event(plan.Event{Type: plan.ApplyLine, Lane: name, Key: addr, Addr: plan.Addr(addr), Line: line, At: time.Now()})
+			s.View().Event(plan.Event{Type: plan.ApplyLine, Lane: name, Key: addr, Addr: plan.Addr(addr), Line: line,
+				Log: true, At: time.Now()})
 		})
 		if err != nil {
 			ds := run.Problems(err, "Image can't be built")

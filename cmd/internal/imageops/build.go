@@ -20,6 +20,8 @@ type Request struct {
 	Expand  bool // the plan shows operations
 	// Local builds the images without delivering them.
 	Local bool
+	// Tags are further tags, or whole references, to push the images to.
+	Tags []string
 }
 
 // Build builds and delivers the images of a request, unless they are up to date. The view has
@@ -63,6 +65,9 @@ func (r Request) choose(s *run.Session) ([]*image.Handle, diag.List) {
 			h.Product.Metadata = ""
 			h.Product.Scanners = nil
 		}
+	}
+	if ds == nil && r.Tags != nil {
+		ds = addTags(productsOf(list), r.Tags)
 	}
 	return list, ds
 }
@@ -114,7 +119,8 @@ func Reproduce(ctx context.Context, s *run.Session, list []*image.Handle) diag.L
 				Addr: plan.Addr(p.Recipe.Addr), Action: plan.None})
 		}
 		got, err := s.Builders().Reproduce(ctx, name, products, func(addr, line string) {
-			s.View().Event(plan.Event{Type: plan.ApplyLine, Lane: name, Key: addr, Addr: plan.Addr(addr), Line: line})
+			s.View().Event(plan.Event{Type: plan.ApplyLine, Lane: name, Key: addr, Addr: plan.Addr(addr), Line: line,
+				Log: true})
 		})
 		if err != nil {
 			ds = append(ds, run.Problems(err, "Builder failed")...)
@@ -138,6 +144,9 @@ func Reproduce(ctx context.Context, s *run.Session, list []*image.Handle) diag.L
 					"The first difference: %s.\n\n%s %s",
 					r.Addr, images.ShortDigest(r.First), images.ShortDigest(r.Second), x, x.Why, x.Do)
 				ds = append(ds, d)
+			case r.OnlyTimes:
+				s.View().Say(r.Addr + " is the same twice, except for the times of its files. " +
+					"For equal digests, set source_date_epoch.")
 			default:
 				s.View().Say(fmt.Sprintf("%s is the same bytes twice: %s", r.Addr, r.First))
 			}

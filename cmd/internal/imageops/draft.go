@@ -176,9 +176,6 @@ func (d *Draft) Text(survey *buildkit.Survey) []byte {
 
 func shrinkLines(o take.Outcome) []string {
 	lines := take.Argument("without", take.Kinds())
-	if o.LosesBytecode {
-		lines = append(lines, "# bytecode = true # Python starts faster, and the image is larger")
-	}
 	if o.Keep != nil {
 		lines = append(lines, "", "# The probes use these.")
 		lines = append(lines, take.Argument("keep", o.Keep)...)

@@ -74,7 +74,7 @@ func progressOf(s *run.Session, h *image.Handle) func(string) {
 	addr := h.Product.Recipe.Addr
 	event := plan.Event{Type: plan.ApplyStart, Lane: h.Builder.Name, Key: addr, Addr: plan.Addr(addr), Action: plan.None}
 	s.View().Event(event)
-	event.Type = plan.ApplyLine
+	event.Type, event.Log = plan.ApplyLine, true
 	return func(line string) {
 		e := event
 		e.Line = line

@@ -58,11 +58,13 @@ func (v *imageValues) load() (*eval.Result, diag.List) {
 	o := v.o.Options
 	home := cmp.Or(o.Home, o.Dir)
 	o.Origin = sync.OnceValue(func() plan.Origin { return originOf(context.WithoutCancel(v.ctx), home) })
+	o.Expanded = v.expanded
 	if v.ask {
 		first := v.o.images(v.ctx, false)
 		pins, registries := false, []images.Registry(nil)
 		o.Known, o.Digest = first.known, func(string) (string, error) { pins = true; return image.Standin(""), nil }
 		o.Expanded = func(handle any) {
+			v.expanded(handle)
 			if b, ok := handle.(*images.Builder); ok {
 				registries = append(registries, b.Registries...)
 			}
@@ -71,7 +73,7 @@ func (v *imageValues) load() (*eval.Result, diag.List) {
 		if len(first.pending) == 0 && !pins || res.Desired == nil {
 			return res, v.ended(ds)
 		}
-		o.Digest, o.Expanded = v.digests(registries), nil
+		o.Digest, o.Expanded = v.digests(registries), v.expanded
 		for _, h := range Images(res) {
 			if r := h.Product.Recipe; r.Context != nil {
 				v.made[r.Addr] = r.Context.Made
@@ -81,6 +83,15 @@ func (v *imageValues) load() (*eval.Result, diag.List) {
 	o.Known = v.known
 	res, ds := eval.Load(o)
 	return res, v.ended(ds)
+}
+
+func (v *imageValues) expanded(handle any) {
+	if h, ok := handle.(*image.Handle); ok && v.o.NoPush {
+		h.Product.Withhold()
+	}
+	if v.o.Expanded != nil {
+		v.o.Expanded(handle)
+	}
 }
 
 // digests asks registries for the digests of tags, with the settings that the builder blocks have

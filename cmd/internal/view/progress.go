@@ -23,8 +23,8 @@ const (
 )
 
 // progress follows the events of a run. It prints a line for each thing that ends, and on a
-// terminal shows what is going on in a live region. Without a live region, it reports long
-// operations every 10 seconds. If a terminal has shown the order of a plan, its rows stand for the lines.
+// terminal shows what is going on in a live region. Without a live region, it prints the logs of builds, and
+// reports long operations every 10 seconds. If a terminal has shown the order of a plan, its rows stand for the lines.
 type progress struct {
 	out, err *Stream
 	now      func() time.Time
@@ -147,6 +147,10 @@ func (p *progress) event(e plan.Event) string {
 		l := p.lane(e.Lane, now)
 		l.at(e)
 		l.waiting = ""
+		if e.Log && !p.out.TTY {
+			l.said = now
+			return fmt.Sprintf("%s: %s", e.Addr, oneLine(e.Line))
+		}
 		if e.Line != "" {
 			l.line = oneLine(e.Line)
 		}

@@ -68,5 +68,8 @@ func (s *Stream) PrintShrunk(x *Shrunk, asJSON bool) {
 		fmt.Fprintf(&b, "\nThe file has the unused parts as lines to uncomment. With all (%d), %s are left.\n",
 			len(x.Proposals), minimal.Bytes(least))
 	}
+	for _, advice := range x.Advice {
+		b.WriteString("\n" + wrap(advice, s.width(), ""))
+	}
 	s.Print(b.String())
 }

@@ -4,11 +4,9 @@
 package docker
 
 import (
-	"archive/tar"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -19,11 +17,9 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/empty"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
-	"github.com/google/go-containerregistry/pkg/v1/types"
 	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
+	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"github.com/clusterform/clusterform/images/buildkit/store"
@@ -104,8 +100,8 @@ func (a *API) Save(ctx context.Context, name, dir string) (v1.Image, error) {
 
 // Image describes the changes to make to an image that Docker built.
 type Image struct {
-	Base        []byte // configuration of the image it begins with, whose layers stay as they are
-	Epoch       time.Time
+	Base        []byte // configuration of the image it begins with, whose history stays as it is
+	Created     time.Time
 	Annotations map[string]string
 }
 
@@ -129,95 +125,43 @@ func (a *API) Fetch(ctx context.Context, name string, as Image, to *store.Store)
 	if err != nil {
 		return none, err
 	}
-	if img, err = as.change(img); err != nil {
-		return none, err
-	}
-	return to.Put(img)
+	return as.put(img, to)
 }
 
-// change gives an image the times and annotations that other builders give it.
-func (f Image) change(img v1.Image) (v1.Image, error) {
+// put stores an image with the history and annotations that other builders give it.
+func (f Image) put(img v1.Image, to *store.Store) (none ocispecs.Descriptor, err error) {
 	var base dockerspec.DockerOCIImage
 	if len(f.Base) > 0 {
 		if err := json.Unmarshal(f.Base, &base); err != nil {
-			return nil, err
+			return none, err
 		}
 	}
-	layers, err := img.Layers()
-	if err != nil {
-		return nil, err
-	}
+	layers, errLayers := img.Layers()
 	config, err := img.ConfigFile()
-	if err != nil {
-		return nil, err
+	if err = cmp.Or(err, errLayers); err != nil {
+		return none, err
+	}
+	m := ocispecs.Manifest{MediaType: ocispecs.MediaTypeImageManifest, Annotations: f.Annotations,
+		Layers: make([]ocispecs.Descriptor, len(layers))}
+	m.SchemaVersion = 2
+	for i, layer := range layers {
+		id := digest.Digest(config.RootFS.DiffIDs[i].String())
+		if m.Layers[i], err = to.PutArchive(id, layer.Uncompressed); err != nil {
+			return none, err
+		}
 	}
 	config = config.DeepCopy()
-	out := mutate.MediaType(mutate.ConfigMediaType(mutate.Annotations(empty.Image, f.Annotations).(v1.Image), types.OCIConfigJSON), types.OCIManifestSchema1)
-	config.RootFS.DiffIDs = nil
-	var adds []mutate.Addendum
-	for i, layer := range layers {
-		clamp := i >= len(base.RootFS.DiffIDs)
-		made, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
-			r, err := layer.Uncompressed()
-			if err != nil || !clamp {
-				return r, err
-			}
-			return clamped(r, f.Epoch), nil
-		}, tarball.WithMediaType(types.OCILayer))
-		if err != nil {
-			return nil, err
-		}
-		id, err := made.DiffID()
-		if err != nil {
-			return nil, err
-		}
-		config.RootFS.DiffIDs = append(config.RootFS.DiffIDs, id)
-		adds = append(adds, mutate.Addendum{Layer: made, MediaType: types.OCILayer})
-	}
-	config.Created = v1.Time{Time: f.Epoch}
+	config.Created = v1.Time{Time: f.Created}
 	for i := range config.History {
 		// The steps of an image block that is a named context have no time yet.
 		if i >= len(base.History) || base.History[i].Created == nil {
-			config.History[i].Created = v1.Time{Time: f.Epoch}
+			config.History[i].Created = v1.Time{Time: f.Created}
 		}
 	}
 	// This is the id of the container that the daemon committed, and says nothing about the image.
 	config.Container = ""
-	if out, err = mutate.Append(out, adds...); err != nil {
-		return nil, err
+	if m.Config, err = to.PutJSON(ocispecs.Descriptor{MediaType: ocispecs.MediaTypeImageConfig}, config); err != nil {
+		return none, err
 	}
-	return mutate.ConfigFile(out, config)
-}
-
-// clamped is a layer in which nothing is younger than the epoch.
-func clamped(r io.ReadCloser, epoch time.Time) io.ReadCloser {
-	pr, pw := io.Pipe()
-	go func() {
-		defer r.Close()
-		in, out := tar.NewReader(r), tar.NewWriter(pw)
-		for {
-			h, err := in.Next()
-			if errors.Is(err, io.EOF) {
-				_ = pw.CloseWithError(out.Close())
-				return
-			}
-			if err == nil {
-				h.AccessTime, h.ChangeTime = time.Time{}, time.Time{}
-				if h.ModTime.After(epoch) {
-					h.ModTime = epoch
-				}
-				delete(h.PAXRecords, "mtime")
-				delete(h.PAXRecords, "atime")
-				delete(h.PAXRecords, "ctime")
-				if err = out.WriteHeader(h); err == nil {
-					_, err = io.Copy(out, in)
-				}
-			}
-			if err != nil {
-				_ = pw.CloseWithError(err)
-				return
-			}
-		}
-	}()
-	return pr
+	return to.PutJSON(ocispecs.Descriptor{MediaType: m.MediaType}, m)
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+
+	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/buildkit/store"
 )
 
 // layer has one file of a time.
@@ -42,6 +45,24 @@ func layer(t *testing.T, name string, at time.Time) v1.Layer {
 	return l
 }
 
+// stored puts an image into a store, and sets back the times in all layers but its first.
+func stored(t *testing.T, as Image, img v1.Image) v1.Image {
+	t.Helper()
+	s := store.New(t.TempDir())
+	d, err := as.put(img, s)
+	ids, errIDs := s.DiffIDs(d)
+	if err = errors.Join(err, errIDs); err != nil {
+		t.Fatal(err)
+	}
+	d, err = s.Clamp(t.Context(), d, store.Clamping{Epoch: as.Created.Unix(), Except: ids[:1]})
+	err = errors.Join(err, s.Add("image.a", images.Input{}, d))
+	item, errItem := s.Item(d.Digest.String())
+	if err = errors.Join(err, errItem); err != nil {
+		t.Fatal(err)
+	}
+	return item.(v1.Image)
+}
+
 // TestChange: the times of what Docker made are set to the epoch, and the base stays as it is. The
 // same image gives the same bytes whenever it was made.
 func TestChange(t *testing.T) {
@@ -60,10 +81,7 @@ func TestChange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := Image{Base: raw, Epoch: epoch, Annotations: map[string]string{"a": "b"}}.change(img)
-		if err != nil {
-			t.Fatal(err)
-		}
+		got := stored(t, Image{Base: raw, Created: epoch, Annotations: map[string]string{"a": "b"}}, img)
 		d, err := got.Digest()
 		if err != nil {
 			t.Fatal(err)

@@ -80,7 +80,7 @@ func (e entry) Info() (fs.FileInfo, error) {
 		}
 	}
 	if st.ModTime < e.since*1e9 {
-		// The export cuts later times to the epoch and keeps earlier ones, which differ
+		// Later times are set back to the epoch, but earlier ones would stay, and differ
 		// from one checkout to the next. The fraction still tells whether a file changed.
 		st.ModTime = e.since*1e9 + (st.ModTime%1e9+1e9)%1e9
 	}

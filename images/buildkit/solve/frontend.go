@@ -121,8 +121,10 @@ func (l *Solver) frontendOptions(s *buildSession, r *images.Recipe,
 		names = append(names, platforms.FormatAll(p))
 	}
 	opt["platform"] = strings.Join(names, ",")
-	epoch, err := l.epoch(r)
-	opt["build-arg:SOURCE_DATE_EPOCH"] = strconv.FormatInt(epoch, 10)
+	t, err := l.timing(r)
+	if t.files == fixedTimes {
+		opt["build-arg:"+epochVariable] = strconv.FormatInt(t.epoch, 10)
+	}
 	return opt, err
 }
 

@@ -152,7 +152,7 @@ func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shar
 	g.planned = planned
 	if g.graph == nil {
 		g.graph = images.NewGraph(c.Native(), nil, nil)
-		g.graph.Run = s.ID()
+		g.graph.Run, g.graph.FixedTimes = s.ID(), l.Env(epochVariable) != ""
 		g.graph.NoCache, g.graph.Proxies = g.fresh, s.proxies
 	}
 	g.graph.Resolve, g.graph.Load, g.graph.Warn = resolve, l.loader(ctx), l.Warn

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/containerd/containerd/v2/core/content"
@@ -23,9 +22,7 @@ import (
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
-	"github.com/clusterform/clusterform/images/commit"
 	"github.com/clusterform/clusterform/images/context"
-	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // buildSession is the session through which the builder asks for files, secrets and credentials.
@@ -57,14 +54,16 @@ func (l *Solver) session(ctx stdcontext.Context, c *builder.Conn, makes map[int]
 			}
 		}
 	}
-	// Images of one session share files, so these are as young as the latest epoch.
+	// Images of one session share files, so these are later than the latest epoch.
 	var since int64
 	for _, p := range ps {
-		epoch, err := l.epoch(p.Recipe)
+		t, err := l.timing(p.Recipe)
 		if err != nil {
 			return nil, err
 		}
-		since = max(since, epoch)
+		if t.files != keptTimes {
+			since = max(since, t.epoch+1)
+		}
 	}
 	dirs, err := localDirs(recipes, since)
 	if err != nil {
@@ -181,51 +180,4 @@ func dockerConfig(env func(string) string) *configfile.ConfigFile {
 		return configfile.New("")
 	}
 	return f
-}
-
-// defaultEpoch is the time of what is made where nothing says another: the first
-// that a ZIP archive can hold.
-const defaultEpoch = 315532800
-
-// epoch is the time of everything in an image: its own, that of SOURCE_DATE_EPOCH,
-// that of the last commit that touched its context, or a fixed one.
-func (l *Solver) epoch(r *images.Recipe) (int64, error) {
-	if r.Epoch != nil {
-		return *r.Epoch, nil
-	}
-	if v := l.Env("SOURCE_DATE_EPOCH"); v != "" {
-		n, err := strconv.ParseInt(v, 10, 64)
-		if err != nil || n < 0 {
-			return 0, fmt.Errorf("SOURCE_DATE_EPOCH is %q, but must be a number of seconds since 1970, as date +%%s prints it", v)
-		}
-		return n, nil
-	}
-	if r.Context != nil {
-		if c := l.commit(r); c.Time != 0 {
-			return c.Time, nil
-		}
-	}
-	return defaultEpoch, nil
-}
-
-// commit is the last one that touched the context of a recipe. It is asked for once, and
-// there is a warning where another checkout may give another image.
-func (l *Solver) commit(r *images.Recipe) commit.Commit {
-	l.commitsMu.Lock()
-	defer l.commitsMu.Unlock()
-	c, known := l.commits[r.Context.Dir]
-	if known {
-		return c
-	}
-	git, _ := builder.LookPath(l.Env, "git") // Last tells if it is missing
-	c, doubt := commit.Last(stdcontext.Background(), git, r.Context.Dir)
-	if doubt != "" && l.Warn != nil {
-		l.Warn(diag.Warnf(r.Context.At, "Image may differ elsewhere", "Files get the time of the last commit that changed the context, which is uncertain here: %s.\n\n"+
-			"Another checkout of the same commit may give another digest. Set source_date_epoch, or SOURCE_DATE_EPOCH, to fix the time.", doubt))
-	}
-	if l.commits == nil {
-		l.commits = map[string]commit.Commit{}
-	}
-	l.commits[r.Context.Dir] = c
-	return c
 }

@@ -33,7 +33,6 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/images/buildkit/docker"
 	"github.com/clusterform/clusterform/images/buildkit/store"
-	"github.com/clusterform/clusterform/images/commit"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )
@@ -56,7 +55,7 @@ type Solver struct {
 	Say func(string)
 
 	commitsMu sync.Mutex
-	commits   map[string]commit.Commit // by directory
+	commits   map[string]lastCommit // by directory
 }
 
 // Failure is why an image was not built.
@@ -163,7 +162,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	if err != nil {
 		return "", err
 	}
-	epoch, err := l.epoch(r)
+	times, err := l.timing(r)
 	if err != nil {
 		return "", err
 	}
@@ -173,8 +172,11 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		SharedSession: s.Session, SessionPreInitialized: true,
 		FrontendAttrs: map[string]string{},
 		Exports: []client.ExportEntry{{Type: client.ExporterOCI, Attrs: map[string]string{
-			"tar": "false", "oci-mediatypes": "true", "source-date-epoch": strconv.FormatInt(epoch, 10), "rewrite-timestamp": "true",
+			"tar": "false", "oci-mediatypes": "true", "source-date-epoch": strconv.FormatInt(times.epoch, 10),
 		}}},
+	}
+	if times.files == fixedTimes {
+		opt.Exports[0].Attrs["rewrite-timestamp"] = "true"
 	}
 	if r.Zstd {
 		// Without force, a layer keeps the compression that it has in the builder's cache.
@@ -211,7 +213,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		m.Input.Platform = platforms.FormatAll(want[0])
 	}
 	input := m.Input
-	var base []byte
+	var metadata map[string][]byte
 	var notes map[string]string
 	// The builder returns errors as text. This is the original, which has its place.
 	var placed *StepError
@@ -237,7 +239,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 			return nil, err
 		}
 		notes = Annotations(r, input, string(parts))
-		if base = res.Metadata[exptypes.ExporterImageBaseConfigKey]; c.Docker != nil {
+		if metadata = res.Metadata; c.Docker != nil {
 			return res, nil
 		}
 		for k, v := range notes {
@@ -264,10 +266,15 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	}
 	var desc ocispecs.Descriptor
 	if c.Docker != nil {
-		as := docker.Image{Base: base, Epoch: time.Unix(epoch, 0).UTC(), Annotations: notes}
+		as := docker.Image{Base: metadata[exptypes.ExporterImageBaseConfigKey], Annotations: notes,
+			Created: time.Unix(times.epoch, 0).UTC()}
 		desc, err = c.Docker.Fetch(ctx, name, as, l.Store)
 	} else {
 		desc, err = descriptor(res.ExporterResponse)
+	}
+	// Docker's own image store doesn't rewrite times.
+	if err == nil && (times.files == clampedTimes || times.files == fixedTimes && c.Docker != nil) {
+		desc, err = l.clamp(ctx, desc, times, metadata, g.fresh)
 	}
 	if err == nil && r.Config.Docker { // here, so that all builders give the same manifest
 		desc, err = l.Store.AsDocker(desc)

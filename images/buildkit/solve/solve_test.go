@@ -31,6 +31,7 @@ func TestTrace(t *testing.T) {
 	now := time.Now()
 	one, two := digest.FromString("1"), digest.FromString("2")
 	tr := newTrace(func(string) {})
+	tr.moved["layer"] = now.Add(-time.Minute)
 	var got []string
 	for _, s := range []*client.SolveStatus{
 		{Vertexes: []*client.Vertex{{Digest: one, Name: "run make", Started: &now}, {Digest: two, Name: "base", Cached: true, Started: &now, Completed: &now}}},
@@ -40,7 +41,8 @@ func TestTrace(t *testing.T) {
 	} {
 		got = append(got, tr.take(s)...)
 	}
-	want := []string{"run make", "base: cached", "| compiling", "| error: x", "run make: 1.0 of 2.0 MB", "run make: failed"}
+	want := []string{"#1 run make", "#2 base: cached", "#1 | compiling", "#1 | error: x", "#1 run make: 1.0 of 2.0 MB",
+		"#1 | half", "#1 run make: failed (0.0 s)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q\nwant %q", got, want)
 	}
@@ -61,6 +63,23 @@ func TestPlain(t *testing.T) {
 	}
 }
 
+var scratch = []*images.Stage{{From: images.Origin{Kind: images.FromScratch}}}
+
+func TestWhoseTimesStay(t *testing.T) {
+	dockerfile := &images.Recipe{Dockerfile: &images.Dockerfile{}}
+	onDockerfile := []*images.Stage{{From: images.Origin{Kind: images.FromImage, Image: dockerfile}}}
+	declaring := &images.Dockerfile{Needs: images.DockerfileNeeds{Args: []string{epochVariable}}}
+	for r, want := range map[*images.Recipe]fileTimes{
+		{Stages: scratch}: clampedTimes, dockerfile: keptTimes, {Stages: onDockerfile}: keptTimes,
+		{Stages: scratch, Provenance: "min"}: keptTimes, {Dockerfile: declaring}: fixedTimes,
+		{Stages: onDockerfile, Epoch: new(int64)}: fixedTimes,
+	} {
+		if got, err := solver(t, nil).timing(r); got.files != want || err != nil {
+			t.Errorf("%+v: %v, %v", r, got, err)
+		}
+	}
+}
+
 func TestEpoch(t *testing.T) {
 	own := int64(5)
 	for _, c := range []struct {
@@ -69,14 +88,15 @@ func TestEpoch(t *testing.T) {
 		want int64
 		bad  string
 	}{
-		{want: defaultEpoch},
+		{want: images.DefaultEpoch},
 		{env: "77", want: 77},
 		{env: "77", own: &own, want: 5},
 		{env: "yesterday", bad: `SOURCE_DATE_EPOCH is "yesterday"`},
 		{env: "-1", bad: "seconds since 1970"},
 	} {
-		got, err := solver(t, map[string]string{"SOURCE_DATE_EPOCH": c.env}).epoch(&images.Recipe{Epoch: c.own})
-		if got != c.want || (err == nil) != (c.bad == "") || err != nil && !strings.Contains(err.Error(), c.bad) {
+		s := solver(t, map[string]string{"SOURCE_DATE_EPOCH": c.env})
+		got, err := s.timing(&images.Recipe{Epoch: c.own, Stages: scratch})
+		if got.epoch != c.want || (err == nil) != (c.bad == "") || err != nil && !strings.Contains(err.Error(), c.bad) {
 			t.Errorf("%+v: %d %v", c, got, err)
 		}
 	}
@@ -108,7 +128,8 @@ func TestEpochOfCommit(t *testing.T) {
 	}
 	s := solver(t, map[string]string{"PATH": filepath.Dir(git)})
 	for name, want := range map[string]int64{"ctx": 1700000000, "other": 1700000001, "": 1700000001} {
-		if got, err := s.epoch(&images.Recipe{Context: &images.Context{Dir: filepath.Join(dir, name)}}); got != want || err != nil {
+		got, err := s.timing(&images.Recipe{Stages: scratch, Context: &images.Context{Dir: filepath.Join(dir, name)}})
+		if got.epoch != want || err != nil {
 			t.Errorf("the time of %q is %d %v", name, got, err)
 		}
 	}

@@ -75,6 +75,8 @@ func (x *trial) checkStart(ctx context.Context) (string, error) {
 	}
 	missing := strings.Join(images.MissingCommands(got.Output), ", ")
 	switch {
+	case got.Unsettled:
+		return fmt.Sprintf("It was still busy at the time limit%s, so it may not have started.", x.on), nil
 	case got.Status == 0 && missing != "":
 		return fmt.Sprintf("It starts%s, but a script doesn't find these programs: %s.", x.on, missing), nil
 	case got.Status == 0:
@@ -83,7 +85,7 @@ func (x *trial) checkStart(ctx context.Context) (string, error) {
 	source, cure := x.cure(ctx, images.StartCheck(at, idleInStage), "start the image"+x.on)
 	evidence := "which means that a program or a library is missing or can't run"
 	switch {
-	case source == nil && (!got.LacksProgram() || !x.takes()):
+	case source == nil && !got.LacksProgram(), cure == "" && !x.takes():
 		output := strings.ReplaceAll(lastLines(got.Output), "\n", "\n    ")
 		return fmt.Sprintf("Without variables, volumes and network, it ends with exit status %d%s:\n    %s%s",
 			got.Status, x.on, output, x.leftVariables()), context.Cause(ctx)

@@ -18,18 +18,20 @@ import (
 type trace struct {
 	say func(string)
 
-	mu    sync.Mutex
-	steps map[digest.Digest]*stepTrace
-	moved map[string]time.Time // transfers, when they were last told of
+	mu       sync.Mutex
+	steps    map[digest.Digest]*stepTrace
+	moved    map[string]time.Time // transfers, when they were last told of
+	numbered int                  // steps
 }
 
 type stepTrace struct {
+	number  int // tells the lines of steps apart that run at the same time; 0 until it has one
 	name    string
 	started bool
 	done    bool
 	failure string
 	output  []byte // the end of it
-	partial []byte
+	partial []byte // its last line, without an end yet
 }
 
 func newTrace(say func(string)) *trace {
@@ -45,64 +47,92 @@ func (t *trace) follow(ch <-chan *client.SolveStatus) {
 	}
 }
 
-func (t *trace) take(s *client.SolveStatus) []string {
+// take returns the lines of the log for a status.
+func (t *trace) take(s *client.SolveStatus) (out []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var out []string
+	add := func(st *stepTrace, lines ...string) {
+		for _, line := range lines {
+			if st.number == 0 {
+				t.numbered++
+				st.number = t.numbered
+			}
+			out = append(out, fmt.Sprintf("#%d %s", st.number, line))
+		}
+	}
 	for _, v := range s.Vertexes {
 		st := t.step(v.Digest)
 		st.name = cmp.Or(v.Name, st.name)
 		st.failure = cmp.Or(v.Error, st.failure)
-		if v.Started != nil && !st.started && !v.Cached {
+		if v.Started != nil && v.Completed == nil && !st.started && !st.done && !v.Cached {
 			st.started = true
-			out = append(out, st.name)
-		}
-		if v.Completed == nil || st.done {
-			continue
-		}
-		st.done = true
-		switch {
-		case v.Error != "":
-			out = append(out, st.name+": failed")
-		case v.Cached:
-			out = append(out, st.name+": cached")
-		default:
-			took := v.Completed.Sub(*cmp.Or(v.Started, v.Completed))
-			out = append(out, fmt.Sprintf("%s: done (%.1f s)", st.name, took.Seconds()))
+			add(st, st.name)
 		}
 	}
 	for _, l := range s.Logs {
 		st := t.step(l.Vertex)
-		st.output = append(st.output, l.Data...)
-		st.output = slices.Delete(st.output, 0, max(0, len(st.output)-keptOutput))
-		st.partial = append(st.partial, l.Data...)
-		for {
-			line, rest, ok := bytes.Cut(st.partial, []byte("\n"))
-			if !ok {
-				break
-			}
-			st.partial = rest
-			if text := strings.TrimRight(string(line), "\r"); strings.TrimSpace(text) != "" {
-				out = append(out, "| "+text)
-			}
-		}
+		add(st, st.printed(l.Data)...)
 	}
 	for _, x := range s.Statuses {
-		if x.Total <= 0 || x.Completed != nil {
-			continue
+		if st := t.step(x.Vertex); t.isDue(x) {
+			add(st, fmt.Sprintf("%s: %.1f of %.1f MB", st.name, float64(x.Current)/1e6, float64(x.Total)/1e6))
 		}
-		// Downloads and uploads: often enough to see that they move.
-		if last := t.moved[x.ID]; time.Since(last) < time.Second {
-			continue
+	}
+	for _, v := range s.Vertexes {
+		if st := t.step(v.Digest); v.Completed != nil && !st.done {
+			st.done = true
+			add(st, st.rest()...)
+			add(st, st.name+": "+resultOf(v))
 		}
-		t.moved[x.ID] = time.Now()
-		name := t.step(x.Vertex).name
-		out = append(out, fmt.Sprintf("%s: %.1f of %.1f MB", name, float64(x.Current)/1e6, float64(x.Total)/1e6))
 	}
 	for _, w := range s.Warnings {
 		out = append(out, "warning: "+string(w.Short))
 	}
 	return out
+}
+
+func resultOf(v *client.Vertex) string {
+	took := v.Completed.Sub(*cmp.Or(v.Started, v.Completed)).Seconds()
+	switch {
+	case v.Error != "":
+		return fmt.Sprintf("failed (%.1f s)", took)
+	case v.Cached:
+		return "cached"
+	}
+	return fmt.Sprintf("done (%.1f s)", took)
+}
+
+// isDue reports whether a download or an upload needs a line, to show that it moves.
+func (t *trace) isDue(x *client.VertexStatus) bool {
+	const every = 2 * time.Second
+	last, known := t.moved[x.ID]
+	if x.Total <= 0 || x.Completed != nil || known && time.Since(last) < every {
+		return false
+	}
+	t.moved[x.ID] = time.Now()
+	return known
+}
+
+// printed takes in output, and returns the lines that it completes. A line isn't cut, so that secrets in it are found.
+func (st *stepTrace) printed(data []byte) (lines []string) {
+	st.output = append(st.output, data...)
+	st.output = slices.Delete(st.output, 0, max(0, len(st.output)-keptOutput))
+	for line := range bytes.Lines(data) {
+		if st.partial = append(st.partial, line...); bytes.HasSuffix(line, []byte("\n")) {
+			lines = append(lines, st.rest()...)
+		}
+	}
+	return lines
+}
+
+// rest ends the last line. Of a progress bar, only its last state counts.
+func (st *stepTrace) rest() []string {
+	line := strings.TrimRight(string(st.partial), "\r\n")
+	st.partial = nil
+	if line = line[strings.LastIndexByte(line, '\r')+1:]; strings.TrimSpace(line) == "" {
+		return nil
+	}
+	return []string{"| " + line}
 }
 
 func (t *trace) step(d digest.Digest) *stepTrace {

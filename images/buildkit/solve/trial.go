@@ -65,6 +65,8 @@ func (x *trial) run(ctx context.Context, t images.Test, name string, files llb.S
 	switch status := exitStatus(err); {
 	case t.Traced && status == images.Disturbed:
 		return untraced(name+", without tracing", "the app fails while it is traced, as setuid programs and debuggers do")
+	case t.IsWatched() && status == images.Unsettled:
+		return run{test: t, name: name, Start: images.Start{Unsettled: true}}, nil
 	case status != "":
 		return run{}, &failedTest{name: name, at: t.At, cause: err}
 	case err != nil:
@@ -137,6 +139,7 @@ func (x *trial) complete(ctx context.Context, t images.Test, name string, files 
 		reason := fmt.Sprintf("the program opens port %d, but then ends with exit status %d", t.Port, idle.Status)
 		err = &failedTest{name: name, at: t.At, reason: reason, output: lastLines(idle.Output)}
 	}
+	got.Unsettled = idle.Unsettled
 	got.trace.Accesses = append(got.trace.Accesses, idle.trace.Accesses...)
 	return got, err
 }
@@ -192,7 +195,7 @@ func (x *trial) inStage(ctx context.Context, t images.Test, name string, source 
 	}
 	t.Traced = true
 	got, err := x.complete(ctx, t, name+" in "+source.Name, source.Under(x.files, accounts))
-	return got.trace.Accesses, err == nil && got.Status == 0
+	return got.trace.Accesses, err == nil && got.Status == 0 && !got.Unsettled
 }
 
 // distinct returns each source once.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/containerd/continuity"
 	"github.com/google/go-containerregistry/pkg/v1/types"
@@ -46,11 +47,7 @@ func (s *Store) Open(d ocispecs.Descriptor) (*os.File, error) {
 // AsDocker stores the manifest of an image again, with Docker's media types.
 func (s *Store) AsDocker(d ocispecs.Descriptor) (ocispecs.Descriptor, error) {
 	var m ocispecs.Manifest
-	b, err := limits.ReadSmall(s.blob(d.Digest.Encoded()))
-	if err == nil {
-		err = json.Unmarshal(b, &m)
-	}
-	if err != nil {
+	if err := s.readJSON(d, &m); err != nil {
 		return d, err
 	}
 	m.MediaType, m.Config.MediaType = string(types.DockerManifestSchema2), string(types.DockerConfigJSON)
@@ -60,11 +57,77 @@ func (s *Store) AsDocker(d ocispecs.Descriptor) (ocispecs.Descriptor, error) {
 		}
 		m.Layers[i].MediaType = string(types.DockerLayer)
 	}
-	if b, err = json.Marshal(m); err != nil {
+	d.MediaType = m.MediaType
+	return s.PutJSON(d, m)
+}
+
+func (s *Store) readJSON(d ocispecs.Descriptor, into any) error {
+	data, err := limits.ReadSmall(s.blob(d.Digest.Encoded()))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, into)
+}
+
+// PutBlob stores a small blob, and returns d with its digest and size.
+func (s *Store) PutBlob(d ocispecs.Descriptor, data []byte) (ocispecs.Descriptor, error) {
+	d.Digest, d.Size, d.Data = digest.FromBytes(data), int64(len(data)), nil
+	file := s.blob(d.Digest.Encoded())
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return d, err
 	}
-	d.MediaType, d.Digest, d.Size = m.MediaType, digest.FromBytes(b), int64(len(b))
-	return d, continuity.AtomicWriteFile(s.blob(d.Digest.Encoded()), b, 0o600)
+	return d, continuity.AtomicWriteFile(file, data, 0o600)
+}
+
+// PutJSON is PutBlob for a manifest or a configuration.
+func (s *Store) PutJSON(d ocispecs.Descriptor, v any) (ocispecs.Descriptor, error) {
+	data, err := json.Marshal(v)
+	if err != nil {
+		return d, err
+	}
+	return s.PutBlob(d, data)
+}
+
+// PutIndex stores an index with the bytes that BuildKit would write for it.
+func (s *Store) PutIndex(index ocispecs.Index) (ocispecs.Descriptor, error) {
+	d := ocispecs.Descriptor{MediaType: index.MediaType}
+	data, err := json.MarshalIndent(index, "", "  ")
+	if err != nil {
+		return d, err
+	}
+	return s.PutBlob(d, data)
+}
+
+func isIndex(d ocispecs.Descriptor) bool { return types.MediaType(d.MediaType).IsIndex() }
+
+// manifest reads that of an image, with the diff ids of its layers.
+func (s *Store) manifest(d ocispecs.Descriptor) (m ocispecs.Manifest, ids []digest.Digest, err error) {
+	var config ocispecs.Image
+	if err = s.readJSON(d, &m); err == nil {
+		err = s.readJSON(m.Config, &config)
+	}
+	if ids = config.RootFS.DiffIDs; err == nil && len(ids) != len(m.Layers) {
+		err = fmt.Errorf("%s has %d layers, but its configuration lists %d", d.Digest, len(m.Layers), len(ids))
+	}
+	return m, ids, err
+}
+
+// DiffIDs returns those of an image, or of all images of an index.
+func (s *Store) DiffIDs(d ocispecs.Descriptor) (all []digest.Digest, err error) {
+	index := ocispecs.Index{Manifests: []ocispecs.Descriptor{d}}
+	if isIndex(d) {
+		if err := s.readJSON(d, &index); err != nil {
+			return nil, err
+		}
+	}
+	for _, image := range index.Manifests {
+		_, ids, err := s.manifest(image)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, ids...)
+	}
+	return all, nil
 }
 
 // Walk visits what a descriptor leads to, and last the descriptor itself.

@@ -69,7 +69,9 @@ func (s *Store) sweep(spared time.Duration) (items int, bytes int64, err error) 
 			return 0, 0, err
 		}
 	}
-	for _, dir := range []string{filepath.Join(s.Dir, "blobs", "sha256"), filepath.Join(s.Dir, "ingest"), filepath.Join(s.Dir, layersDir)} {
+	s.useRecords(used)
+	for _, name := range []string{"blobs/sha256", "ingest", layersDir, recordsDir} {
+		dir := filepath.Join(s.Dir, name)
 		list, err := os.ReadDir(dir)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -10,7 +10,7 @@
 // If it passes, files beside the tester have the beginning of the app's "output", that of its "answer"
 // to the request, and with -trace the "trace" of the paths that it used. The exit status of a failed
 // test is 1, or 2 if tracing may have caused the failure.
-// With -report FILE, it only records what the app does; see watch.go.
+// With -report FILE, it only records what the app does, or exits with 3 at the time limit; see watch.go.
 //
 // Start reading at test.run; start.go starts the app, ask.go is its client, and tracer.go follows it.
 package main
@@ -70,6 +70,9 @@ func main() {
 		return
 	}
 	fmt.Printf("\nfailed: %v\n", err)
+	if errors.Is(err, errUnsettled) {
+		os.Exit(3)
+	}
 	if t.disturbed() {
 		os.Exit(2)
 	}

@@ -4,12 +4,19 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 )
+
+// unsettled stands for the status of an app that is still busy at the time limit.
+const unsettled = -1
+
+// errUnsettled fails the step, so that the builder doesn't cache a run that proves nothing.
+var errUnsettled = errors.New("the app is still busy at the time limit")
 
 // watch starts the app and writes what happens to the report, without a verdict. The first line is the
 // exit status, or 0 for an app that still runs. The end of the output follows.
@@ -22,6 +29,9 @@ func (t test) watch() error {
 		status = t.settle(a, othersWork)
 		a.stop()
 	}
+	if status == unsettled {
+		return errUnsettled
+	}
 	if status != 0 && t.disturbed() {
 		return fmt.Errorf("the program ended with exit status %d", status)
 	}
@@ -32,7 +42,10 @@ func (t test) watch() error {
 // time would pass an app that a busy builder hasn't finished loading.
 func (t test) settle(a *app, busy func() bool) int {
 	deadline := time.Now().Add(t.timeout)
-	for idle := time.Duration(0); idle < t.idle && time.Now().Before(deadline); {
+	for idle := time.Duration(0); idle < t.idle; {
+		if time.Now().After(deadline) {
+			return unsettled
+		}
 		select {
 		case <-a.ended:
 			return a.state.status()

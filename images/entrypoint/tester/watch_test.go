@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -37,5 +38,16 @@ func TestOnlyIdleTimeCounts(t *testing.T) {
 	})
 	if status != 0 || looks != 7 {
 		t.Errorf("status %d after %d looks", status, looks)
+	}
+}
+
+func TestBusyAppGetsNoReport(t *testing.T) {
+	start := test{args: []string{"sleep", "600"}, idle: time.Minute, timeout: pause,
+		report: filepath.Join(t.TempDir(), "report")}
+	if err := start.watch(); !errors.Is(err, errUnsettled) {
+		t.Errorf("got %v", err)
+	}
+	if _, err := os.Stat(start.report); err == nil {
+		t.Error("there is a report")
 	}
 }
