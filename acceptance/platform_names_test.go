@@ -31,7 +31,6 @@ var seenOnHosts = map[string]string{
 	"providers/mesos/process/advice.go":      "the package of Marathon reads a file of Mesos",
 
 	"providers/kubernetes/workloads/translate.go": "a CronJob has a concurrencyPolicy too",
-	"cmd/internal/configtest/confine.go":          "the tables of what leads out of a test have rows for each block",
 }
 
 // Code outside the platforms doesn't depend on them by name. Sentences for people may mention them.

@@ -46,6 +46,7 @@ type AttrSchema struct {
 	Secret, MaySecret bool
 	// TakesSecrets says that its type is made for values that may be sensitive.
 	TakesSecrets bool
+	Reaches      []Reach
 
 	Doc   string
 	Type  string // in the words of the reference: string, number, size, ...
@@ -72,12 +73,13 @@ func (a AttrSchema) Default() string {
 
 // BlockSchema is one nested block of a schema.
 type BlockSchema struct {
-	Labels int
-	Single bool // at most one
-	Schema *Schema
-	Doc    string
-	field  []int        // nil for a block that was added by With
-	added  reflect.Type // the struct of such a block
+	Labels  int
+	Single  bool // at most one
+	Schema  *Schema
+	Doc     string
+	Reaches []Reach
+	field   []int        // nil for a block that was added by With
+	added   reflect.Type // the struct of such a block
 }
 
 // With returns a copy of the schema with a further nested block, whose schema is that of the struct
@@ -151,7 +153,7 @@ func schemaOf(t reflect.Type) *Schema {
 		case opts["block"]:
 			inner := f.Type.Elem()
 			b := BlockSchema{Schema: schemaOf(inner), Single: f.Type.Kind() == reflect.Pointer, Doc: f.Tag.Get("doc"), field: f.Index}
-			b.Labels = len(b.Schema.labels)
+			b.Labels, b.Reaches = len(b.Schema.labels), reachesOf(f)
 			s.Blocks[name] = b
 		default:
 			if _, ok := f.Type.FieldByName("Set"); !ok {
@@ -164,7 +166,7 @@ func schemaOf(t reflect.Type) *Schema {
 			s.Attrs[name] = AttrSchema{
 				Required: opts["required"], Loose: opts["loose"], Reads: opts["reads"], Secret: value.Type == secType, MaySecret: value.Type == textType,
 				Doc: f.Tag.Get("doc"), Type: typeName(value.Type), field: f.Index,
-				TakesSecrets: takesSecrets(value.Type),
+				TakesSecrets: takesSecrets(value.Type), Reaches: reachesOf(f),
 			}
 			s.names = append(s.names, name)
 		}

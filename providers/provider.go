@@ -100,8 +100,9 @@ type Instance struct {
 	On     []*Host    // evaluated on, in declaration order; nil when not given, empty when no host is meant
 	// Body is as evaluated, for what the struct does not carry. It is valid
 	// until Expand returns: instances of a block share it.
-	Body  Body
-	World *World
+	Body   Body
+	Schema *Schema
+	World  *World
 }
 
 // Resource starts a resource of this instance: address, source and barriers are

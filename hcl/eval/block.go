@@ -205,7 +205,7 @@ func (b *blockRun) instance(in instance) (good, usable bool) {
 	addr := b.addr + plan.Addr(in.suffix)
 	inst := &providers.Instance{
 		Addr: addr, Block: b.addr, Type: it.block.Type, Label: it.block.Label,
-		Range: it.at, Within: it.heading, On: b.on, Body: b.body, World: b.world,
+		Range: it.at, Within: it.heading, On: b.on, Body: b.body, Schema: b.schema, World: b.world,
 	}
 	if !s.run.opts.Placement.adapt(inst) {
 		return false, false

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -98,10 +99,13 @@ func (r *reference) describe(block, path string, s *providers.Schema) {
 		if a.Doc == "" {
 			r.t.Errorf("%s: %s%s is not explained", block, path, n)
 		}
+		if a.Reaches == nil && leadsOut.MatchString(n) {
+			r.t.Errorf("%s: %s%s needs the tag reaches, or it fails at the firewall of a rehearsal", block, path, n)
+		}
 		if a.Required {
 			need = ", required"
 		}
-		fmt.Fprintf(&r.body, "- `%s` (%s%s): %s%s\n", n, a.Type, need, a.Doc, formerName(s, n))
+		fmt.Fprintf(&r.body, "- `%s` (%s%s): %s%s\n", n, a.Type, need, a.Doc+inRehearsal(a.Reaches), formerName(s, n))
 	}
 	nested := slices.Sorted(maps.Keys(s.Blocks))
 	for _, n := range nested {
@@ -110,8 +114,8 @@ func (r *reference) describe(block, path string, s *providers.Schema) {
 			r.t.Errorf("%s: block %s%s is not explained", block, path, n)
 		}
 		anchor := strings.ToLower(strings.ReplaceAll("block "+path+n, " ", "-"))
-		fmt.Fprintf(&r.body, "- [`%s%s { … }`](#%s): %s%s\n", n, strings.Repeat(` "NAME"`, nb.Labels), anchor, nb.Doc,
-			formerName(s, n))
+		fmt.Fprintf(&r.body, "- [`%s%s { … }`](#%s): %s%s\n", n, strings.Repeat(` "NAME"`, nb.Labels), anchor,
+			nb.Doc+inRehearsal(nb.Reaches), formerName(s, n))
 	}
 	for _, n := range nested {
 		top := len(r.contents)
@@ -129,4 +133,20 @@ func formerName(s *providers.Schema, name string) string {
 		}
 	}
 	return ""
+}
+
+// leadsOut matches the names of arguments that have URLs or images.
+var leadsOut = regexp.MustCompile(`(^|_)(ur[il]s?|baseurl|gpgkey|image|fetch|artifacts)$`)
+
+func inRehearsal(reaches []providers.Reach) string {
+	var texts []string
+	for _, r := range reaches {
+		if text := providers.InRehearsal[r.Kind]; text != "" && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	if texts == nil {
+		return ""
+	}
+	return ". In a rehearsal, " + strings.Join(texts, ", and ")
 }

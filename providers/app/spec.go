@@ -65,7 +65,7 @@ func (s *Spec) programs() []*Program {
 
 // Task says what runs, for apps and for jobs.
 type Task struct {
-	Image   providers.Attr[Image]               `cf:"image,reads" doc:"image to run: an image block (its digest is used), or a name such as \"nginx:1.27\""`
+	Image   providers.Attr[Image]               `cf:"image,reads" reaches:"image" doc:"image to run: an image block (its digest is used), or a name such as \"nginx:1.27\""`
 	Pin     providers.Attr[bool]                `cf:"pin" doc:"run the digest that the tag of image has when the plan is made, so that all tasks run the same, and a tag that moves is a change"`
 	Command providers.Attr[Command]             `cf:"command" doc:"command line for a shell, or a list of a program and its arguments"`
 	CPUs    providers.Attr[float64]             `cf:"cpus" doc:"CPUs of each task"`

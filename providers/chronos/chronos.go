@@ -49,7 +49,7 @@ func Kind() app.Kind {
 }
 
 type block struct {
-	URL      providers.Attr[string]          `cf:"url,required" doc:"root of its API: http://HOST:4400/v1/scheduler, and before version 3 without /v1"`
+	URL      providers.Attr[string]          `cf:"url,required" reaches:"existing" doc:"root of its API: http://HOST:4400/v1/scheduler, and before version 3 without /v1"`
 	Via      providers.Attr[providers.Hosts] `cf:"via,required" doc:"hosts that reach it, tried in order"`
 	Username providers.Attr[string]          `cf:"username" doc:"user of its flag http_credentials"`
 	Password providers.Attr[secret.Text]     `cf:"password" doc:"password of that user"`

@@ -23,7 +23,7 @@ import (
 type containerBlock struct {
 	Engine      providers.Attr[providers.Ref]        `cf:"engine,required" doc:"the docker block whose engine runs it"`
 	Name        providers.Attr[string]               `cf:"name" doc:"name of the service and of the container; default: container- and the block's label"`
-	Image       providers.Attr[string]               `cf:"image,required" doc:"image with a tag other than latest, or a digest"`
+	Image       providers.Attr[string]               `cf:"image,required" reaches:"image" doc:"image with a tag other than latest, or a digest"`
 	Command     providers.Attr[[]string]             `cf:"command" doc:"arguments for the image's entrypoint; default: those of the image"`
 	Ports       providers.Attr[providers.StringList] `cf:"ports" doc:"published ports, such as 8080:80 or 127.0.0.1:53:53/udp"`
 	Volumes     providers.Attr[providers.StringList] `cf:"volumes" doc:"paths of the host or named volumes, with their paths in the container, such as /etc/app:/config:ro or data:/data"`

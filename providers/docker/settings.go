@@ -21,7 +21,7 @@ type Settings struct {
 	Version  providers.Attr[string]               `cf:"version" doc:"version of the package, exact or as constraints"`
 	Service  providers.Attr[string]               `cf:"service" doc:"name of the service; default: docker"`
 	Socket   providers.Attr[string]               `cf:"socket" doc:"socket of the engine; default: /var/run/docker.sock"`
-	Daemon   providers.Attr[cty.Value]            `cf:"daemon" doc:"the content of /etc/docker/daemon.json, as an object"`
+	Daemon   providers.Attr[cty.Value]            `cf:"daemon" reaches:"plain:insecure-registries" doc:"the content of /etc/docker/daemon.json, as an object"`
 	Listen   providers.Attr[providers.StringList] `cf:"listen" doc:"further addresses, such as tcp://0.0.0.0:2376 (systemd)"`
 	Options  providers.Attr[providers.StringList] `cf:"options" doc:"options of dockerd that daemon.json doesn't support (systemd)"`
 }

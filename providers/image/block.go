@@ -14,12 +14,12 @@ type stageBody struct {
 	Path    providers.Attr[providers.StringList] `cf:"path" doc:"directories that go before PATH"`
 	Arg     providers.Attr[map[string]string]    `cf:"arg" doc:"variables of the steps alone"`
 	Shell   providers.Attr[providers.StringList] `cf:"shell" doc:"shell for commands that are strings; default: /bin/sh -ec, which stops at the first error"`
-	Runs    []runBlock                           `cf:"run,block" doc:"a command; steps run in the order in which they are written"`
-	Copies  []copyBlock                          `cf:"copy,block" doc:"files that come from elsewhere"`
+	Runs    []runBlock                           `cf:"run,block" reaches:"nothing" doc:"a command; steps run in the order in which they are written"`
+	Copies  []copyBlock                          `cf:"copy,block" reaches:"nothing" doc:"files that come from elsewhere"`
 	// These are steps, too.
-	Takes       []takeBlock      `cf:"take,block" doc:"programs, paths or packages of another stage, with their libraries and everything else that they need"`
-	Accounts    []accountBlock   `cf:"account,block" doc:"a user with its group, or only a group, in /etc/passwd and /etc/group; needs no programs in the image"`
-	Directories []directoryBlock `cf:"directory,block" doc:"a directory with this owner and mode; created if missing"`
+	Takes       []takeBlock      `cf:"take,block" reaches:"nothing" doc:"programs, paths or packages of another stage, with their libraries and everything else that they need"`
+	Accounts    []accountBlock   `cf:"account,block" reaches:"nothing" doc:"a user with its group, or only a group, in /etc/passwd and /etc/group; needs no programs in the image"`
+	Directories []directoryBlock `cf:"directory,block" reaches:"nothing" doc:"a directory with this owner and mode; created if missing"`
 }
 
 type stageBlock struct {
@@ -31,24 +31,24 @@ type stageBlock struct {
 
 type imageBlock struct {
 	stageBody
-	Stages      []stageBlock                         `cf:"stage,block" doc:"a stage that others use; unused ones aren't built"`
-	Dockerfile  *dockerfileBlock                     `cf:"dockerfile,block" doc:"an existing Dockerfile instead of stages and steps"`
-	Shrink      *shrinkBlock                         `cf:"shrink,block" doc:"instead of from: another image with its configuration, without the files that a running app doesn't need"`
+	Stages      []stageBlock                         `cf:"stage,block" reaches:"nothing" doc:"a stage that others use; unused ones aren't built"`
+	Dockerfile  *dockerfileBlock                     `cf:"dockerfile,block" reaches:"nothing" doc:"an existing Dockerfile instead of stages and steps"`
+	Shrink      *shrinkBlock                         `cf:"shrink,block" reaches:"nothing" doc:"instead of from: another image with its configuration, without the files that a running app doesn't need"`
 	Builder     providers.Attr[providers.Ref]        `cf:"builder" doc:"a builder block; default: detected"`
-	Nodes       []nodeBlock                          `cf:"node,block" doc:"a separate builder for one of the platforms, to avoid emulation"`
+	Nodes       []nodeBlock                          `cf:"node,block" reaches:"nothing" doc:"a separate builder for one of the platforms, to avoid emulation"`
 	Platforms   providers.Attr[providers.StringList] `cf:"platforms" doc:"such as linux/amd64 and linux/arm64; default: the builder's own"`
 	Context     providers.Attr[string]               `cf:"context" doc:"directory from which files are copied; default: that of the configuration"`
 	Ignore      providers.Attr[providers.StringList] `cf:"ignore" doc:"patterns of files to ignore, after those of the ignore file"`
 	IgnoreFile  providers.Attr[string]               `cf:"ignore_file" doc:"ignore file in the context; default: .dockerignore"`
-	Tags        providers.Attr[providers.StringList] `cf:"tags" doc:"names of the image, with registry and tag"`
+	Tags        providers.Attr[providers.StringList] `cf:"tags" reaches:"tag" doc:"names of the image, with registry and tag"`
 	Format      providers.Attr[string]               `cf:"format" doc:"format of the manifest: \"oci\" (default), or \"docker\", which the Mesos containerizer needs"`
 	Compression providers.Attr[string]               `cf:"compression" doc:"of the layers: \"gzip\" (default), or \"zstd\", which needs Docker 23 or containerd 1.5 on the hosts"`
 	Push        providers.Attr[bool]                 `cf:"push" doc:"push the tags to their registries; default: true"`
 	Outputs     []outputBlock                        `cf:"output,block" doc:"a file or directory: oci (an OCI layout), oci-archive, docker-archive or directory"`
 	Caches      []cacheBlock                         `cf:"cache,block" doc:"shares the build cache with other builders: registry, local, inline (in the image, read from its tags), s3, azblob or gha (GitHub Actions, ignored elsewhere)"`
-	Secrets     []secretBlock                        `cf:"secret,block" doc:"a secret that steps can read while they run; never in a layer, the history or the cache"`
-	Templates   []templateBlock                      `cf:"template,block" doc:"a file that is rendered when a container starts"`
-	Envsubst    *envsubstBlock                       `cf:"envsubst,block" doc:"render templates with GNU envsubst and the image's shell, instead of the built-in static program"`
+	Secrets     []secretBlock                        `cf:"secret,block" reaches:"nothing" doc:"a secret that steps can read while they run; never in a layer, the history or the cache"`
+	Templates   []templateBlock                      `cf:"template,block" reaches:"nothing" doc:"a file that is rendered when a container starts"`
+	Envsubst    *envsubstBlock                       `cf:"envsubst,block" reaches:"nothing" doc:"render templates with GNU envsubst and the image's shell, instead of the built-in static program"`
 	User        providers.Attr[string]               `cf:"user" doc:"user or user:group of the app; steps run as root"`
 	Expose      providers.Attr[providers.StringList] `cf:"expose" doc:"ports on which the app listens, such as 80 or 53/udp"`
 	Volumes     providers.Attr[providers.StringList] `cf:"volumes" doc:"directories with persistent data"`
@@ -56,9 +56,9 @@ type imageBlock struct {
 	Annotations providers.Attr[map[string]string]    `cf:"annotations" doc:"annotations of the image's manifest"`
 	Entrypoint  providers.Attr[Command]              `cf:"entrypoint" doc:"program to start, as a list; default: that of the base"`
 	Command     providers.Attr[Command]              `cf:"command" doc:"arguments of the entrypoint, or the program if there is none, as a list"`
-	Healthcheck *healthBlock                         `cf:"health,block" was:"healthcheck" doc:"how Docker checks the health of the app"`
+	Healthcheck *healthBlock                         `cf:"health,block" reaches:"nothing" was:"healthcheck" doc:"how Docker checks the health of the app"`
 	StopSignal  providers.Attr[string]               `cf:"stopsignal" doc:"signal that stops the app, such as SIGQUIT"`
-	Tests       []testBlock                          `cf:"test,block" doc:"starts the finished image in the builder; an image that fails a test isn't delivered"`
+	Tests       []testBlock                          `cf:"test,block" reaches:"nothing" doc:"starts the finished image in the builder; an image that fails a test isn't delivered"`
 	Scans       []scanBlock                          `cf:"scan,block" doc:"a scanner on this machine that gets the SBOM; if it fails, the image isn't delivered"`
 	MaxSize     providers.Attr[providers.Size]       `cf:"max_size" doc:"maximum size of all files in all layers; larger images aren't delivered"`
 	Allow       providers.Attr[providers.StringList] `cf:"allow" doc:"findings of the image check to accept: a rule, or a rule and a pattern of paths (setuid:/usr/bin/*); an image that can't start is only delivered if its findings are accepted"`
@@ -78,8 +78,8 @@ type signBlock struct {
 	Issuer      providers.Attr[string]      `cf:"issuer" doc:"for keyless signing: issuer of the identity tokens, such as https://token.actions.githubusercontent.com or https://gitlab.com"`
 	Token       providers.Attr[secret.Text] `cf:"token" doc:"identity token; default: SIGSTORE_ID_TOKEN, or that of the GitHub Actions job"`
 	TokenFile   providers.Attr[string]      `cf:"token_file" doc:"file with the identity token; read when an image is signed"`
-	Fulcio      providers.Attr[string]      `cf:"fulcio_url" doc:"certificate authority; default: https://fulcio.sigstore.dev"`
-	Rekor       providers.Attr[string]      `cf:"rekor_url" doc:"transparency log with the API of Rekor v1; default: https://rekor.sigstore.dev"`
+	Fulcio      providers.Attr[string]      `cf:"fulcio_url" reaches:"nothing" doc:"certificate authority; default: https://fulcio.sigstore.dev"`
+	Rekor       providers.Attr[string]      `cf:"rekor_url" reaches:"nothing" doc:"transparency log with the API of Rekor v1; default: https://rekor.sigstore.dev"`
 	TrustedRoot providers.Attr[string]      `cf:"trusted_root" doc:"trusted_root.json with the certificates and keys of both, as created by cosign trusted-root create; default: that of sigstore's public instance"`
 }
 
@@ -153,7 +153,7 @@ type copyBlock struct {
 	Source  providers.Attr[providers.StringList] `cf:"source" doc:"paths or patterns; of a directory, its content is copied"`
 	To      providers.Attr[string]               `cf:"to,required" doc:"destination; a directory if it ends with a slash"`
 	Content providers.Attr[string]               `cf:"content" doc:"text of the file, instead of source"`
-	URL     providers.Attr[string]               `cf:"url" doc:"file to download, with sha256"`
+	URL     providers.Attr[string]               `cf:"url" reaches:"nothing" doc:"file to download, with sha256"`
 	SHA256  providers.Attr[string]               `cf:"sha256" doc:"what the download must be"`
 	Git     providers.Attr[string]               `cf:"git" doc:"Git repository with the files; needs commit"`
 	Commit  providers.Attr[string]               `cf:"commit" doc:"full hash of the commit"`
@@ -225,7 +225,7 @@ type templateBlock struct {
 	Content   providers.Attr[string]               `cf:"content" doc:"its text, in place of source"`
 	To        providers.Attr[string]               `cf:"to,required" doc:"path of the rendered file in the container"`
 	Variables providers.Attr[Variables]            `cf:"variables" doc:"variables to replace: {} for required ones, { default = \"80\" } for optional ones; all other text stays. Each can have its own quoting, and file = true to read NAME_FILE in spite of a default"`
-	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, toml, properties, env, url, or none (default)"`
+	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, toml, properties, env, env-expand, javascript, url, or none (default)"`
 	Keep      providers.Attr[providers.StringList] `cf:"keep" doc:"names whose ${NAME} is meant for the app, and causes no warning"`
 	Mode      providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the rendered file; default: \"0644\" in containers that start as root, else \"0600\""`
 	Owner     providers.Attr[string]               `cf:"owner" doc:"user or user:group that owns the rendered file, in containers that start as root; default: the container's user"`
@@ -247,11 +247,11 @@ type healthBlock struct {
 }
 
 type builderBlock struct {
-	Address     providers.Attr[string]          `cf:"address" doc:"tcp://HOST:PORT, unix:///PATH, docker-container://NAME, buildx://NAME for a builder of docker buildx, or docker:// for the one in dockerd; default: detected"`
-	CA          providers.Attr[string]          `cf:"ca" doc:"for tcp: the authority of its certificate (PEM)"`
-	Certificate providers.Attr[string]          `cf:"certificate" doc:"of tcp: our certificate (PEM)"`
-	Key         providers.Attr[secret.Text]     `cf:"key" doc:"of tcp: our private key (PEM)"`
-	ServerName  providers.Attr[string]          `cf:"server_name" doc:"for tcp: the name in its certificate, if it isn't the address"`
+	Address     providers.Attr[string]          `cf:"address" reaches:"builder" doc:"tcp://HOST:PORT, unix:///PATH, docker-container://NAME, buildx://NAME for a builder of docker buildx, or docker:// for the one in dockerd; default: detected"`
+	CA          providers.Attr[string]          `cf:"ca" reaches:"builder" doc:"for tcp: the authority of its certificate (PEM)"`
+	Certificate providers.Attr[string]          `cf:"certificate" reaches:"builder" doc:"of tcp: our certificate (PEM)"`
+	Key         providers.Attr[secret.Text]     `cf:"key" reaches:"builder" doc:"of tcp: our private key (PEM)"`
+	ServerName  providers.Attr[string]          `cf:"server_name" reaches:"builder" doc:"for tcp: the name in its certificate, if it isn't the address"`
 	Host        providers.Attr[providers.Hosts] `cf:"host" doc:"declared host on which it runs, reached over SSH"`
 	Socket      providers.Attr[string]          `cf:"socket" doc:"its socket on that host; default: /run/buildkit/buildkitd.sock"`
 	Config      providers.Attr[string]          `cf:"config" doc:"buildkitd.toml for a builder that clusterform starts"`

@@ -18,7 +18,7 @@ type testBlock struct {
 	Args     providers.Attr[providers.StringList] `cf:"args" doc:"arguments of the entrypoint, instead of the image's command"`
 	Env      providers.Attr[map[string]string]    `cf:"env" doc:"environment variables, in addition to those of the image"`
 	Port     providers.Attr[int]                  `cf:"port" doc:"TCP port that must accept a connection; without port and url, the program must exit with status 0"`
-	URL      providers.Attr[string]               `cf:"url" doc:"must answer with a status from 200 to 399, such as http://localhost:8080/health; the container gets the request, whatever the host's name"`
+	URL      providers.Attr[string]               `cf:"url" reaches:"nothing" doc:"must answer with a status from 200 to 399, such as http://localhost:8080/health; the container gets the request, whatever the host's name"`
 	Contains providers.Attr[string]               `cf:"contains" doc:"text that must be in the answer to url, or else in the output of the program"`
 	User     providers.Attr[string]               `cf:"user" doc:"user or user:group; default: that of the image"`
 	ReadOnly providers.Attr[bool]                 `cf:"read_only" doc:"make the root file system read-only"`

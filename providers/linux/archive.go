@@ -176,7 +176,7 @@ func removeArchive(c plan.Orphan) plan.Spec {
 
 type archiveBlock struct {
 	File      providers.Attr[string] `cf:"file" doc:"an archive of the workstation"`
-	URL       providers.Attr[string] `cf:"url" doc:"an archive that the host downloads"`
+	URL       providers.Attr[string] `cf:"url" reaches:"url" doc:"an archive that the host downloads"`
 	SHA256    providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
 	Path      providers.Attr[string] `cf:"path,required" doc:"directory it is unpacked into"`
 	Strip     providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop"`

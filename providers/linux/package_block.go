@@ -17,7 +17,7 @@ type packageBlock struct {
 	Version    providers.Attr[string]               `cf:"version" doc:"an exact version, or constraints such as \"~> 1.2\""`
 	Hold       providers.Attr[bool]                 `cf:"hold" doc:"prevent the package manager from changing it"`
 	File       providers.Attr[string]               `cf:"file" doc:"a .deb or .rpm file on the workstation; another build replaces an installed one of the same version"`
-	URL        providers.Attr[string]               `cf:"url" doc:"a .deb or .rpm that the host downloads"`
+	URL        providers.Attr[string]               `cf:"url" reaches:"url" doc:"a .deb or .rpm that the host downloads"`
 	SHA256     providers.Attr[string]               `cf:"sha256" doc:"digest; needed with url, checked with file"`
 	Absent     providers.Attr[bool]                 `cf:"absent" doc:"it must not be installed"`
 	Purge      providers.Attr[bool]                 `cf:"purge" doc:"also remove its configuration; default: true"`

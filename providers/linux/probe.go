@@ -15,7 +15,7 @@ import (
 )
 
 type probeBlock struct {
-	URL     providers.Attr[string]             `cf:"url,required" doc:"URL that must answer, as seen from the host"`
+	URL     providers.Attr[string]             `cf:"url,required" reaches:"server" doc:"URL that must answer, as seen from the host"`
 	Host    providers.Attr[string]             `cf:"host" doc:"name of the site, where a proxy at the URL serves several; default: that of the URL"`
 	Status  providers.Attr[[]int]              `cf:"status" doc:"accepted status codes; default: 200 to 399"`
 	WaitOn  providers.Attr[providers.Refs]     `cf:"wait_on" doc:"blocks after whose changes apply waits for the answer"`

@@ -15,14 +15,14 @@ type repositoryBlock struct {
 
 type aptBlock struct {
 	Range         diag.Range                           `cf:",range"`
-	URIs          providers.Attr[providers.StringList] `cf:"urls,required" was:"uris" doc:"addresses of the repository"`
+	URIs          providers.Attr[providers.StringList] `cf:"urls,required" reaches:"tree" was:"uris" doc:"addresses of the repository"`
 	Suites        providers.Attr[providers.StringList] `cf:"suites,required" doc:"such as bookworm, or a path that ends in a slash"`
 	Components    providers.Attr[providers.StringList] `cf:"components" doc:"such as main; default: main"`
 	Architectures providers.Attr[providers.StringList] `cf:"architectures" doc:"such as amd64; default: the host's"`
 	Types         providers.Attr[providers.StringList] `cf:"types" doc:"deb, deb-src; default: deb"`
 	Key           providers.Attr[string]               `cf:"key" doc:"the signing key, ASCII-armoured"`
 	KeyFile       providers.Attr[string]               `cf:"key_file" doc:"the signing key, a file on the workstation"`
-	KeyURL        providers.Attr[string]               `cf:"key_url" doc:"URL that the host downloads the signing key from"`
+	KeyURL        providers.Attr[string]               `cf:"key_url" reaches:"url" doc:"URL that the host downloads the signing key from"`
 	KeySHA256     providers.Attr[string]               `cf:"key_sha256" doc:"digest of the key at key_url"`
 	KeyPath       providers.Attr[string]               `cf:"key_path" doc:"a signing key that is already on the host"`
 	Trusted       providers.Attr[bool]                 `cf:"trusted" doc:"accept unsigned packages"`
@@ -30,8 +30,8 @@ type aptBlock struct {
 
 type yumBlock struct {
 	Range    diag.Range                        `cf:",range"`
-	BaseURL  providers.Attr[string]            `cf:"baseurl,required" doc:"address of the repository"`
-	GPGKey   providers.Attr[string]            `cf:"gpgkey" doc:"address of the signing key"`
+	BaseURL  providers.Attr[string]            `cf:"baseurl,required" reaches:"tree" doc:"address of the repository"`
+	GPGKey   providers.Attr[string]            `cf:"gpgkey" reaches:"url" doc:"address of the signing key"`
 	GPGCheck providers.Attr[bool]              `cf:"gpgcheck" doc:"check signatures; default: true"`
 	Options  providers.Attr[map[string]string] `cf:"options" doc:"further lines of the repository's section"`
 }

@@ -20,8 +20,8 @@ type nativeBlock struct {
 	Range diag.Range             `cf:",range"`
 	JSON  providers.Attr[string] `cf:"json" doc:"an existing job, such as file(\"job.json\"); all other attributes override it"`
 
-	Artifacts                  providers.Attr[definition.List]   `cf:"artifacts" doc:"files for the sandbox: uri, extract, executable, cache"`
-	Docker                     providers.Attr[definition.Object] `cf:"docker" doc:"forcePullImage, privileged and parameters of docker run; joined with image"`
+	Artifacts                  providers.Attr[definition.List]   `cf:"artifacts" reaches:"url:uri" doc:"files for the sandbox: uri, extract, executable, cache"`
+	Docker                     providers.Attr[definition.Object] `cf:"docker" reaches:"image:image" doc:"forcePullImage, privileged and parameters of docker run; joined with image"`
 	Env                        providers.Attr[definition.Object] `cf:"env" doc:"variables that refer to secrets, such as { PASSWORD = { secret = \"db\" } }; joined with env of the job"`
 	GPUs                       providers.Attr[int]               `cf:"gpus" doc:"GPUs of each task"`
 	MaxLaunchDelay             providers.Attr[int]               `cf:"maxLaunchDelay" doc:"longest delay in seconds between two attempts to start; default: 3600"`
@@ -30,7 +30,7 @@ type nativeBlock struct {
 	Restart                    providers.Attr[definition.Object] `cf:"restart" doc:"policy (NEVER or ON_FAILURE), and activeDeadlineSeconds: how long failed runs are tried again"`
 	Secrets                    providers.Attr[definition.Object] `cf:"secrets" doc:"secrets by name, for env and volumes; Metronome needs the feature secrets and a plugin"`
 	TaskKillGracePeriodSeconds providers.Attr[int]               `cf:"taskKillGracePeriodSeconds" doc:"time that a task has to end"`
-	UCR                        providers.Attr[definition.Object] `cf:"ucr" doc:"image and privileged, for Mesos' own containerizer instead of Docker"`
+	UCR                        providers.Attr[definition.Object] `cf:"ucr" reaches:"image:id" doc:"image and privileged, for Mesos' own containerizer instead of Docker"`
 	User                       providers.Attr[string]            `cf:"user" doc:"user that tasks run as"`
 	Volumes                    providers.Attr[definition.List]   `cf:"volumes" doc:"volumes with secrets: containerPath and secret"`
 }

@@ -156,11 +156,11 @@ type Block struct {
 
 type aptBlock struct {
 	Range      diag.Range                           `cf:",range"`
-	URI        providers.Attr[string]               `cf:"url,required" was:"uri" doc:"address of the repository"`
+	URI        providers.Attr[string]               `cf:"url,required" reaches:"tree" was:"uri" doc:"address of the repository"`
 	Suite      providers.Attr[string]               `cf:"suite,required" doc:"suite, such as bookworm, or a path that ends in a slash"`
 	Components providers.Attr[providers.StringList] `cf:"components" doc:"components; default: main"`
 	Key        providers.Attr[string]               `cf:"key" doc:"the signing key, ASCII-armoured: file(\"key.asc\")"`
-	KeyURL     providers.Attr[string]               `cf:"key_url" doc:"URL that the hosts download the signing key from"`
+	KeyURL     providers.Attr[string]               `cf:"key_url" reaches:"url" doc:"URL that the hosts download the signing key from"`
 	KeySHA256  providers.Attr[string]               `cf:"key_sha256" doc:"digest of the key at key_url"`
 	Trusted    providers.Attr[bool]                 `cf:"trusted" doc:"accept the repository without a signature"`
 	Pin        providers.Attr[int]                  `cf:"pin" doc:"priority of all its packages as in apt_preferences: above 990 it wins over newer versions elsewhere, above 1000 also over installed ones; default: 500 for those that blocks take from it, and 100 for the others"`
@@ -168,16 +168,16 @@ type aptBlock struct {
 
 type yumBlock struct {
 	Range    diag.Range             `cf:",range"`
-	BaseURL  providers.Attr[string] `cf:"baseurl,required" doc:"address of the repository"`
+	BaseURL  providers.Attr[string] `cf:"baseurl,required" reaches:"tree" doc:"address of the repository"`
 	Key      providers.Attr[string] `cf:"key" doc:"the signing key, ASCII-armoured: file(\"key.asc\")"`
-	GPGKey   providers.Attr[string] `cf:"gpgkey" doc:"address of the signing key, instead of key"`
+	GPGKey   providers.Attr[string] `cf:"gpgkey" reaches:"url" doc:"address of the signing key, instead of key"`
 	GPGCheck providers.Attr[bool]   `cf:"gpgcheck" doc:"check signatures; true when a key is given"`
 }
 
 type fileBlock struct {
 	Range  diag.Range             `cf:",range"`
 	File   providers.Attr[string] `cf:"file" doc:"a file on the workstation"`
-	URL    providers.Attr[string] `cf:"url" doc:"URL that the hosts download it from"`
+	URL    providers.Attr[string] `cf:"url" reaches:"url" doc:"URL that the hosts download it from"`
 	SHA256 providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
 }
 

@@ -41,7 +41,7 @@ type block struct {
 	Autolock  providers.Attr[bool]                 `cf:"autolock" doc:"encrypt the managers' keys, so that a restarted manager needs the unlock key; default: as the swarm has it"`
 	UnlockKey providers.Attr[secret.Text]          `cf:"unlock_key" doc:"what docker swarm unlock-key prints; needed only if no other manager can tell it"`
 	Force     providers.Attr[bool]                 `cf:"force_new_cluster" doc:"if the quorum is lost, make the one host in managers the only manager. This is irreversible"`
-	BaseImage providers.Attr[string]               `cf:"base_image,reads" doc:"image for the apps that have none, such as \"debian:12\""`
+	BaseImage providers.Attr[string]               `cf:"base_image,reads" reaches:"registry" doc:"image for the apps that have none, such as \"debian:12\""`
 
 	Docker   *engineBlock   `cf:"docker,block" doc:"the engines of the nodes; default: the package docker.io"`
 	Networks []networkBlock `cf:"network,block" doc:"an overlay network"`

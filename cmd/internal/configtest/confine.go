@@ -1,6 +1,8 @@
 package configtest
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"net/netip"
 	"net/url"
@@ -13,14 +15,14 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/mirror"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/source"
 )
 
-// This file adapts blocks to isolated hosts. Whatever it misses fails at their firewall, except the work that an image
-// block does on this machine.
+// This file adapts blocks to isolated hosts, by the tags of their schemas (providers.Reach). Whatever it misses fails
+// at their firewall, except the work that an image block does on this machine.
 
 // outside is what isolated hosts need of the world around them.
 type outside struct {
@@ -29,66 +31,28 @@ type outside struct {
 	sources []mirror.Source
 	// pulled are the hosts of registries, with their ports. pushed are the tags of image blocks.
 	pulled, pushed []string
-	registries     []images.Registry
+	images         map[string]imageUse // by their names
+	// registries are those of builders. plain are those that the hosts use without TLS.
+	registries []images.Registry
+	plain      []string
 }
 
-// servers are the arguments that name a server which a test doesn't have. A block with one is left out.
-var servers = []struct {
-	block, argument, what string
-	// mayBeOwn keeps the block if the value names one of the hosts.
-	mayBeOwn bool
-}{
-	{"kubernetes", "context", "an existing cluster", false},
-	{"chronos", "url", "an existing Chronos", false},
-	{"mesos", "zk", "a ZooKeeper on other hosts", true},
-	{"marathon", "master", "masters on other hosts", true},
-	{"metronome", "master", "masters on other hosts", true},
-	{"probe", "url", "a server on another host", true},
-}
-
-// downloads has, by the type of a block, the names of arguments and fields whose URLs hosts read.
-var downloads = map[string][]string{
-	"package_source": {"url", "uri", "baseurl", "key_url", "gpgkey"},
-	"repository":     {"urls", "uris", "baseurl", "key_url", "gpgkey"},
-	"package":        {"url"},
-	"archive":        {"url"},
-	"download":       {"url"},
-	"mesos":          {"url"}, // of plugins and modules
-	"marathon":       {"url"},
-	"app":            {"fetch", "uri", "uris"},
-	"job":            {"fetch", "uri"},
-}
-
-// repositories are the nested blocks whose URL has a tree of files.
-var repositories = []string{"/apt", "/yum", "/clusterd"}
-
-// imageNames are the arguments and fields, of any block, that name an image which hosts pull.
-var imageNames = []string{"image", "base_image", "fetch_image", "image_repository"}
-
-var (
-	// imageParts are the nested blocks that make an image. Any other may write outside the test, so it is dropped.
-	imageParts = []string{"account", "copy", "directory", "dockerfile", "envsubst", "health", "healthcheck", "node",
-		"run", "secret", "shrink", "stage", "take", "template", "test"}
-	// remoteBuilder are the arguments with which a builder block names another machine.
-	remoteBuilder = []string{"address", "ca", "certificate", "key", "server_name"}
-	localBuilders = []string{"unix", "docker", "docker-container", "podman-container", "nerdctl-container"}
-)
+// localBuilders are the schemes of addresses on this machine.
+var localBuilders = []string{"unix", "docker", "docker-container", "podman-container", "nerdctl-container"}
 
 // confine adapts an instance, and reports whether it can stay.
 func (a *adapter) confine(in *providers.Instance) bool {
-	in.Body = edited(in.Body, "", func(path, name string, v providers.Value) providers.Value {
+	in.Body = edited(in.Body, "", func(_, name string, v providers.Value) providers.Value {
 		if moved := a.move(name, v.Value, in.World); !moved.RawEquals(v.Value) {
 			v.Value, v.Secrets = moved, nil
 		}
-		if name != "env" && name != "environment" && name != "labels" {
-			eachString(name, v.Value, func(name, text string) { a.noteRead(in, path, name, text) })
-		}
 		return v
 	})
-	for _, s := range servers {
-		value := stringIn(in.Body.Attrs[s.argument].Value)
-		if s.block == in.Type && value != "" && !(s.mayBeOwn && a.isOwn(value, in.World)) {
-			a.omitted[in.Addr.Block()] = "because it names " + s.what
+	for name, v := range in.Body.Attrs {
+		reaches, value := in.Schema.Attrs[in.Schema.Current(name)].Reaches, stringIn(v.Value)
+		isForeign := has(reaches, providers.ReachesServer) && !a.isOwn(value, in.World)
+		if value != "" && (isForeign || has(reaches, providers.ReachesExisting)) {
+			a.omitted[in.Addr.Block()] = fmt.Sprintf("because its %s names a server outside the test", name)
 			return false
 		}
 	}
@@ -96,37 +60,63 @@ func (a *adapter) confine(in *providers.Instance) bool {
 	case "image":
 		a.confineImage(in)
 	case "builder":
-		address := stringIn(in.Body.Attrs["address"].Value)
-		if scheme, _, _ := strings.Cut(address, "://"); address != "" && !slices.Contains(localBuilders, scheme) {
-			maps.DeleteFunc(in.Body.Attrs, func(name string, _ providers.Value) bool {
-				return slices.Contains(remoteBuilder, name)
-			})
-			a.remark("%s is replaced by the builder of this machine.", in.Addr)
-		}
-	case "mesos":
-		for _, nested := range in.Body.Blocks {
-			if (nested.Type == "tls" || nested.Type == "ssl") && a.reissue(nested.Body, in.World) {
-				a.remark("The certificate of %s is issued again, for the addresses of the test.", in.Addr)
-			}
-		}
-	case "package_source":
-		for _, nested := range in.Body.Blocks {
-			for name, usual := range map[string]string{"url": source.ClusterDServer, "key_url": source.ClusterDKey} {
-				if nested.Type == "clusterd" && stringIn(nested.Body.Attrs[name].Value) == "" {
-					a.noteRead(in, "/clusterd", name, usual)
-				}
-			}
-		}
-	case "kubernetes":
-		a.pulled = append(a.pulled, "registry.k8s.io") // kubeadm's default
+		a.confineBuilder(in)
 	}
+	a.confineBody(in, in.Body, in.Schema)
 	return true
 }
 
+func has(reaches []providers.Reach, kind providers.ReachKind) bool {
+	return slices.ContainsFunc(reaches, func(r providers.Reach) bool { return r.Kind == kind })
+}
+
+// confineBody notes what the hosts read, by the arguments of a block and their defaults.
+func (a *adapter) confineBody(in *providers.Instance, b providers.Body, schema *providers.Schema) {
+	given := map[string]providers.Value{}
+	for name, v := range b.Attrs {
+		given[schema.Current(name)] = v
+	}
+	for _, name := range schema.Names() {
+		v, attribute := given[name], schema.Attrs[name]
+		for _, reach := range attribute.Reaches {
+			if v.Value == cty.NilVal || v.Value.IsNull() {
+				a.noteRead(in, reach.Kind, attribute.Default(), diag.Range{})
+			}
+			eachString(name, v.Value, func(key, text string) {
+				if reach.Key == "" || reach.Key == key {
+					a.noteRead(in, reach.Kind, text, v.At)
+				}
+			})
+		}
+	}
+	for _, nested := range b.Blocks {
+		block, known := schema.Blocks[schema.Current(nested.Type)]
+		if !known {
+			continue // its evaluation reports that
+		}
+		if has(block.Reaches, providers.ReachesByCertificate) && a.reissue(nested.Body, in.World) {
+			a.remark("The certificate of %s is issued again, for the addresses of the test.", in.Addr)
+		}
+		a.confineBody(in, nested.Body, block.Schema)
+	}
+}
+
+func (a *adapter) confineBuilder(in *providers.Instance) {
+	address := stringIn(in.Body.Attrs["address"].Value)
+	if scheme, _, _ := strings.Cut(address, "://"); address == "" || slices.Contains(localBuilders, scheme) {
+		return
+	}
+	maps.DeleteFunc(in.Body.Attrs, func(name string, _ providers.Value) bool {
+		return has(in.Schema.Attrs[name].Reaches, providers.ReachesBuilder)
+	})
+	a.remark("%s is replaced by the builder of this machine.", in.Addr)
+}
+
+// confineImage drops the nested blocks that may write outside the test.
 func (a *adapter) confineImage(in *providers.Instance) {
-	var dropped, registries []string
+	var dropped []string
 	in.Body.Blocks = slices.DeleteFunc(in.Body.Blocks, func(b providers.NestedBlock) bool {
-		if slices.Contains(imageParts, b.Type) {
+		if has(in.Schema.Blocks[in.Schema.Current(b.Type)].Reaches, providers.ReachesNothing) {
 			return false
 		}
 		dropped = append(dropped, b.Type)
@@ -134,16 +124,6 @@ func (a *adapter) confineImage(in *providers.Instance) {
 	})
 	if dropped != nil {
 		a.remark("%s is built without these blocks: %s.", in.Addr, strings.Join(providers.SortedSet(dropped), ", "))
-	}
-	if push := in.Body.Attrs["push"].Value; push != cty.NilVal && push.RawEquals(cty.False) {
-		return
-	}
-	eachString("", in.Body.Attrs["tags"].Value, func(_, tag string) {
-		a.pushed, registries = append(a.pushed, tag), append(registries, registryOf(tag))
-	})
-	if a.pulled = append(a.pulled, registries...); registries != nil {
-		a.remark("%s is pushed to a registry of the test, instead of %s.", in.Addr,
-			strings.Join(providers.SortedSet(registries), ", "))
 	}
 }
 
@@ -159,23 +139,44 @@ func registryOf(image string) string {
 	return reference.Domain(named)
 }
 
-// noteRead notes a string of a block if it names something that hosts read.
-func (a *adapter) noteRead(in *providers.Instance, path, name, text string) {
-	if slices.Contains(imageNames, name) {
-		if name == "image_repository" {
-			text += "/pause"
-		}
-		if registry := registryOf(text); registry != "" && !a.isOwn(registry, in.World) {
-			a.pulled = append(a.pulled, registry)
-		}
-	}
-	if !slices.Contains(downloads[in.Type], name) {
+// noteRead notes a text of a block that names something outside the test. A default has no place.
+func (a *adapter) noteRead(in *providers.Instance, kind providers.ReachKind, text string, at diag.Range) {
+	if text == "" {
 		return
 	}
-	text, _, _ = strings.Cut(text, "$") // a variable of yum
-	if u := webURL(text); u != nil && !a.isOwn(u.Host, in.World) {
-		a.sources = append(a.sources, mirror.Source{URL: u, Tree: slices.Contains(repositories, path)})
+	switch kind {
+	case providers.ReachesURL, providers.ReachesTree:
+		text, _, _ = strings.Cut(text, "$") // a variable of yum
+		if u := webURL(text); u != nil && !a.isOwn(u.Host, in.World) {
+			a.sources = append(a.sources, mirror.Source{URL: u, Tree: kind == providers.ReachesTree})
+		}
+	case providers.ReachesRegistry:
+		a.notePulled(cmp.Or(registryOf(text+"/any"), registryOf(text)), in.World)
+	case providers.ReachesImage:
+		if !a.notePulled(registryOf(text), in.World) || at.IsZero() {
+			return
+		}
+		idle := in.Type == "job" || numberIn(in.Body.Attrs["instances"].Value, 1) == 0
+		if was, known := a.images[text]; !known || was.idle || !idle {
+			a.images[text] = imageUse{at, in.Within, idle}
+		}
+	case providers.ReachesPlain:
+		a.plain = append(a.plain, text)
+	case providers.ReachesTag:
+		if push := in.Body.Attrs["push"].Value; push == cty.NilVal || !push.RawEquals(cty.False) {
+			a.pushed, a.pulled = append(a.pushed, text), append(a.pulled, registryOf(text))
+			a.remark("%s is pushed to a registry of the test, instead of %s.", in.Addr, registryOf(text))
+		}
 	}
+}
+
+// notePulled reports whether a registry is outside the test.
+func (a *adapter) notePulled(registry string, w *providers.World) bool {
+	isOutside := registry != "" && !a.isOwn(registry, w)
+	if isOutside {
+		a.pulled = append(a.pulled, registry)
+	}
+	return isOutside
 }
 
 // webURL returns nil for anything but a URL of HTTP or HTTPS.

@@ -12,7 +12,7 @@ type Block struct {
 	Source    providers.Attr[providers.Ref]     `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
 	Libmesos  providers.Attr[providers.Ref]     `cf:"libmesos" feeds:"MESOS_NATIVE_JAVA_LIBRARY" doc:"a package_source of Mesos whose libmesos has Java bindings, for this framework alone; default: the libmesos of the cluster"`
 	Mesos     providers.Attr[providers.Ref]     `cf:"mesos" doc:"the mesos block whose cluster runs the tasks"`
-	Master    providers.Attr[providers.Text]    `cf:"master" feeds:"master" doc:"masters that aren't declared here: zk://host:2181,host:2181/mesos, or host:port"`
+	Master    providers.Attr[providers.Text]    `cf:"master" reaches:"server" feeds:"master" doc:"masters that aren't declared here: zk://host:2181,host:2181/mesos, or host:port"`
 	ZooKeeper providers.Attr[providers.Ref]     `cf:"zookeeper" feeds:"zk" doc:"the zookeeper block that keeps the state and elects the leader; default: the ensemble of the masters"`
 	ZKPath    providers.Attr[string]            `cf:"zk_path" doc:"path within the ensemble; default: the type of this block, such as /marathon"`
 	Addresses providers.Attr[map[string]string] `cf:"addresses" feeds:"LIBPROCESS_IP" doc:"IPv4 addresses of the instances, by host, where they differ from the host's address"`

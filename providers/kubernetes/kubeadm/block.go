@@ -42,7 +42,7 @@ type Block struct {
 	Version         providers.Attr[string]               `cf:"version" doc:"version to install, such as \"1.34.3\""`
 	Source          providers.Attr[providers.Ref]        `cf:"source" doc:"package_source with the repository of kubeadm, kubelet and kubectl; default: the hosts' own repositories"`
 	Programs        providers.Attr[string]               `cf:"programs" doc:"directory on the workstation with the programs kubeadm, kubelet and kubectl, instead of packages; for Debian and Ubuntu"`
-	ImageRepository providers.Attr[string]               `cf:"image_repository" doc:"registry with the images of Kubernetes; default: registry.k8s.io"`
+	ImageRepository providers.Attr[string]               `cf:"image_repository" reaches:"registry" doc:"registry with the images of Kubernetes; default: registry.k8s.io"`
 	Endpoint        providers.Attr[string]               `cf:"endpoint" doc:"host:port of your load balancer for the API servers; fixed when the cluster is created; default: each node runs its own"`
 	Network         providers.Attr[string]               `cf:"network" doc:"bridge (default) for nodes in one network, or none if a manifest installs another; fixed when the cluster is created"`
 	MTU             providers.Attr[int]                  `cf:"mtu" doc:"largest packet of new pods on the bridge, in bytes; default: 1500"`
@@ -67,7 +67,7 @@ type containerdBlock struct {
 	Package  providers.Attr[string]               `cf:"package" doc:"name of the package; default: containerd. Docker's repository has containerd.io"`
 	Version  providers.Attr[string]               `cf:"version" doc:"version of the package"`
 	Source   providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of the package; default: the hosts' own repositories"`
-	Insecure providers.Attr[providers.StringList] `cf:"insecure_registries" doc:"registries without TLS, as host:port"`
+	Insecure providers.Attr[providers.StringList] `cf:"insecure_registries" reaches:"plain" doc:"registries without TLS, as host:port"`
 	CRI      providers.Attr[cty.Value]            `cf:"cri" doc:"texts, numbers and booleans of its plugin io.containerd.grpc.v1.cri, such as { max_concurrent_downloads = 6 }"`
 	Tables   providers.Attr[string]               `cf:"tables" doc:"further tables of its config.toml in version 2, such as other runtimes"`
 }

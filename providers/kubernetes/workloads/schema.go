@@ -44,13 +44,13 @@ type Pod struct {
 
 	Variables  flag                      `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
 	EnvSecrets words                     `cf:"env_secrets" doc:"existing Secrets whose keys all become variables"`
-	Fetch      providers.Attr[app.Files] `cf:"fetch" doc:"files that an init container puts into $MESOS_SANDBOX: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
-	FetchImage word                      `cf:"fetch_image" doc:"image of that container, with sh, wget, unzip, and a tar that detects compression; default: that of the cluster, or busybox:1.37"`
+	Fetch      providers.Attr[app.Files] `cf:"fetch" reaches:"url:fetch url:uri" doc:"files that an init container puts into $MESOS_SANDBOX: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
+	FetchImage word                      `cf:"fetch_image" reaches:"image" doc:"image of that container, with sh, wget, unzip, and a tar that detects compression; default: that of the cluster, or busybox:1.37"`
 
 	PodLabels      pairs  `cf:"pod_labels" doc:"labels of the pods"`
 	PodAnnotations pairs  `cf:"pod_annotations" doc:"annotations of the pods"`
-	PodSpec        fields `cf:"pod_spec" doc:"other fields of the pod's spec, under the names of the API, such as { tolerations = [{ operator = \"Exists\" }] }; lists are appended to"`
-	ContainerSpec  fields `cf:"container_spec" doc:"other fields of each container, such as { volumeMounts = [{ name = \"config\", mountPath = \"/etc/web\" }] }"`
+	PodSpec        fields `cf:"pod_spec" reaches:"image:image" doc:"other fields of the pod's spec, under the names of the API, such as { tolerations = [{ operator = \"Exists\" }] }; lists are appended to"`
+	ContainerSpec  fields `cf:"container_spec" reaches:"image:image" doc:"other fields of each container, such as { volumeMounts = [{ name = \"config\", mountPath = \"/etc/web\" }] }"`
 }
 
 // Block is the nested block kubernetes of an app.

@@ -43,13 +43,13 @@ type Block struct {
 	BackoffSeconds             providers.Attr[float64]           `cf:"backoffSeconds" doc:"delay after the first failure"`
 	Check                      providers.Attr[definition.Object] `cf:"check" doc:"a check whose result Mesos only reports: http, tcp or exec"`
 	Constraints                providers.Attr[definition.List]   `cf:"constraints" doc:"lists of an agent's field, an operator and a value, such as [[\"hostname\", \"UNIQUE\"]]"`
-	Container                  providers.Attr[definition.Object] `cf:"container" doc:"type, docker, volumes and portMappings; joined with what the app says of its image, ports and volumes"`
-	Containers                 providers.Attr[definition.Object] `cf:"containers" doc:"fields of a pod's containers, by name, such as { web = { artifacts = [...] } }; joined with the container blocks"`
+	Container                  providers.Attr[definition.Object] `cf:"container" reaches:"image:image" doc:"type, docker, volumes and portMappings; joined with what the app says of its image, ports and volumes"`
+	Containers                 providers.Attr[definition.Object] `cf:"containers" reaches:"url:uri image:id" doc:"fields of a pod's containers, by name, such as { web = { artifacts = [...] } }; joined with the container blocks"`
 	Dependencies               providers.Attr[definition.List]   `cf:"dependencies" doc:"ids of apps that Marathon starts first when one deployment starts several"`
 	Env                        providers.Attr[definition.Object] `cf:"env" doc:"variables that refer to secrets, such as { PASSWORD = { secret = \"db\" } }; joined with env of the app"`
 	Executor                   providers.Attr[string]            `cf:"executor" doc:"executor of the tasks"`
 	ExecutorResources          providers.Attr[definition.Object] `cf:"executorResources" doc:"cpus, mem and disk of the executor of a pod"`
-	Fetch                      providers.Attr[definition.List]   `cf:"fetch" doc:"files for the sandbox: uri, extract, executable, cache, destPath"`
+	Fetch                      providers.Attr[definition.List]   `cf:"fetch" reaches:"url:fetch url:uri" doc:"files for the sandbox: uri, extract, executable, cache, destPath"`
 	GPUs                       providers.Attr[int]               `cf:"gpus" doc:"GPUs of each task"`
 	HealthChecks               providers.Attr[definition.List]   `cf:"healthChecks" doc:"health checks, instead of the block health"`
 	KillSelection              providers.Attr[string]            `cf:"killSelection" doc:"which tasks end first when the app shrinks: YOUNGEST_FIRST or OLDEST_FIRST"`

@@ -33,7 +33,7 @@ type cniPluginsBlock struct {
 	Range   diag.Range             `cf:",range"`
 	Package providers.Attr[string] `cf:"package" doc:"a package that has them, such as containernetworking-plugins"`
 	Version providers.Attr[string] `cf:"version" doc:"version of the package, exact or as constraints"`
-	URL     providers.Attr[string] `cf:"url" doc:"an archive of them that the hosts fetch themselves"`
+	URL     providers.Attr[string] `cf:"url" reaches:"url" doc:"an archive of them that the hosts fetch themselves"`
 	SHA256  providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
 	File    providers.Attr[string] `cf:"file" doc:"an archive of them on the workstation"`
 	Dir     providers.Attr[string] `cf:"dir" feeds:"network_cni_plugins_dir" doc:"directory of the plugins; default: /usr/lib/cni for a package, /opt/cni/bin for an archive. Set only dir if another tool installs them"`

@@ -14,7 +14,7 @@ type Block struct {
 	Version   providers.Attr[string]         `cf:"version,required" doc:"version of Mesos, such as 1.11.0, or 1.11.0-0.9.0 for a release of ClusterD: flags and isolators are checked against it"`
 	Source    providers.Attr[providers.Ref]  `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
 	ZooKeeper providers.Attr[providers.Ref]  `cf:"zookeeper" doc:"the zookeeper block that elects the leading master"`
-	ZK        providers.Attr[providers.Text] `cf:"zk" doc:"a ZooKeeper that isn't declared here: zk://host:2181,host:2181/path"`
+	ZK        providers.Attr[providers.Text] `cf:"zk" reaches:"server" doc:"a ZooKeeper that isn't declared here: zk://host:2181,host:2181/path"`
 	Alone     providers.Attr[bool]           `cf:"standalone" doc:"one master without ZooKeeper, for trials"`
 	ZKPath    providers.Attr[string]         `cf:"zk_path" doc:"path within the ensemble; default: /mesos"`
 	Cluster   providers.Attr[string]         `cf:"cluster" feeds:"cluster" doc:"name that the web pages show; default: the block's label"`
@@ -31,7 +31,7 @@ type Block struct {
 	Masters        *mastersBlock        `cf:"masters,block" doc:"the masters"`
 	Agents         []agentsBlock        `cf:"agents,block" doc:"a group of agents with the same settings"`
 	Rollout        *rolloutBlock        `cf:"rollout,block" doc:"how many agents may be unavailable at a time, in which order, and how many may fail"`
-	SSL            *sslBlock            `cf:"tls,block" implies:"LIBPROCESS_SSL_CERT_FILE LIBPROCESS_SSL_KEY_FILE LIBPROCESS_SSL_CA_FILE LIBPROCESS_SSL_CA_DIR LIBPROCESS_SSL_CIPHERS executor_environment_variables" was:"ssl" doc:"TLS for all connections of the daemons"`
+	SSL            *sslBlock            `cf:"tls,block" reaches:"certificate" implies:"LIBPROCESS_SSL_CERT_FILE LIBPROCESS_SSL_KEY_FILE LIBPROCESS_SSL_CA_FILE LIBPROCESS_SSL_CA_DIR LIBPROCESS_SSL_CIPHERS executor_environment_variables" was:"ssl" doc:"TLS for all connections of the daemons"`
 	Credentials    []credentialBlock    `cf:"credential,block" feeds:"credentials" doc:"a principal and its secret, known to the masters"`
 	ACLs           []acl.Block          `cf:"acl,block" feeds:"acls" doc:"an access control rule for masters and, where it applies to them, agents; rules are tried in order"`
 	Authentication *authenticationBlock `cf:"authentication,block" doc:"who must authenticate"`

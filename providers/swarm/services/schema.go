@@ -46,7 +46,7 @@ type Block struct {
 	Entrypoint      words                     `cf:"entrypoint" api:"C.Command" doc:"replaces the entrypoint of the image; a list in command has its arguments"`
 	User            word                      `cf:"user" api:"C.User" doc:"user, or user:group, of the tasks"`
 	Directory       word                      `cf:"workdir" was:"directory" api:"C.Dir" doc:"working directory"`
-	Fetch           providers.Attr[app.Files] `cf:"fetch" doc:"files that a task puts into $MESOS_SANDBOX before its command starts: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
+	Fetch           providers.Attr[app.Files] `cf:"fetch" reaches:"url:fetch url:uri" doc:"files that a task puts into $MESOS_SANDBOX before its command starts: objects with uri, path, extract and executable, or URLs, of which it unpacks archives and makes others executable"`
 	Hostname        word                      `cf:"hostname" api:"C.Hostname" doc:"host name in the container; may be a template"`
 	Env             pairs                     `cf:"env" doc:"variables whose values are Swarm's templates, such as { SLOT = \"{{.Task.Slot}}\" }"`
 	Variables       flag                      `cf:"variables" doc:"false leaves out PORT, HOST and the other variables that tasks get on Marathon; default: true"`
@@ -71,7 +71,7 @@ type Block struct {
 	UpdateMonitor     duration `cf:"update_monitor" api:"UpdateConfig.Monitor" doc:"time after its start in which a task's failure fails the update; default: 5s"`
 	UpdateFailure     word     `cf:"update_failure" api:"UpdateConfig.FailureAction" in:"pause rollback continue" doc:"what Swarm itself does when an update fails: pause (default), after which clusterform rolls back, rollback or continue"`
 
-	Spec providers.Attr[cty.Value] `cf:"spec" doc:"other fields of the service, under the names of Docker's API, such as { TaskTemplate = { ContainerSpec = { Groups = [\"audio\"] } } }; lists are appended to"`
+	Spec providers.Attr[cty.Value] `cf:"spec" reaches:"image:Image" doc:"other fields of the service, under the names of Docker's API, such as { TaskTemplate = { ContainerSpec = { Groups = [\"audio\"] } } }; lists are appended to"`
 
 	Secrets []File   `cf:"secret,block" doc:"a secret of the swarm as a file in the container, by its name"`
 	Configs []File   `cf:"config,block" doc:"a config of the swarm as a file in the container, by its name"`
