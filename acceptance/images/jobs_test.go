@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -148,9 +149,17 @@ func TestJobsOfManual(t *testing.T) {
 	// The steps before the last prepare the runner's machine.
 	steps := github.Jobs.Build.Steps
 	last := steps[len(steps)-1]
-	want(t, shell(last.Run, last.Env), "team/web:first")
-	if !slices.Contains(registry.Requests(), "PUT /v2/team/web/manifests/cache") {
-		t.Error("the cache wasn't written")
+	for _, event := range []struct{ ref, writes string }{
+		{"refs/pull/7/merge", ""}, {"refs/heads/main", "cache first"}, {"refs/tags/v1.2", "cache first v1.2"},
+	} {
+		last.Env["GITHUB_REF"], last.Env["GITHUB_REF_NAME"] = event.ref, path.Base(event.ref)
+		shell(last.Run, last.Env)
+		written := slices.DeleteFunc([]string{"cache", "first", "v1.2"}, func(tag string) bool {
+			return !slices.Contains(registry.Requests(), "PUT /v2/team/web/manifests/"+tag)
+		})
+		if strings.Join(written, " ") != event.writes {
+			t.Errorf("after %s, the registry has %v", event.ref, written)
+		}
 	}
 
 	job := gitlab.Images

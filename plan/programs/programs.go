@@ -75,14 +75,34 @@ func (p *Program) Bytes(ctx context.Context, say func(string)) (content []byte, 
 	}
 	if content = p.unpack(built); FileOf(content) != p.File {
 		if content, err = p.cachedOrBuilt(ctx, say); err != nil {
-			return nil, fmt.Errorf("clusterform was installed without its %s, and can't build it: %w.\n\n"+
-				"That needs %s in PATH, and its modules or a network. Otherwise use a release, or run "+
-				"\"go generate ./cmd/clusterform\" before \"go install\"", p, err, p.lock.Toolchain)
+			return nil, p.missing(err)
 		}
 	}
 	p.source.found.Store(p.Digest, content)
 	return content, nil
 }
+
+// Check returns the error that Bytes would have for lack of Go. It builds nothing.
+func (p *Program) Check(ctx context.Context) error {
+	if _, err := fs.Stat(built, p.Packed()); err == nil {
+		return nil
+	}
+	if _, err := os.Stat(p.cacheFile()); err == nil {
+		return nil
+	}
+	if _, _, err := findGo(ctx, os.TempDir(), p.lock.Toolchain); err != nil {
+		return p.missing(err)
+	}
+	return nil
+}
+
+func (p *Program) missing(cause error) error {
+	return fmt.Errorf("clusterform was installed without its %s, and can't build it: %w.\n\n"+
+		"That needs %s in PATH, and its modules or a network. Otherwise use a release, or run "+
+		"\"GOTOOLCHAIN=auto go generate ./cmd/clusterform\" before \"go install\"", p, cause, p.lock.Toolchain)
+}
+
+func (p *Program) cacheFile() string { return filepath.Join(CacheDir(os.Getenv), "programs", p.Digest) }
 
 // unpack returns what it can read of the packed program.
 func (p *Program) unpack(from fs.FS) []byte {
@@ -102,8 +122,8 @@ func (p *Program) unpack(from fs.FS) []byte {
 // cachedOrBuilt ignores the errors of the cache, which only saves time. A damaged or half-written file there has
 // another digest.
 func (p *Program) cachedOrBuilt(ctx context.Context, say func(string)) ([]byte, error) {
-	dir := filepath.Join(CacheDir(os.Getenv), "programs")
-	file := filepath.Join(dir, p.Digest)
+	file := p.cacheFile()
+	dir := filepath.Dir(file)
 	if content, _ := limits.ReadLarge(file); FileOf(content) == p.File {
 		return content, nil
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -27,6 +28,8 @@ type loadFlags struct {
 	missing bool
 	// offline runs no program for the value of a variable.
 	offline bool
+	// names stands in for the resolver; nil asks it.
+	names run.StandIns
 	// reads says that the command needs no secrets except logins.
 	reads bool
 	// hostsOnly says that it needs no secrets except the logins to hosts.
@@ -67,7 +70,9 @@ func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Opti
 	} else if l.hostsOnly {
 		o.Logins = func(*plan.Desired) []string { return nil }
 	}
-	if !completing(a.Args) { // completions must not wait for DNS
+	if l.names != nil {
+		o.Lookup = l.names.Lookup
+	} else if !completing(a.Args) { // completions must not wait for DNS
 		o.Lookup = a.lookup(ctx)
 	}
 	switch {
@@ -88,7 +93,7 @@ func (a *app) load(ctx context.Context, l loadFlags, dir string, console bool) (
 	o.Values, o.Empty = console, console
 	res, ds := run.Load(ctx, o)
 	a.hide(res)
-	return res, ds
+	return res, slices.DeleteFunc(ds, l.names.Concern)
 }
 
 // loaded is load for commands that end if the configuration has errors. It shows the diagnostics.

@@ -40,9 +40,9 @@ settings of common editors.`,
 // evaluateOffline evaluates a configuration as validate does, but with what is on this
 // machine alone.
 func (a *app) evaluateOffline(ctx context.Context, dir string, files func(string) fs.FS) (*eval.Result, diag.List) {
-	o := a.evaluation(ctx, loadFlags{missing: true, offline: true}, dir)
 	names := run.StandIns{}
-	o.Files, o.Lookup = files, names.Lookup
+	o := a.evaluation(ctx, loadFlags{missing: true, offline: true, names: names}, dir)
+	o.Files = files
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
 	o.Fetch = func(s fetch.Source) (fetch.Tree, diag.List) {

@@ -24,8 +24,8 @@ type hostFlags struct {
 	timeout     time.Duration
 	keep        time.Duration
 	readTimeout time.Duration
-	// noCache builds images without the cache. Only image build has this flag.
-	noCache bool
+	// noCache builds images without the cache. noPush keeps them out of registries. Only image build sets them.
+	noCache, noPush bool
 	// anyway opens a configuration in spite of errors. Only doctor and ssh set it.
 	anyway bool
 	bundle bundleFlag
@@ -220,7 +220,7 @@ func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *
 // sessionOptions are the options of a session on dir, except its view.
 func (a *app) sessionOptions(ctx context.Context, h hostFlags, dir string) run.Options {
 	o := run.Options{Options: a.evaluation(ctx, h.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int,
-		Program: buildName(), NoCache: h.noCache, Anyway: h.anyway}
+		Program: buildName(), NoCache: h.noCache, NoPush: h.noPush, Anyway: h.anyway}
 	o.Keep, o.ReadTimeout = h.keep, h.readTimeout
 	if h.imaginary {
 		o.Imagine()

@@ -21,14 +21,14 @@ type testFlags struct {
 	vm                  vmFlags
 	suite               string
 	json, verbose, keep bool
-	again               bool
-	junit               string
+	again, unchanged    bool
+	junit, markdown     string
 	filter              []string
 	rehearsal           configtest.Rehearsal
 }
 
 // rehearsalFlags need -from.
-var rehearsalFlags = []string{"allow", "reach", "omit", "max-agents"}
+var rehearsalFlags = []string{"allow", "reach", "omit", "max-agents", "unchanged"}
 
 func (a *app) testCommand() *cobra.Command {
 	var f testFlags
@@ -42,7 +42,7 @@ hosts and run anywhere.
 With -from, it rehearses a change instead, on isolated hosts. It applies the other
 version, and then this one while a client asks every app. It checks that the plan
 announced each failed request, that status is clean and that a second plan is empty,
-and tries the rollback.
+and tries the rollback. If both versions declare the same, it ends at once.
 
 The runs of a file build on each other: after one that fails, the rest is skipped.
 The exit code is 1 if a test fails.`,
@@ -62,6 +62,7 @@ The exit code is 1 if a test fails.`,
 	c.Flags().BoolVar(&f.verbose, "verbose", false, "show the plan and the progress of each run")
 	c.Flags().BoolVar(&f.keep, "keep", false, "leave the hosts, and show how to log in and how to remove them")
 	c.Flags().StringVar(&f.junit, "junit-xml", "", "also write the results to `FILE` as JUnit XML")
+	c.Flags().StringVar(&f.markdown, "markdown", "", "also write the results to `FILE` as Markdown, for a pull request")
 	c.Flags().StringArrayVar(&f.filter, "filter", nil, "only the test file with this `NAME`, or the run and those before it; can be repeated")
 	c.Flags().BoolVar(&f.again, "again", false,
 		"on the hosts of -keep, check the conditions of the last run again, and continue")
@@ -90,6 +91,7 @@ func (f *testFlags) registerRehearsal(fl *pflag.FlagSet) {
 		"with -from: let the hosts connect to `ADDRESS`: HOST, HOST:PORT or a network; can be repeated")
 	fl.StringSliceVar(&r.Omit, "omit", nil,
 		"with -from: leave out the `BLOCK`, and those that depend on it; can be repeated")
+	fl.BoolVar(&f.unchanged, "unchanged", false, "with -from: also rehearse if both versions declare the same")
 	fl.IntVar(&r.MaxAgents, "max-agents", 3, "with -from: shrink a larger group of agents to `N` hosts; 0 keeps all")
 }
 
@@ -113,7 +115,7 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 	if ds := f.vm.of(&hosts); ds.HasErrors() {
 		return a.fail(ds)
 	}
-	t := &configtest.Tests{Keep: f.keep,
+	t := &configtest.Tests{Keep: f.keep, Unchanged: f.unchanged,
 		Options: run.Options{Options: a.evaluation(ctx, f.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int}}
 	files, ds := f.files(ctx, t)
 	if ds.HasErrors() {
@@ -126,8 +128,10 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 	if f.json {
 		v = view.NewTestsJSON(a.out, version)
 	}
-	report := &view.TestsJUnit{Tests: v, Redact: func(text string) string { return a.secrets.Redact(text) }}
-	t.View, t.Make = report, a.makeHosts(v, hosts, f.vm)
+	redact := func(text string) string { return a.secrets.Redact(text) }
+	junit := &view.TestsJUnit{Tests: v, Redact: redact}
+	markdown := &view.TestsMarkdown{Tests: junit, Redact: redact}
+	t.View, t.Make = markdown, a.makeHosts(v, hosts, f.vm)
 	if f.again {
 		t.Again = a.keptHosts
 	}
@@ -139,9 +143,12 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 		return view.Silent(sourcesOf(res))
 	}
 	good := t.Run(ctx, files)
-	if f.junit != "" {
-		if err := replaceFile(f.junit, report.XML(), 0o644); err != nil {
-			return a.fail(fileProblem(f.junit, "Report cannot be written", err))
+	for file, report := range map[string]func() []byte{f.junit: junit.XML, f.markdown: markdown.Text} {
+		if file == "" {
+			continue
+		}
+		if err := replaceFile(file, report(), 0o644); err != nil {
+			return a.fail(fileProblem(file, "Report cannot be written", err))
 		}
 	}
 	switch {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/clusterform/clusterform/cmd/internal/run"
 )
 
 func (a *app) validateCommand() *cobra.Command {
@@ -14,15 +16,15 @@ func (a *app) validateCommand() *cobra.Command {
 	c := &cobra.Command{Use: "validate [DIR]", Short: "Checks a configuration without contacting hosts",
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Evaluates a configuration and reports all errors with their place in the source. It
-contacts no host, decrypts nothing and runs no program of a from block. Variables need
-no value: what depends on a missing one is checked as far as possible. Once there are
-no errors, it checks the *.cftest.hcl files too.`,
+contacts no host, resolves no name, decrypts nothing and runs no program of a from
+block. Variables need no value: what depends on a missing one is checked as far as
+possible. Once there are no errors, it checks the *.cftest.hcl files too.`,
 		Example: `  clusterform validate
   clusterform validate -json     for editors and pipelines`}
 	f.register(c.Flags())
 	c.Flags().BoolVar(&asJSON, "json", false, "as one JSON object: valid, error_count, warning_count, diagnostics")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		f.missing, f.offline = true, true
+		f.missing, f.offline, f.names = true, true, run.StandIns{}
 		res, ds := a.load(ctx, f, dirOf(args), false)
 		src := sourcesOf(res)
 		if !ds.HasErrors() {

@@ -103,6 +103,7 @@ type watch struct {
 
 	mu       sync.Mutex
 	seen     view.Traffic
+	failures []time.Time
 	lastGood time.Time
 	failing  bool
 }
@@ -149,6 +150,7 @@ func (w *watch) askOnce(ctx context.Context) {
 	}
 	if w.failing = err != nil; w.failing {
 		w.seen.Failed++
+		w.failures = append(w.failures, time.Now())
 		w.seen.Reason = err.Error()
 	} else {
 		w.lastGood = time.Now()
@@ -156,11 +158,11 @@ func (w *watch) askOnce(ctx context.Context) {
 }
 
 // report compares the requests so far with the effects that the plans of a configuration have shown. It is never nil.
-func (c *client) report(effects []planfile.Impact, planned *eval.Result) []view.Traffic {
+func (c *client) report(effects []planfile.Impact, planned *eval.Result, steps *stepTimes) []view.Traffic {
 	out := []view.Traffic{}
 	for _, w := range c.watches {
 		w.mu.Lock()
-		t := w.seen
+		t, failures := w.seen, slices.Clone(w.failures)
 		w.mu.Unlock()
 		t.App, t.Via, t.Silent = string(w.app.Addr), w.via, w.silent
 		if !w.silent && w.usual >= http.StatusBadRequest {
@@ -173,8 +175,15 @@ func (c *client) report(effects []planfile.Impact, planned *eval.Result) []view.
 			}
 			excused = excused || failsRequests[x.Kind]
 		}
+		for _, needed := range neededApps(w.app, planned) {
+			isDown := func(x planfile.Impact) bool { return x.Kind == planfile.Downtime }
+			if slices.ContainsFunc(target{app: needed}.effectsAmong(effects, planned), isDown) {
+				t.Announced = append(t.Announced, fmt.Sprint("downtime of ", needed.Addr))
+				failures = slices.DeleteFunc(failures, func(at time.Time) bool { return steps.covers(needed.Addr, at) })
+			}
+		}
 		if !excused {
-			t.Unannounced = t.Failed
+			t.Unannounced = len(failures)
 		}
 		out = append(out, t)
 	}

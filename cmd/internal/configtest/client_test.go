@@ -76,7 +76,7 @@ app "web" {
 	})
 	way, _ := routeTarget(res, route, time.Second)
 	c := &client{watches: []*watch{{target: way}}}
-	c.watches[0].seen.Failed = 7
+	c.watches[0].failures = []time.Time{time.Now()}
 	for effect, excuses := range map[string]bool{
 		`downtime|app.web["shop"]`:               true,
 		`downtime|app.web["blog"]`:               false,
@@ -94,9 +94,42 @@ app "web" {
 		`closes|all routes of proxy.edge`:        true,
 	} {
 		kind, object, _ := strings.Cut(effect, "|")
-		got := c.report([]planfile.Impact{{Kind: plan.EffectKind(kind), Object: object}}, res)[0]
+		got := c.report([]planfile.Impact{{Kind: plan.EffectKind(kind), Object: object}}, res, &stepTimes{})[0]
 		if (got.Unannounced == 0) != excuses {
 			t.Errorf("%s: %+v", effect, got)
+		}
+	}
+}
+
+func TestDowntimeCoversDependantsWhileItLasts(t *testing.T) {
+	_, res := adapted(t, cluster+`
+app "db" {
+  platform = marathon.main
+  command  = "store"
+}
+app "api" {
+  platform = marathon.main
+  command  = "serve"
+  after    = [app.db]
+}
+app "web" {
+  platform = marathon.main
+  command  = "serve"
+  after    = [app.api]
+}
+app "blog" {
+  platform = marathon.main
+  command  = "serve"
+}`, isolated)
+	down := time.Now()
+	steps := &stepTimes{spans: map[plan.Addr][]span{"app.db": {{down, down.Add(time.Minute)}}}}
+	failures := []time.Time{down.Add(-time.Second), down.Add(time.Second), down.Add(time.Minute), down.Add(time.Hour)}
+	for addr, want := range map[plan.Addr]int{"app.db": 0, "app.api": 2, "app.web": 2, "app.blog": 4} {
+		r, _ := providers.First(res.Desired.Resources, func(r *plan.Resource) bool { return r.Addr == addr })
+		c := &client{watches: []*watch{{target: target{app: r}, failures: failures}}}
+		got := c.report([]planfile.Impact{{Kind: planfile.Downtime, Object: "app.db"}}, res, steps)[0]
+		if got.Unannounced != want {
+			t.Errorf("%s: %+v", addr, got)
 		}
 	}
 }

@@ -185,7 +185,14 @@ func (x *examination) explain(v eval.Verdict) string {
 	for _, s := range v.Seen {
 		planned = planned || strings.Contains(s.Text, "plan.")
 		diagnosed = diagnosed || x.status && strings.Contains(s.Text, "status.problems")
-		values = append(values, "    "+s.Text+" is "+short(s.Value))
+		if !x.file.isRehearsal() {
+			values = append(values, "    "+s.Text+" is "+short(s.Value))
+		}
+	}
+	for _, t := range x.traffic() {
+		if t.Unannounced > 0 && x.file.isRehearsal() {
+			out[0] += fmt.Sprintf(" %s failed %d of %d at %s.", t.App, t.Unannounced, t.Requests, t.Via)
+		}
 	}
 	var failed []string
 	for q, a := range x.answers.known {

@@ -13,10 +13,12 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/mirror"
 	"github.com/clusterform/clusterform/cmd/internal/run"
+	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/lab"
@@ -68,7 +70,7 @@ func (f *file) isolate(ctx context.Context) error {
 	var err error
 	m.mirror, err = mirror.Start(mirror.Options{Dir: filepath.Join(m.Dir, "mirror"), Address: m.Gateway,
 		Clients: m.Network, Names: names, Sources: s.sources, Tags: s.pushed,
-		Upstream: registry.New(s.registries, f.Options.Version)})
+		Upstream: f.upstream()})
 	if err == nil {
 		err = m.Isolate(ctx, lab.Isolation{Reachable: reachable, Diverted: diverted, Target: m.mirror.Address})
 	}
@@ -82,6 +84,26 @@ func (f *file) isolate(ctx context.Context) error {
 	}
 	s.remarks = slices.Insert(s.remarks, 0, isolationNote(names, f.Lab.Reach))
 	return run.HostProblems(session.Perform(ctx, ops)).Err()
+}
+
+// blocked matches how programs report the firewall, and the mirror's refusal.
+var blocked = lazy.Compile(`(?i)refused|prohibited|unreachable|no route|couldn't connect|failed to connect|` +
+	`are isolated|forbidden`)
+
+// blameIsolation tells what the isolation of the hosts may have to do with a failure.
+func (f *file) blameIsolation(r view.TestResult) {
+	if f.machines == nil || f.machines.mirror == nil {
+		return
+	}
+	failures := f.machines.mirror.Failures()
+	if failures != nil {
+		f.View.Note("This machine couldn't read for the hosts: " + diag.Listed(failures, 3) + ".")
+	}
+	if failures == nil && r.Status == view.TestError &&
+		blocked.MatchString(fmt.Sprint(r.Diagnostics.Err(), r.Journals)) {
+		f.View.Note("If this needs a server outside the test, let the hosts reach one (-reach), or leave " +
+			"the block out (-omit).")
+	}
 }
 
 // served returns the host names for which the mirror answers, and the addresses at which hosts look for them.

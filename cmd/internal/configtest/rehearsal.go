@@ -47,8 +47,13 @@ func (t *Tests) Rehearse(ctx context.Context, r Rehearsal) (*config.Test, diag.L
 	text := strings.NewReplacer("MAX_AGENTS", strconv.Itoa(r.MaxAgents), "REACH", list(r.Reach), "OMIT", list(r.Omit),
 		"OTHERS", others.String(), "FROM", quoted(from), "ALLOW", list(r.Allow),
 		"DANGERS", list(plan.Dangers())).Replace(rehearsalText)
-	return config.ParseTest([]byte(text), "rehearsal")
+	return config.ParseTest([]byte(text), rehearsalFile)
 }
+
+// rehearsalFile is no name of a real test file, which ends in .cftest.hcl.
+const rehearsalFile = "rehearsal"
+
+func (f *file) isRehearsal() bool { return f.File == rehearsalFile }
 
 // pathFrom returns a directory as a run of the configuration in base names it.
 func pathFrom(base, dir string) string {

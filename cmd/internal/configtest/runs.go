@@ -86,6 +86,9 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 	}
 	if out.Traffic = s.traffic(); out.Traffic != nil && len(s.said.plans) > 0 {
 		out.Plan, out.Remarks = new(summary(s.said.plans)), s.remarks()
+		if r.Command == "apply" {
+			out.Edits = s.said.edits()
+		}
 	}
 	if s.outcome != nil {
 		s.outcome.Traffic = out.Traffic
@@ -157,7 +160,7 @@ func pause(ctx context.Context, d time.Duration) {
 func (s *session) traffic() []view.Traffic {
 	switch {
 	case s.client != nil:
-		return s.client.report(impacts(s.said.plans), s.Config())
+		return s.client.report(impacts(s.said.plans), s.Config(), &s.said.steps)
 	case s.outcome != nil:
 		return s.outcome.Traffic
 	}
@@ -206,6 +209,7 @@ type recorder struct {
 	ds       diag.List
 	plans    []*planfile.Outline
 	progress func(what string, slow bool)
+	steps    stepTimes
 	stopped  atomic.Bool // a first ^C only stops an apply
 }
 
@@ -213,8 +217,13 @@ func (r *recorder) Diagnostics(ds diag.List) { r.ds = append(r.ds, ds...) }
 
 func (r *recorder) Event(e plan.Event) {
 	if e.Addr != "" && (e.Type == plan.ApplyStart || e.Type == plan.ApplyLine || e.Type == plan.Waiting) {
-		r.progress(string(e.Addr), false)
+		what := string(e.Addr)
+		if e.Type == plan.Waiting && e.Line != "" {
+			what += ": " + e.Line
+		}
+		r.progress(what, false)
 	}
+	r.steps.event(e)
 	if e.Type == plan.Stopping {
 		r.stopped.Store(true)
 		r.progress("waiting for running steps to finish. Press ^C again to abort", true)
@@ -225,6 +234,16 @@ func (r *recorder) Event(e plan.Event) {
 func (r *recorder) Plan(p *planfile.Outline, o view.PlanOptions) {
 	r.plans = append(r.plans, p)
 	r.Run.Plan(p, o)
+}
+
+// edits returns those of the first plan that has any. Later plans repeat them, for further passes.
+func (r *recorder) edits() []planfile.Block {
+	for _, p := range r.plans {
+		if p.Overview != nil {
+			return p.Overview.Blocks
+		}
+	}
+	return nil
 }
 
 // changesHosts reports whether the plans of a run do more than build images.

@@ -2,9 +2,11 @@ package configtest
 
 import (
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,6 +64,9 @@ func adapted(t *testing.T, configuration, test string) (*file, *eval.Result) {
 	}
 	tests := &Tests{Options: run.Options{Options: eval.Options{Dir: dir, Providers: all.Providers()}}}
 	f := tests.open(parsed)
+	if ds := f.versions.find(t.Context(), dir, f.Runs); ds != nil {
+		t.Fatal(ds)
+	}
 	if failed := f.prepare(t.Context()); failed != nil {
 		t.Fatal(failed.Diagnostics)
 	}
@@ -288,4 +293,137 @@ func TestReferenceShowsTheRehearsal(t *testing.T) {
 		t.Fatal(ds)
 	}
 	want(t, string(page), "```hcl\n"+string(file.Source)+"```")
+}
+
+func TestUnchangedCommitWithPaths(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is missing")
+	}
+	dir, cache := t.TempDir(), t.TempDir()
+	const main = cluster + `
+file "motd" {
+  on     = host.m1
+  path   = "/etc/motd"
+  source = "${path.module}/main.cf.hcl"
+}`
+	if err := os.WriteFile(filepath.Join(dir, "main.cf.hcl"), []byte(main), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	git := exec.CommandContext(t.Context(), "sh", "-c",
+		"git init -q && git add . && git -c user.name=t -c user.email=t@example.com commit -qm one")
+	git.Dir = dir
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	tests := &Tests{Options: run.Options{Options: eval.Options{Dir: dir, Providers: all.Providers()},
+		Env: func(name string) string { return map[string]string{"XDG_CACHE_HOME": cache}[name] }}}
+	parsed, _ := tests.Rehearse(t.Context(), Rehearsal{From: "HEAD", MaxAgents: 3})
+	f := tests.open(parsed)
+	defer f.versions.remove()
+	if ds := f.versions.find(t.Context(), dir, f.Runs); ds != nil {
+		t.Fatal(ds)
+	}
+	if !f.isUnchanged(t.Context()) {
+		t.Error("the directory of the checkout counts as a change")
+	}
+}
+
+func TestUnchangedVersions(t *testing.T) {
+	const main = cluster + `
+file "motd" {
+  on     = host.m1
+  path   = "/etc/motd"
+  source = "motd"
+}
+image "web" {
+  from = "scratch"
+  copy {
+    source = "site"
+    to     = "/"
+  }
+}
+app "web" {
+  platform = marathon.main
+  command  = "serve"
+  env      = { KEY = sensitive(file("key")) }
+}
+probe "outside" {
+  on  = host.m1
+  url = "https://www.example.com/"
+}`
+	before := map[string]string{"main.cf.hcl": main, "motd": "hello", "site": "one", "key": "sesame-1", "README": ""}
+	for _, edit := range []struct {
+		file, old, new string
+		unchanged      bool
+	}{
+		{"README", "", "words", true},
+		{"main.cf.hcl", "", "# a comment\n\n", true},
+		{"main.cf.hcl", "serve", "serve -v", false},
+		{"main.cf.hcl", "10.0.0.11", "10.0.0.12", false},
+		{"main.cf.hcl", "www.", "api.", false},
+		{"main.cf.hcl", "", "{", false},
+		{"motd", "h", "H", false},
+		{"site", "one", "two", false},
+		{"key", "1", "2", false},
+	} {
+		old, now := t.TempDir(), t.TempDir()
+		for name, text := range before {
+			edited := text
+			if name == edit.file {
+				edited = strings.Replace(text, edit.old, edit.new, 1)
+			}
+			err := errors.Join(os.WriteFile(filepath.Join(old, name), []byte(text), 0o600),
+				os.WriteFile(filepath.Join(now, name), []byte(edited), 0o600))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		cache := t.TempDir()
+		tests := &Tests{Options: run.Options{Options: eval.Options{Dir: now, Providers: all.Providers()},
+			Env: func(name string) string { return map[string]string{"XDG_CACHE_HOME": cache}[name] }}}
+		parsed, _ := tests.Rehearse(t.Context(), Rehearsal{From: old, MaxAgents: 3})
+		f := tests.open(parsed)
+		if ds := f.versions.find(t.Context(), now, f.Runs); ds != nil {
+			t.Fatal(ds)
+		}
+		if f.isUnchanged(t.Context()) != edit.unchanged {
+			t.Errorf("%+v", edit)
+		}
+	}
+}
+
+func TestImagesAreAskedFor(t *testing.T) {
+	f, _ := adapted(t, strings.Replace(cluster, "resources ", `docker {
+  daemon = { insecure-registries = ["http://plain.example.com:5000", "192.0.2.0/24"] }
+}
+resources `, 1)+`
+image "web" {
+  from = "scratch"
+  tags = ["registry.example.com/web:2"]
+}
+app "any" {
+  for_each = { built = image.web.ref, old = "registry.example.com/web:1", own = "10.0.0.11:5000/own:1" }
+  platform = marathon.main
+  image    = each.value
+}
+app "off" {
+  platform  = marathon.main
+  image     = "plain.example.com:5000/off:1"
+  instances = 0
+}`, isolated)
+	asked := map[string]bool{}
+	for name, use := range f.site.images {
+		if !f.site.isPushed(name) {
+			asked[name] = use.idle
+		}
+	}
+	if got := fmt.Sprint(asked); got != "map[plain.example.com:5000/off:1:true registry.example.com/web:1:false]" {
+		t.Error(got)
+	}
+	plain := map[string]bool{"plain.example.com:5000": true, "plain.example.com": false, "192.0.2.7:80": true}
+	for host, want := range plain {
+		if slices.ContainsFunc(f.site.plain, func(entry string) bool { return coversRegistry(entry, host) }) != want {
+			t.Errorf("%s: %v", host, f.site.plain)
+		}
+	}
 }

@@ -32,14 +32,15 @@ type target struct {
 	ask func(context.Context) (status int, err error)
 }
 
-// targetsOf returns the routes of all apps, and the tasks of those to which no route lets everybody through.
+// targetsOf returns the routes of all apps, and the tasks of those to which no route for HTTP lets everybody
+// through. On a route for TCP, a proxy holds the connection while it waits for a task.
 func targetsOf(ctx context.Context, s *run.Session, timeout time.Duration) (all []target) {
 	res := s.Config()
 	open := map[plan.Addr]bool{}
 	for _, r := range append(app.Routes(res.Desired.Resources), app.LabelledRoutes(res.Desired.Resources)...) {
 		if t, served := routeTarget(res, r, timeout); served {
 			all = append(all, t)
-			open[r.App] = open[r.App] || r.Login == nil && len(r.Allow) == 0
+			open[r.App] = open[r.App] || len(r.Hosts) > 0 && r.Login == nil && len(r.Allow) == 0
 		}
 	}
 	for _, r := range res.Desired.Resources {

@@ -6,6 +6,7 @@
 package configtest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -27,6 +28,8 @@ type Tests struct {
 	Make    Maker
 	View    view.Tests
 	Keep    bool // leaves the hosts
+	// Unchanged also rehearses a version that declares the same as the other one.
+	Unchanged bool
 	// Again lists the hosts that earlier tests left. If it is set, each file continues on its own ones.
 	Again func() ([]*Machines, error)
 	// Interrupted says after a run that the user stopped it.
@@ -65,28 +68,51 @@ type file struct {
 	*config.Test
 	site     *site
 	versions versions
+	sources  view.Sources // of all runs
 	// machines is nil if its runs only plan.
 	machines *Machines
 	progress progress
 }
 
-func (t *Tests) open(f *config.Test) *file { return &file{Tests: t, Test: f, site: newSite(f.Lab)} }
+func (t *Tests) open(f *config.Test) *file {
+	return &file{Tests: t, Test: f, site: newSite(f.Lab), sources: Sources([]*config.Test{f})}
+}
 
 func (f *file) run(ctx context.Context) bool {
 	defer f.versions.remove()
-	if failed := f.prepare(ctx); failed != nil {
-		f.View.Result(*failed)
+	unfound := f.versions.find(ctx, f.Options.Dir, f.Runs)
+	if unfound == nil && f.isUnchanged(ctx) {
+		for _, note := range f.versions.notes {
+			f.View.Note(note)
+		}
+		f.skip(0, "both versions declare the same")
+		return true
+	}
+	failed := f.failure(ctx, unfound)
+	if failed == nil {
+		failed = f.prepare(ctx)
+	}
+	if failed != nil {
+		f.report(*failed)
 		f.skip(0, "the file has errors")
 		return false
 	}
+	makesHosts := slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
+	if makesHosts {
+		if failed := f.failure(ctx, f.unreadableImages(ctx)); failed != nil {
+			f.report(*failed)
+			f.skip(0, "an image can't be read")
+			return false
+		}
+	}
 	first := 0
-	if slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" }) {
+	if makesHosts {
 		began := time.Now()
 		defer f.release(ctx)
 		var err error
 		if first, err = f.provide(ctx); err != nil {
 			ds := run.Ended(ctx, run.Problems(err, "Hosts can't be created"))
-			f.View.Result(view.TestResult{File: f.File, Status: view.TestError, Elapsed: time.Since(began),
+			f.report(view.TestResult{File: f.File, Status: view.TestError, Elapsed: time.Since(began),
 				Diagnostics: ds, Sources: Sources([]*config.Test{f.Test})})
 			f.skip(0, "there are no hosts")
 			return false
@@ -105,12 +131,11 @@ func (f *file) run(ctx context.Context) bool {
 	since := time.Now()
 	for i := first; i < len(f.Runs); i++ {
 		r := f.runBlock(ctx, i, since)
-		f.View.Result(f.versions.named(r))
+		f.report(r)
 		if r.Status == view.TestFail || r.Status == view.TestError {
 			f.skip(i+1, fmt.Sprintf("%q failed", r.Name))
-			if r.Status == view.TestError && f.Lab.Isolated && f.machines != nil && !f.Interrupted {
-				f.View.Note("If this needs a server outside the test, let the hosts reach one (-reach), or leave " +
-					"the block out (-omit).")
+			if ctx.Err() == nil && !f.Interrupted {
+				f.blameIsolation(r)
 			}
 			return false
 		}
@@ -118,24 +143,31 @@ func (f *file) run(ctx context.Context) bool {
 	return true
 }
 
+// report shows a result. The user didn't write the file of a rehearsal, so no error quotes it.
+func (f *file) report(r view.TestResult) {
+	for i, d := range r.Diagnostics {
+		if f.isRehearsal() && d.Subject != nil && d.Subject.File == f.File {
+			r.Diagnostics[i].Subject, r.Diagnostics[i].Within = nil, ""
+		}
+	}
+	f.View.Result(f.versions.named(r))
+}
+
 // prepare does everything that needs no hosts, so that mistakes are told before minutes are spent on these.
 func (f *file) prepare(ctx context.Context) *view.TestResult {
-	ds := f.versions.find(ctx, f.Options.Dir, f.Runs)
-	if ds == nil {
-		failed := f.check(ctx)
-		if failed == nil && f.site.shrink() {
-			failed = f.check(ctx)
-		}
-		if failed != nil {
-			return failed
-		}
-		ds = f.site.unknownOmissions()
+	failed := f.check(ctx)
+	if failed == nil && f.site.shrink() {
+		failed = f.check(ctx)
 	}
+	return cmp.Or(failed, f.failure(ctx, f.site.unknownOmissions()))
+}
+
+// failure is the result of a file that can't run, or nil without diagnostics.
+func (f *file) failure(ctx context.Context, ds diag.List) *view.TestResult {
 	if ds == nil {
 		return nil
 	}
-	return &view.TestResult{File: f.File, Status: view.TestError, Diagnostics: run.Ended(ctx, ds),
-		Sources: Sources([]*config.Test{f.Test})}
+	return &view.TestResult{File: f.File, Status: view.TestError, Diagnostics: run.Ended(ctx, ds), Sources: f.sources}
 }
 
 // check evaluates the runs without any host, which also tells the site what they need.
@@ -162,6 +194,7 @@ func (f *file) check(ctx context.Context) *view.TestResult {
 				failed.Sources = run.SourcesOf(res).Or(failed.Sources)
 			}
 		}
+		f.sources = run.SourcesOf(res).Or(f.sources)
 		f.site.evaluated(res)
 		if !f.isOther(r) {
 			f.site.compareName(res.Name)
@@ -170,7 +203,7 @@ func (f *file) check(ctx context.Context) *view.TestResult {
 	if failed.Diagnostics == nil {
 		return nil
 	}
-	return new(f.versions.named(failed))
+	return &failed
 }
 
 // forRun are the options for one run. The file is parsed again for each evaluation, because evaluating changes its

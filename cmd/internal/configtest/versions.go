@@ -112,6 +112,16 @@ func (v *versions) variables(from, home string, vars []eval.Var) (own []eval.Var
 	return own
 }
 
+// asInWorkingTree rewrites the paths in a commit's checkout, such as path.module. home has the configuration.
+func (v *versions) asInWorkingTree(from, home string) *strings.Replacer {
+	root := v.checkouts[from]
+	if root == "" {
+		return strings.NewReplacer()
+	}
+	up, _ := filepath.Rel(v.dirs[from], root) // both are absolute
+	return strings.NewReplacer(root, strings.TrimSuffix(filepath.Join(absolute(home), up), "/"))
+}
+
 // note adds a note, once.
 func (v *versions) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(v.notes, text) {
@@ -127,25 +137,31 @@ func (v *versions) remove() {
 
 // named returns a result whose errors name the files of commits as Git does: main:apps.cf.hcl.
 func (v *versions) named(r view.TestResult) view.TestResult {
-	for revision := range v.checkouts {
-		dir, label := v.dirs[revision]+"/", revision+":"
-		if dir == "/" {
+	for revision, root := range v.checkouts {
+		dir, label := v.dirs[revision], revision+":"
+		if dir == "" {
 			continue
 		}
+		up, _ := filepath.Rel(dir, root) // both are absolute
+		short := strings.NewReplacer(dir+"/", label, root+"/", label+up+"/")
 		for i, d := range r.Diagnostics {
-			r.Diagnostics[i].Detail = strings.ReplaceAll(d.Detail, dir, label)
-			if d.Subject != nil && strings.HasPrefix(d.Subject.File, dir) {
+			r.Diagnostics[i].Detail = short.Replace(d.Detail)
+			if d.Subject != nil {
 				at := *d.Subject
-				at.File = label + strings.TrimPrefix(at.File, dir)
+				at.File = short.Replace(at.File)
 				r.Diagnostics[i].Subject = &at
 			}
 		}
 		sources := r.Sources
 		r.Sources = func(name string) []byte {
-			if rest, own := strings.CutPrefix(name, label); own {
-				name = dir + rest
+			rest, own := strings.CutPrefix(name, label)
+			if !own {
+				return sources(name)
 			}
-			return sources(name)
+			if text := sources(dir + "/" + rest); text != nil {
+				return text
+			}
+			return sources(filepath.Join(dir, rest))
 		}
 	}
 	return r

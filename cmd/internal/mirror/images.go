@@ -25,6 +25,7 @@ import (
 type images struct {
 	local    http.Handler
 	upstream *registry.Client
+	failures *failures
 	// pushed has the repositories and the tags of Options.Tags, by their full names.
 	pushed map[string]bool
 
@@ -39,12 +40,13 @@ type manifest struct {
 	Content    []byte
 }
 
-func openImages(o Options) (*images, error) {
+func openImages(o Options, failed *failures) (*images, error) {
 	blobs := filepath.Join(o.Dir, "blobs")
 	if err := os.MkdirAll(blobs, 0o700); err != nil {
 		return nil, err
 	}
-	s := &images{upstream: o.Upstream, pushed: map[string]bool{}, journal: filepath.Join(o.Dir, "manifests.json")}
+	s := &images{upstream: o.Upstream, failures: failed, pushed: map[string]bool{},
+		journal: filepath.Join(o.Dir, "manifests.json")}
 	s.local = ocireg.New(ocireg.WithBlobHandler(ocireg.NewDiskBlobHandler(blobs)), ocireg.WithReferrersSupport(true),
 		ocireg.Logger(log.New(io.Discard, "", 0)))
 	for _, text := range o.Tags {
@@ -87,7 +89,7 @@ func (s *images) serve(w http.ResponseWriter, r *http.Request) bool {
 		s.store(w, r)
 	case reads(r) && s.isReal(r.Method, repository, kind, object) && !s.has(r):
 		answer, err := s.upstream.Forward(r, repository.Name())
-		pass(w, answer, err)
+		s.failures.pass(w, r, answer, err)
 	default:
 		s.local.ServeHTTP(w, r)
 	}

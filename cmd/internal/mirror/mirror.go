@@ -20,6 +20,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/images/buildkit/registry"
@@ -54,10 +55,11 @@ type Mirror struct {
 	// Certificate is the PEM text that clients must trust.
 	Certificate string
 
-	o      Options
-	images *images
-	server *http.Server
-	direct *http.Transport
+	o        Options
+	images   *images
+	server   *http.Server
+	direct   *http.Transport
+	failures failures
 }
 
 // Start starts a mirror on a free port.
@@ -67,7 +69,7 @@ func Start(o Options) (*Mirror, error) {
 		return nil, err
 	}
 	m := &Mirror{o: o, Certificate: text}
-	if m.images, err = openImages(o); err != nil {
+	if m.images, err = openImages(o, &m.failures); err != nil {
 		return nil, err
 	}
 	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(netip.AddrPortFrom(o.Address, 0)))
@@ -108,7 +110,7 @@ func (m *Mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		out := r.Clone(r.Context())
 		out.URL.Scheme, out.URL.Host, out.RequestURI = m.o.Sources[at].URL.Scheme, r.Host, ""
 		answer, err := http.DefaultClient.Do(out)
-		pass(w, answer, err)
+		m.failures.pass(w, r, answer, err)
 	case !m.images.serve(w, r):
 		http.Error(w, fmt.Sprintf("The hosts of this test are isolated, so they can't %s %s%s.",
 			r.Method, r.Host, r.URL.Path), http.StatusForbidden)
@@ -137,11 +139,27 @@ func Port(u *url.URL) string {
 	return "443"
 }
 
+// Failures says which real servers didn't answer, and why. Docker doesn't show that part of an answer.
+func (m *Mirror) Failures() (texts []string) {
+	m.failures.Range(func(host, err any) bool {
+		texts = append(texts, fmt.Sprintf("%s (%s)", host, err))
+		return true
+	})
+	slices.Sort(texts)
+	return texts
+}
+
+// failures has the last error of each server.
+type failures struct{ sync.Map }
+
 // pass sends the answer of a real server to the client.
-func pass(w http.ResponseWriter, answer *http.Response, err error) {
+func (f *failures) pass(w http.ResponseWriter, r *http.Request, answer *http.Response, err error) {
 	if err != nil {
 		if failed, is := errors.AsType[*url.Error](err); is {
 			err = failed.Err
+		}
+		if r.Context().Err() == nil {
+			f.Store(r.Host, err)
 		}
 		http.Error(w, "The machine that runs the test can't read this: "+err.Error(), http.StatusBadGateway)
 		return

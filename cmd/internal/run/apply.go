@@ -214,6 +214,9 @@ func (s *Session) Plan(ctx context.Context, o plan.Options, vo view.PlanOptions)
 	defer s.mu.Unlock()
 	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
 	p, ds := s.makePlan(ctx, s.config.Desired, o)
+	if o.Lock == nil && !s.o.Testing { // otherwise the apply follows at once, or never
+		ds = append(ds, s.missingPrograms(ctx, p)...)
+	}
 	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
 	s.show(p, ds, vo)
 	return p, ds

@@ -29,6 +29,24 @@ func (s *Session) loadPrograms(ctx context.Context, p *planner.Plan) diag.List {
 	return nil
 }
 
+// missingPrograms warns if the apply of a plan would stop at loadPrograms, on a machine like this one.
+func (s *Session) missingPrograms(ctx context.Context, p *planner.Plan) diag.List {
+	checked := map[string]bool{}
+	for _, it := range p.Items {
+		for _, program := range s.programsOf(it.Change) {
+			if checked[program.Digest] {
+				continue
+			}
+			checked[program.Digest] = true
+			if err := program.Check(ctx); err != nil && ctx.Err() == nil {
+				return diag.Warnf(diag.Range{}, "A part of clusterform is missing",
+					"This plan can't be applied here. %s.", err)
+			}
+		}
+	}
+	return nil
+}
+
 func (s *Session) programsOf(c plan.Change) (needed []*programs.Program) {
 	_, connected := s.lanes.Hosts.(connector) // hosts in memory only take digests
 	for _, op := range c.Ops {

@@ -37,6 +37,7 @@ type Options struct {
 	View    func(*eval.Result) view.Run
 	Signals *Signals
 	NoCache bool // builds images without the cache
+	NoPush  bool // builds images, but writes nothing to registries
 	// Anyway opens a configuration with errors too, for looking at the hosts in it.
 	Anyway bool
 	// Bundle has what hosts would download; nil lets them download it.

@@ -49,6 +49,9 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}},
 		view.ReportOptions{JSON: true})
+	traffic := view.Traffic{Reason: "status 500", Announced: []string{"downtime"}, Silent: true, Usual: 404}
+	view.NewTestsJSON(out, "0.1.0").Result(view.TestResult{Name: "run", Status: view.TestFail, Why: "why",
+		Journals: []view.Journal{{Lines: []string{""}}}, Traffic: []view.Traffic{traffic}})
 	view.Verifications(out, []view.Verified{{}}, nil, true)
 	for line := range strings.Lines(written.String()) {
 		if err := linestest.Check(line); err != nil {

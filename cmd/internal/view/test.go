@@ -49,6 +49,8 @@ type TestResult struct {
 	// Traffic is nil unless a client ran. Plan is then the sum of the run's plans, if it has any.
 	Traffic []Traffic
 	Plan    *planfile.Summary
+	// Edits are those of an apply.
+	Edits []planfile.Block
 	// Remarks are lines about these plans: their effects, and what a rollback leaves.
 	Remarks []string
 }
@@ -135,7 +137,7 @@ const testIndent = "         "
 
 func (h *TestsHuman) Running(name, what string, slow bool) {
 	if what != "" {
-		what = ": " + what
+		what = ": " + oneLine(what)
 	}
 	if h.Verbose && what == "" {
 		h.Out.Println("  run    " + name)

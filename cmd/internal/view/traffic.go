@@ -27,38 +27,58 @@ type Traffic struct {
 }
 
 // traffic shows the requests of a run beside what its plan announced; "" without a client.
-func (r TestResult) traffic(s *Stream) (text string) {
+func (r TestResult) traffic(s *Stream) string {
+	if r.Traffic != nil && len(r.Traffic) == 0 {
+		return r.planned(s) + "No app has a route or a task with a port, so the client asked nothing.\n"
+	}
+	return r.planned(s) + s.grid(trafficHeaders, trafficRows(r.Traffic)) + trafficRemarks(r.Traffic)
+}
+
+// planned shows the edits and the effects of a run's plans.
+func (r TestResult) planned(s *Stream) string {
+	var b strings.Builder
+	for _, block := range s.condensed(r.Edits) {
+		s.block(&b, block)
+	}
 	if p := r.Plan; p != nil && p.Changes() {
-		text = fmt.Sprintf("Plan: %d to add, %d to change, %d to destroy.\n", p.Add, p.Change, p.Remove)
+		fmt.Fprintf(&b, "Plan: %d to add, %d to change, %d to destroy.\n", p.Add, p.Change, p.Remove)
 	} else if p != nil {
-		text = "The plan changes nothing on these hosts.\n"
+		b.WriteString("The plan changes nothing on these hosts.\n")
 	}
 	for _, line := range r.Remarks {
-		text += oneLine(line) + "\n"
+		b.WriteString(oneLine(line) + "\n")
 	}
-	if r.Traffic != nil && len(r.Traffic) == 0 {
-		return text + "No app has a route or a task with a port, so the client asked nothing.\n"
-	}
-	var rows []gridRow
-	var remarks string
-	for _, t := range r.Traffic {
+	return b.String()
+}
+
+var trafficHeaders = []string{"APP", "ASKED AT", "REQUESTS", "FAILED", "LONGEST GAP", "PLAN ANNOUNCED"}
+
+func trafficRows(traffic []Traffic) (rows []gridRow) {
+	for _, t := range traffic {
 		gap, st := "-", style("")
 		if t.Failed > 0 {
 			gap = seconds(time.Duration(t.Gap * float64(time.Second)))
 		}
-		switch {
-		case t.Silent:
-			remarks += fmt.Sprintf("%s didn't answer at %s before this run, so it isn't judged there.\n", t.App, t.Via)
-		case t.Unannounced > 0:
+		if t.Unannounced > 0 {
 			st = red
-			remarks += fmt.Sprintf("%s failed at %s without notice: %s.\n", t.App, t.Via, oneLine(t.Reason))
-		case t.Usual != 0:
-			remarks += fmt.Sprintf("%s answered %d at %s before this run, so that isn't a failure there.\n",
-				t.App, t.Usual, t.Via)
 		}
 		rows = append(rows, gridRow{[]string{t.App, t.Via, fmt.Sprint(t.Requests), fmt.Sprint(t.Failed), gap,
 			cmp.Or(strings.Join(t.Announced, ", "), "nothing")}, st})
 	}
-	headers := []string{"APP", "ASKED AT", "REQUESTS", "FAILED", "LONGEST GAP", "PLAN ANNOUNCED"}
-	return text + s.grid(headers, rows) + remarks
+	return rows
+}
+
+func trafficRemarks(traffic []Traffic) (text string) {
+	for _, t := range traffic {
+		switch {
+		case t.Silent:
+			text += fmt.Sprintf("%s didn't answer at %s before this run, so it isn't judged there.\n", t.App, t.Via)
+		case t.Unannounced > 0:
+			text += fmt.Sprintf("%s failed at %s without notice: %s.\n", t.App, t.Via, oneLine(t.Reason))
+		case t.Usual != 0:
+			text += fmt.Sprintf("%s answered %d at %s before this run, so that isn't a failure there.\n",
+				t.App, t.Usual, t.Via)
+		}
+	}
+	return text
 }

@@ -1,0 +1,105 @@
+//go:build acceptance
+
+package images
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/plan/sample"
+)
+
+// newerGo is one that clusterform's own programs aren't locked to.
+const newerGo = "go1.27.1"
+
+// asRunner runs its arguments with only cgroups v2.
+const asRunner = `mount -t cgroup2 none /sys/fs/cgroup && exec "$@"`
+
+// TestGitLabJobsOnTheirRunner runs the scripts of the manual's pipeline with what golang:latest has: a newer Go that
+// may not download another. They install the commit that is checked out.
+func TestGitLabJobsOnTheirRunner(t *testing.T) {
+	if !sample.Long() {
+		t.Skip("it compiles clusterform with another Go")
+	}
+	needBuildKit(t)
+	manual, err := os.ReadFile(filepath.Join(root, "docs/operate/pipelines.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	install := regexp.MustCompile("(?s)```sh\n(.*?)```").FindSubmatch(manual)[1]
+	var pipeline struct {
+		Default struct {
+			Before []string `yaml:"before_script"`
+		}
+		Test, Plan, Apply struct{ Script []string }
+	}
+	text := regexp.MustCompile("(?s)```yaml\n(stages: .*?)```").FindSubmatch(manual)[1]
+	if err := yaml.Unmarshal(text, &pipeline); err != nil {
+		t.Fatal(err)
+	}
+	d := harness.Dir{Path: t.TempDir()}
+	env := append(os.Environ(), environment(t)...)
+	run := func(script ...string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-c", asRunner, "runner",
+			"bash", "-ec", strings.Join(script, "\n"))
+		cmd.Dir, cmd.Env = d.Path, env
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	settings := strings.Fields(run("GOTOOLCHAIN="+newerGo+" go env GOROOT 2>/dev/null",
+		"git -C "+root+" rev-parse HEAD",
+		"unset XDG_CACHE_HOME; go env GOCACHE GOMODCACHE"))
+	env = append(env, "PATH="+settings[0]+"/bin:/usr/sbin:/usr/bin:/sbin:/bin", "GOTOOLCHAIN=local",
+		"GOPATH="+t.TempDir(),
+		"GOCACHE="+settings[2], "GOMODCACHE="+settings[3], "TMPDIR="+t.TempDir(), "CI_DEFAULT_BRANCH=main")
+	env = append(env, "SSH_KEY="+run(`ssh-keygen -q -t ed25519 -N "" -f "$TMPDIR/key"; cat "$TMPDIR/key"`))
+	write(t, d, "install-clusterform", strings.NewReplacer("https://git.example.com/mirror/clusterform", root,
+		"COMMIT", settings[1]).Replace(string(install)))
+	run(pipeline.Default.Before...)
+	job := func(script []string) string {
+		t.Helper()
+		const endAgent = `trap '[ -z "$SSH_AGENT_PID" ] || kill "$SSH_AGENT_PID"' EXIT; unset SSH_AGENT_PID`
+		return run(append([]string{endAgent, pipeline.Default.Before[1]}, script...)...)
+	}
+
+	const commit = "git add .; git -c user.name=test -c user.email=test@example.com commit -qm edit"
+	const server = "host \"z1\" { address = \"z1.company.invalid\" }\nzookeeper \"main\" { hosts = host.z1 }\n"
+	write(t, d, "main.cf.hcl", server)
+	run("git init -qb main", commit, "git remote add origin .", "git checkout -qb change")
+	write(t, d, "motd.cf.hcl",
+		"file \"motd\" {\n  on      = host.z1\n  path    = \"/etc/motd\"\n  content = \"hello\"\n}\n")
+	run(commit)
+	want(t, job(pipeline.Test.Script), "pass +the change does what its plan says", "Success")
+
+	// The entrypoint of a template is one of clusterform's own programs.
+	run("rm motd.cf.hcl")
+	write(t, d, "page", "${NAME}")
+	write(t, d, "main.cf.hcl", `image "a" {
+  from = "`+shared.Bases()+`/debian:12"
+  template "page" {
+    source    = "page"
+    to        = "/run/www/page"
+    variables = { NAME = {} }
+  }
+  command = ["true"]
+  output "oci" { path = "out" }
+}`)
+	if out := job(pipeline.Plan.Script); strings.Contains(out, "is missing") {
+		t.Errorf("the plan warns:\n%s", out)
+	}
+	want(t, job(pipeline.Apply.Script), "Apply complete")
+
+	// A program that was installed without go generate says so in its plan.
+	want(t, run("rm -r out", binary+" plan -out=other.plan"), "This plan can't be applied here")
+}
