@@ -150,15 +150,16 @@ func TestJobsOfManual(t *testing.T) {
 	steps := github.Jobs.Build.Steps
 	last := steps[len(steps)-1]
 	for _, event := range []struct{ ref, writes string }{
-		{"refs/pull/7/merge", ""}, {"refs/heads/main", "cache first"}, {"refs/tags/v1.2", "cache first v1.2"},
+		{"refs/pull/7/merge", ""}, {"refs/heads/main", "cache first"}, {"refs/tags/v1.2", "v1.2"},
 	} {
 		last.Env["GITHUB_REF"], last.Env["GITHUB_REF_NAME"] = event.ref, path.Base(event.ref)
 		shell(last.Run, last.Env)
+		requests := registry.Requests()
 		written := slices.DeleteFunc([]string{"cache", "first", "v1.2"}, func(tag string) bool {
-			return !slices.Contains(registry.Requests(), "PUT /v2/team/web/manifests/"+tag)
+			return !slices.Contains(requests, "PUT /v2/team/web/manifests/"+tag)
 		})
 		if strings.Join(written, " ") != event.writes {
-			t.Errorf("after %s, the registry has %v", event.ref, written)
+			t.Errorf("after %s, the job has written %v", event.ref, written)
 		}
 	}
 
