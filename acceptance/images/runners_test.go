@@ -101,5 +101,7 @@ func TestGitLabJobsOnTheirRunner(t *testing.T) {
 	want(t, job(pipeline.Apply.Script), "Apply complete")
 
 	// A program that was installed without go generate says so in its plan.
-	want(t, run("rm -r out", binary+" plan -out=other.plan"), "This plan can't be applied here")
+	// It must find neither the built image nor the Go that compiled it.
+	const elsewhere = `export XDG_CACHE_HOME="$(mktemp -d)" GOROOT="$(go env GOROOT)"`
+	want(t, run("rm -r out", elsewhere, binary+" plan -out=other.plan"), "This plan can't be applied here")
 }
