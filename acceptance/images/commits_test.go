@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-containerregistry/pkg/v1/layout"
-
 	"github.com/clusterform/clusterform/acceptance/harness"
 )
 
@@ -28,26 +26,11 @@ func commitAt(t *testing.T, d harness.Dir, at time.Time) {
 	}
 }
 
-// layerDigests returns the digests of the layers of the only image in an OCI layout.
-func layerDigests(t *testing.T, dir string) (digests []string) {
+// layerDigests returns the digests of the layers of the image in the layout out.
+func layerDigests(t *testing.T, d harness.Dir) (digests []string) {
 	t.Helper()
-	index, err := layout.ImageIndexFromPath(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := index.IndexManifest()
-	if err != nil {
-		t.Fatal(err)
-	}
-	img, err := index.Image(list.Manifests[0].Digest)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m, err := img.Manifest()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, layer := range m.Layers {
+	layers, _ := blobsOf(t, d, "out")
+	for _, layer := range layers {
 		digests = append(digests, layer.Digest.String())
 	}
 	return digests
@@ -89,7 +72,7 @@ func TestCommit(t *testing.T) {
 				commitAt(t, d, when)
 				must(t, d, 0, "image", "build", "a")
 				_, changed := output(t, out, "a:1", nil, "stat", "-c", "%Y", "/app/page")
-				layers, times = append(layers, layerDigests(t, out)), append(times, changed)
+				layers, times = append(layers, layerDigests(t, d)), append(times, changed)
 			}
 			added := slices.DeleteFunc(layers[1], func(d string) bool { return slices.Contains(layers[0], d) })
 			if len(added) != 1 || times[1] <= times[0] {
@@ -114,7 +97,7 @@ func TestCloneGivesTheSameDigest(t *testing.T) {
 		touch(t, filepath.Join(d.Path, "app/page"), committed.Add(cloned))
 		commitAt(t, d, committed)
 		must(t, d, 0, "image", "build", "-no-cache")
-		layers = append(layers, layerDigests(t, filepath.Join(d.Path, "out")))
+		layers = append(layers, layerDigests(t, d))
 	}
 	if len(slices.CompactFunc(slices.Clone(layers), slices.Equal)) != 1 {
 		t.Errorf("the layers differ: %v", layers)

@@ -26,7 +26,7 @@ const asRunner = `mount -t cgroup2 none /sys/fs/cgroup && exec "$@"`
 // may not download another. They install the commit that is checked out.
 func TestGitLabJobsOnTheirRunner(t *testing.T) {
 	if !sample.Long() {
-		t.Skip("it compiles clusterform with another Go")
+		t.Skip("it compiles clusterform with another Go, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
 	}
 	needBuildKit(t)
 	manual, err := os.ReadFile(filepath.Join(root, "docs/operate/pipelines.md"))
