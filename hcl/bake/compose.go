@@ -14,6 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
 )
 
@@ -62,11 +63,48 @@ func readEnv(file string) (map[string]string, error) {
 		return nil, err
 	}
 	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	if expandedSize(text) > limits.MostBytes {
+		return nil, fmt.Errorf("its variables expand to more than the limit of %d MB", limits.MostBytes>>20)
+	}
 	env, err := dotenv.UnmarshalBytesWithLookup(text, nil)
 	if err != nil {
 		return nil, errors.New("a line isn't of the form NAME=VALUE") // the library's error quotes values
 	}
 	return env, nil
+}
+
+var (
+	envName      = lazy.Compile(`^\s*(?:export\s+)?([\w.\[\]-]+)\s*[=:]`)
+	envReference = lazy.Compile(`\$\{?(\w+)`)
+)
+
+// expandedSize returns at least the size of the values of a .env file, or else more than the limit. Each line may
+// double it. A line within a quoted value may look like another variable, so it also counts for the variables before.
+func expandedSize(text []byte) (total int) {
+	sizes, open := map[string]int{}, ""
+	for line := range bytes.Lines(text) {
+		size := len(line)
+		for _, m := range envReference.FindAllSubmatch(line, -1) {
+			size += sizes[string(m[1])]
+		}
+		if total += size; total > limits.MostBytes {
+			break
+		}
+		if open != "" {
+			sizes[open] += size
+		}
+		name := open
+		if m := envName.FindSubmatch(line); m != nil {
+			name = string(m[1])
+			sizes[name] += size
+		}
+		if quotes := bytes.Count(line, []byte(`"`)) - bytes.Count(line, []byte(`\"`)); quotes%2 == 1 && open == "" {
+			open = name
+		} else if quotes%2 == 1 {
+			open = ""
+		}
+	}
+	return total
 }
 
 // composeTarget returns the build section of a service in the terms of a bake file.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Source is where a module is read from.
@@ -133,6 +135,32 @@ func unreadVars(src Source, l listing) diag.List {
 	}
 	return ds
 }
+
+// unreadBlocks warns of files that have blocks of the language, but aren't read under their names. Other programs have
+// files of HCL too.
+func unreadBlocks(src Source, l listing, kinds Kinds) (ds diag.List) {
+	for _, name := range l.other {
+		text, _ := limits.ReadFile(src.FS, name) // nothing reads it anyway
+		isOurs := func(m [][]byte) bool {
+			_, known := kinds[string(m[1])]
+			return known
+		}
+		matches := blockHeader.FindAllSubmatch(text, -1)
+		isCore := func(m [][]byte) bool {
+			return slices.ContainsFunc(Core(), func(c CoreBlock) bool { return c.Type == string(m[1]) })
+		}
+		foreign := slices.ContainsFunc(matches, func(m [][]byte) bool { return !isOurs(m) && !isCore(m) })
+		if stem, isHCL := strings.CutSuffix(name, ".hcl"); isHCL && matches != nil && !foreign {
+			ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Summary: "File is ignored",
+				Detail: fmt.Sprintf("clusterform reads only *%s files. To use the blocks in %s, rename it to %s.",
+					extHCL, src.Prefix+name, stem+extHCL)})
+		}
+	}
+	return ds
+}
+
+// blockHeader matches the start of a block at the top of a formatted file.
+var blockHeader = lazy.Compile(`(?m)^(\w+)(?: +"[^"\n]*")* *\{`)
 
 // directory names a source's directory: a lone dot would not tell a reader where
 // they are.

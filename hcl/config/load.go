@@ -25,7 +25,7 @@ func Load(src Source, kinds Kinds) (*Module, diag.List) {
 		return nil, noFiles(src, l)
 	}
 	m := &Module{Source: src, Sources: map[string][]byte{}}
-	ds = append(ds, unreadVars(src, l)...)
+	ds = append(append(ds, unreadVars(src, l)...), unreadBlocks(src, l, kinds)...)
 	for _, n := range l.auto {
 		m.AutoVars = append(m.AutoVars, src.Prefix+n)
 	}

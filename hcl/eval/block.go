@@ -189,6 +189,7 @@ func (b *blockRun) hasRoom(more int) bool {
 // it, so that their mistakes are reported in the same run.
 func (b *blockRun) instance(in instance) (good, usable bool) {
 	s, it := b.scope, b.n.it
+	defer s.evaluating(it, in)()
 	ok := true
 	if in.suffix != "" {
 		in.enter(b.ctx)

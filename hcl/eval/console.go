@@ -25,7 +25,7 @@ func (res *Result) Eval(text string) (cty.Value, diag.List) {
 	}
 	// Messages are not held back because the same one was given before.
 	old, seen := r.ds, r.seen
-	r.ds, r.seen = nil, map[diagKey]bool{}
+	r.ds, r.seen = nil, map[diagKey]int{}
 	defer func() { r.ds, r.seen = old, seen }()
 	c, ok := r.root.prog.compile(e, within{what: "the console"})
 	if !ok || !r.root.refs(c) {

@@ -125,6 +125,9 @@ type Result struct {
 	unset []string // sensitive variables that have placeholders; see Load
 }
 
+// Handles returns providers.World.Handles.
+func (r *Result) Handles() map[string]any { return r.run.handles }
+
 // Deferred is an attribute of a block's instance that is read from hosts.
 type Deferred struct {
 	Addr plan.Addr
@@ -191,7 +194,8 @@ type run struct {
 	optional func(variable string) bool // it may get a placeholder; see Load
 	unset    map[string]bool            // variables that have one
 	lacking  bool                       // a required variable has no value
-	full     bool                       // the limit on resources was exceeded
+	full     bool                       // the limit on resources or modules was exceeded
+	modules  int                        // instances so far
 	logins   []string                   // the strings of host and ssh blocks
 
 	hosts       map[string]*providers.Host
@@ -214,7 +218,10 @@ type run struct {
 	baselineKey secret.Text
 
 	ds   diag.List
-	seen map[diagKey]bool
+	seen map[diagKey]int // by its index in ds
+	// culprit is the instance that is being evaluated, and culprits has those of each diagnostic.
+	culprit  culprit
+	culprits map[int][]culprit
 }
 
 type diagKey struct {
@@ -239,8 +246,8 @@ func newRun(o Options) *run {
 		programs: map[string]*program{},
 		hosts:    map[string]*providers.Host{}, endpoints: map[string]*providers.Host{},
 		handles: map[string]any{},
-		seen:    map[diagKey]bool{},
-		unset:   map[string]bool{},
+		seen:    map[diagKey]int{}, culprits: map[int][]culprit{},
+		unset: map[string]bool{},
 	}
 	r.env = map[string]string{}
 	for _, e := range o.Environ {
@@ -282,7 +289,7 @@ func (r *run) load() {
 	r.root.evaluateHosts()
 	r.root.evaluateAll()
 	r.evaluateChecks()
-	r.unused()
+	r.lint()
 	r.checkBaseline(cfg.Settings)
 }
 
@@ -303,7 +310,11 @@ func (r *run) finish() diag.List {
 		if r.ds[i].Within == "" && r.ds[i].Subject != nil {
 			r.ds[i].Within = r.within(*r.ds[i].Subject)
 		}
+		if list := r.culprits[i]; list != nil && r.ds[i].Within != "" {
+			r.ds[i].Within += ", for " + r.named(list)
+		}
 	}
+	clear(r.culprits)
 	return r.ds
 }
 
@@ -318,9 +329,12 @@ func (r *run) report(ds diag.List) {
 		if d.Subject != nil {
 			k.at = *d.Subject
 		}
-		if !r.seen[k] {
-			r.seen[k] = true
-			r.ds = append(r.ds, d)
+		at, known := r.seen[k]
+		if !known {
+			at, r.seen[k], r.ds = len(r.ds), len(r.ds), append(r.ds, d)
+		}
+		if list := r.culprits[at]; r.culprit.addr != "" && (list == nil || list[len(list)-1] != r.culprit) {
+			r.culprits[at] = append(list, r.culprit)
 		}
 	}
 }

@@ -147,6 +147,7 @@ func (s *scope) hostBlock(n *node) bool {
 	n.hosts = make([]*providers.Host, 0, len(insts))
 	failed := 0
 	for _, in := range insts {
+		end := s.evaluating(it, in)
 		if it.body.inst && !s.fill(&body, it.body, in.context(s.ctx), true) {
 			failed++
 		} else if h := s.host(n, in, body, base); h == nil {
@@ -155,7 +156,7 @@ func (s *scope) hostBlock(n *node) bool {
 			h.From = cmp.Or(n.from, s.from)
 			keys, values, n.hosts = append(keys, in.name()), append(values, h.Value), append(n.hosts, h)
 		}
-		if failed == maxBroken {
+		if end(); failed == maxBroken {
 			break
 		}
 	}

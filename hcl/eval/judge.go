@@ -108,11 +108,11 @@ func (res *Result) Argument(a *config.Attr, l Look) func() (cty.Value, diag.List
 
 // aside collects what is reported from here until the end of a call.
 func (r *run) aside(into *diag.List) (end func()) {
-	old, seen := r.ds, r.seen
-	r.ds, r.seen = nil, map[diagKey]bool{}
+	old, seen, culprits := r.ds, r.seen, r.culprits
+	r.ds, r.seen, r.culprits = nil, map[diagKey]int{}, map[int][]culprit{}
 	return func() {
 		*into = r.ds
-		r.ds, r.seen = old, seen
+		r.ds, r.seen, r.culprits = old, seen, culprits
 	}
 }
 

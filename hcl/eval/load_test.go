@@ -244,7 +244,8 @@ file "g" {
 	_, ds := Load(Options{Dir: dir, Providers: fakeProviders()})
 	count := map[string]int{}
 	for _, d := range ds {
-		count[d.Within]++
+		heading, _, _ := strings.Cut(d.Within, ", for ")
+		count[heading]++
 	}
 	if count[`file "f"`] != 1 || count[`file "g"`] != maxBroken {
 		t.Errorf("messages %v: %v", count, ds)

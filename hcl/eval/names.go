@@ -237,8 +237,8 @@ func (r *run) inText(at diag.Range) bool {
 	return at.Start.Byte <= len(src) && bytes.HasSuffix(bytes.TrimRight(src[:at.Start.Byte], " \t~"), []byte("${"))
 }
 
-// unused warns of variables and local values that nothing refers to.
-func (r *run) unused() {
+// lint warns of the numbers that lose their spelling, and of variables and local values that nothing refers to.
+func (r *run) lint() {
 	if r.ds.HasErrors() {
 		return
 	}
@@ -248,6 +248,7 @@ func (r *run) unused() {
 			continue // nobody here can change it
 		}
 		for _, it := range p.items {
+			r.checkNumbers(it)
 			switch {
 			case it.used:
 			case it.kind == variableItem:

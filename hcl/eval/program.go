@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/ext/typeexpr"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/fetch"
@@ -22,6 +23,8 @@ type program struct {
 	root  bool             // it is the root module
 	// inputs are the values of its variables, if it is the root module of this or another configuration.
 	inputs map[string]input
+	// functions are shared by its instances.
+	functions map[string]function.Function
 }
 
 type itemKind int

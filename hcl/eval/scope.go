@@ -102,8 +102,11 @@ func (r *run) newScope(p *program, parent *scope, call *item, suffix string) *sc
 		env.Dir, env.FS = absolute(r.dir), p.cfg.Source.FS
 		module = strings.TrimSuffix(p.cfg.Source.Prefix, "/")
 	}
+	if p.functions == nil {
+		p.functions = functions.Table(env)
+	}
 	s.ctx = &hcl.EvalContext{
-		Functions: functions.Table(env),
+		Functions: p.functions,
 		Variables: map[string]cty.Value{
 			"path.module": cty.StringVal(module),
 			"path.root":   cty.StringVal(absolute(root)),
@@ -159,8 +162,10 @@ func (s *scope) demand(name string) (*node, bool) {
 	}
 	n.state, n.uncovered = running, s.uncovered || s.run.uncovers(n.it)
 	s.run.stack = append(s.run.stack, n)
+	outer := s.run.culprit
+	s.run.culprit = s.culprit()
 	ok := !n.it.broken && s.evaluate(n)
-	s.run.stack = s.run.stack[:len(s.run.stack)-1]
+	s.run.stack, s.run.culprit = s.run.stack[:len(s.run.stack)-1], outer
 	n.state = done
 	if !ok {
 		n.state = broken
@@ -381,7 +386,7 @@ func (s *scope) expand(n *node) bool {
 		return false
 	}
 	insts, ok := s.instances(it)
-	if !ok {
+	if !ok || !s.run.hasRoomForModules(it, len(insts)) {
 		return false
 	}
 	needs := s.after(s.needs[:len(s.needs):len(s.needs)], it)
@@ -395,6 +400,20 @@ func (s *scope) expand(n *node) bool {
 		n.children = append(n.children, c)
 	}
 	return true
+}
+
+// maxModules bounds the instances of all modules, whose counts multiply.
+const maxModules = 100_000
+
+// hasRoomForModules counts further instances. Only the first block beyond the limit gets an error.
+func (r *run) hasRoomForModules(it *item, more int) bool {
+	if r.modules += more; r.modules > maxModules && !r.full {
+		r.full = true
+		r.errorf(it.at, "Too many modules", "With this block, the configuration has more than %d instances of "+
+			"modules. The count and for_each of nested modules multiply: check them, or split the configuration.",
+			maxModules)
+	}
+	return r.modules <= maxModules
 }
 
 // moduleOutput evaluates module.x.out of a module with a single instance.
