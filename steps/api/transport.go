@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/debuglog"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -167,7 +168,7 @@ func (r *Route) do(ctx context.Context, q steps.HTTP, keep bool) (*http.Response
 	if err != nil {
 		return nil, err
 	}
-	return t.RoundTrip(req)
+	return debuglog.RoundTrip(t, req, "from", cmp.Or(r.Host, "this machine"))
 }
 
 // factOf reads an answer. With an error, the body is incomplete.

@@ -11,6 +11,7 @@ import (
 	cryptossh "golang.org/x/crypto/ssh"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/debuglog"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
@@ -104,10 +105,13 @@ func (h *lane) dial(ctx context.Context, own bool) (*dial.Conn, error) {
 	h.count.dials.Add(1)
 	spec := h.target
 	spec.Own = own
+	end := debuglog.Begin(ctx, "connection", "host", h.name)
 	conn, err := h.all.dialer.Dial(ctx, spec)
 	if err != nil {
+		end(err)
 		return nil, h.unreachable(err)
 	}
+	end(nil, "address", conn.Client.RemoteAddr(), "user", conn.User)
 	return conn, nil
 }
 
@@ -201,7 +205,9 @@ func (h *lane) do(ctx context.Context, doing string, before []byte, m steps.Mess
 	}
 	conn := h.connection()
 	h.count.messages.Add(1)
-	rs, err := sess.Do(ctx, before, m, open, on)
+	watch, end := h.logged(ctx, doing, m, on)
+	rs, err := sess.Do(ctx, before, m, open, watch)
+	end(err)
 	if wantsTerminal(err) && !h.elevation(conn).Terminal {
 		if sess, err = h.withTerminal(ctx, conn, sess); err != nil {
 			return nil, err

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/clusterform/clusterform/plan/debuglog"
 )
 
 // patient waits as long as a registry asks for with Retry-After (RFC 9110, 10.2.3)
@@ -18,7 +20,7 @@ const (
 
 func (p patient) RoundTrip(req *http.Request) (*http.Response, error) {
 	for n := 0; ; n++ {
-		res, err := p.RoundTripper.RoundTrip(req)
+		res, err := debuglog.RoundTrip(p.RoundTripper, req)
 		if err != nil || n == mostWaits || res.StatusCode != http.StatusTooManyRequests && res.StatusCode != http.StatusServiceUnavailable {
 			return res, err
 		}
