@@ -101,6 +101,8 @@ type Delta struct {
 	Effect bool `json:"-"`
 	// Inherited: After isn't in the resource's own declaration but follows another block, so the difference is no drift.
 	Inherited bool `json:"-"`
+	// Drift: the last apply left After there, so the difference is drift even if other fields were edited.
+	Drift bool `json:"-"`
 	// Uncounted: it follows from the rest of its change, and releases didn't show it. The digests of saved plans and
 	// baselines leave it out, so that those of the releases stay valid.
 	Uncounted bool `json:"-"`

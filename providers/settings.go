@@ -183,6 +183,17 @@ func (s Setting) value(text string) (_ cty.Value, readable bool) {
 // Written returns a duration as people write it.
 func (d Duration) Written() string { return inLargest(d.Duration, "h", "m", "s", "ms") }
 
+// InUnit returns what writes a number of a unit of time as a duration. Any other text stays as it is.
+func InUnit(unit string) func(number string) string {
+	return func(number string) string {
+		d, err := ParseDuration(number + unit)
+		if err != nil || d == 0 {
+			return number
+		}
+		return Duration{d}.Written()
+	}
+}
+
 // inLargest writes a duration in the first of some units that gives a whole number.
 func inLargest(d time.Duration, units ...string) string {
 	for _, unit := range units {

@@ -52,7 +52,7 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 			edits = []plan.Edit{{Delta: shown}}
 			edits[0].Field = x.attribute(shown.Field)
 		}
-		shown.Inherited = x.Change.Deltas[n].Inherited
+		shown.Inherited, shown.Drift = x.Change.Deltas[n].Inherited, x.Change.Deltas[n].Drift
 		for _, edit := range edits {
 			if edit.Except != nil {
 				placed = e.restate(b, x, edit.Except, x.restated()) || placed
@@ -98,7 +98,7 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	if edit.Restated {
 		text.action = x.restated()
 	}
-	if x.Drift && !from.Inherited && !e.onlyDrift {
+	if (x.Drift || from.Drift) && !from.Inherited && !e.onlyDrift {
 		text.remark = undoesDrift
 	}
 	if edit.Of == "" {

@@ -70,7 +70,7 @@ func (t Term) IfWritten() Term {
 }
 
 // Seconds is the Unit of a duration that a platform has in seconds.
-func Seconds(number string) string { return number + "s" }
+func Seconds(number string) string { return providers.InUnit("s")(number) }
 
 // CommandLine returns the Unit of a command that a platform has as a list in JSON. shell precedes a command line.
 func CommandLine(shell ...string) func(string) string {

@@ -18,10 +18,15 @@ func (f *Framework) attributeOf(x setting.Setting) (daemon.Attribute, bool) {
 	if f.followsMesos(x) {
 		return daemon.Attribute{Name: ofMesos(x.Name), Implied: true}, true
 	}
-	if declared, known := f.settings()[strings.TrimPrefix(x.Name, "--")]; known {
+	flag := strings.TrimPrefix(x.Name, "--")
+	if declared, known := f.settings()[flag]; known {
 		return daemon.AttributeOf(declared), true
 	}
-	return daemon.UsualAttribute(x)
+	usual, known := daemon.UsualAttribute(x)
+	if row, _ := f.Table().Lookup(f.Component, flag, f.Version); x.Kind == setting.OfProgram && row.Unit != "" {
+		usual.Unit = providers.InUnit(row.Unit)
+	}
+	return usual, known
 }
 
 // followsMesos reports whether a variable comes from the tls block of Mesos.

@@ -67,15 +67,31 @@ func (s FlagDir) Queries() []plan.Query {
 	return qs
 }
 
-// Claim implements plan.Spec. Data keeps what to remove.
+// Claim implements plan.Spec. Data keeps what to remove, and the marks of the values, which tell drift from edits.
 func (s FlagDir) Claim() plan.Claim {
-	files := slices.Sorted(maps.Keys(s.Values))
-	for _, sub := range slices.Sorted(maps.Keys(s.Sub)) {
-		for _, n := range slices.Sorted(maps.Keys(s.Sub[sub])) {
-			files = append(files, sub+"/"+n)
+	var files, marks []string
+	add := func(field string, f settings.Flag) {
+		files = append(files, field)
+		if !settings.Withheld(f.Secret, f.Value) {
+			marks = append(marks, mark(field, f))
 		}
 	}
-	return plan.Claim{Kind: "mesos-flags", ID: s.Dir, Data: map[string]string{"files": strings.Join(files, "\n"), "original": s.Original}}
+	for _, n := range slices.Sorted(maps.Keys(s.Values)) {
+		add(n, s.Values[n])
+	}
+	for _, sub := range slices.Sorted(maps.Keys(s.Sub)) {
+		for _, n := range slices.Sorted(maps.Keys(s.Sub[sub])) {
+			add(sub+"/"+n, settings.Flag{Value: s.Sub[sub][n]})
+		}
+	}
+	return plan.Claim{Kind: "mesos-flags", ID: s.Dir, Data: map[string]string{
+		"files": strings.Join(files, "\n"), "marks": strings.Join(marks, " "), "original": s.Original}}
+}
+
+// mark is a short digest of a file's name and value.
+func mark(field string, f settings.Flag) string {
+	sum := sha256.Sum256([]byte(field + "=" + f.Value))
+	return hex.EncodeToString(sum[:4])
 }
 
 // Digest implements plan.Digester: the values show whether the declaration or the host has changed.
@@ -197,6 +213,7 @@ func (s FlagDir) file(in plan.Input, c *plan.Change, field, p string, want setti
 	if in.Made() && have.Kind == steps.Absent && ownedFiles(in.Owned)[field] {
 		c.Why = append(c.Why, p+" was removed from the host since the last apply")
 	}
+	d.Drift = in.Made() && slices.Contains(strings.Fields(in.Owned.Data["marks"]), mark(field, want))
 	c.Deltas = append(c.Deltas, d)
 	c.Ops = append(c.Ops, steps.WriteFile{Path: p, Content: []byte(content), Mode: want.Mode(), Owner: "root", Group: "root", Backup: have.Kind == steps.Regular})
 }
