@@ -17,6 +17,9 @@ type Drain struct {
 // Verify is the value of Options.Maintenance that only runs pending checks.
 const Verify = "verify"
 
+// RestartDaemon is the value of Options.Maintenance that takes down only one member of each host.
+const RestartDaemon = "restart"
+
 // Undrain is the value of Options.Maintenance that deletes a Drain.
 const Undrain = "undrain"
 

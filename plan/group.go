@@ -53,6 +53,8 @@ type Group struct {
 	Budget *int
 	// Pause is how long the rollout pauses between two batches.
 	Pause time.Duration
+	// Hooks may be nil.
+	Hooks Hooks
 }
 
 // HealthOf returns the verdict on a member. One that wasn't read is down.

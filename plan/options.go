@@ -27,7 +27,7 @@ type Options struct {
 	// Rollback plans the rollback of the last rollout.
 	Rollback bool
 	// Maintenance names the command, if the plan works on hosts without applying the configuration:
-	// patch, reboot, exec, drain or undrain. It removes nothing, and adds only history to ledgers.
+	// patch, reboot, restart, exec, drain or undrain. It removes nothing, and adds only history to ledgers.
 	Maintenance string
 	// Drain is what the command drain records, or what undrain deletes.
 	Drain *Drain

@@ -12,6 +12,8 @@ type Report struct {
 	Findings []Finding
 	// Notes are worth knowing, but change no exit code and stop no run.
 	Notes []Finding
+	// Parts are the things that it consists of, such as tasks. Only the status of one thing asks for them.
+	Parts []Report `json:"-"`
 	// Unknown: its host can't be read, which is a finding about the host.
 	Unknown bool
 	// Peers are the other hosts whose change could make it ill: those of an app's tasks, or the far end of a connection.

@@ -24,6 +24,9 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 		out := r.outcome(i)
 		w.books[it.Lane].history.end(it, outcomeOf(out, r.err != nil))
 		cut := r.err != nil && ctx.Err() != nil
+		if !out.Skipped {
+			w.noteHook(n)
+		}
 		switch {
 		case out.Skipped:
 			// After Stop, the item counts as not started. After a failure in the batch, the
@@ -52,7 +55,8 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 		w.worked(it)
 		// After a lost connection, nothing has checked the member. The lane reconnects for its restore.
 		mayAnswer := r.err == nil || diag.KindOf(r.err) == diag.Unreachable
-		if (it.Group != "" || it.Gated) && mayAnswer && w.p.Options.Maintenance == "" {
+		passedGates := it.IsHook() && it.Return
+		if (it.Group != "" || it.Gated) && mayAnswer && !passedGates && w.p.Options.Maintenance == "" {
 			failed, at = it, len(w.ds)-1
 		}
 		if back := w.newRevert(it, len(w.ds)-1); back != nil && r.err == nil {

@@ -86,7 +86,7 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
 		passed: map[member]*planner.Item{}, restarts: map[member]int{}, failures: map[member]int{},
 		progress: map[int]plan.Progress{}, returned: map[string]bool{}, secrets: again.UndeclaredSecrets()}
-	w.unnoted, w.abort = touched, overtaken
+	w.unnoted, w.abort, w.turns = touched, overtaken, map[int]bool{}
 	removed := w.p.removedHosts()
 	for _, n := range touched {
 		w.books[n] = w.p.book(n, o.Holder)
@@ -165,6 +165,7 @@ type walker struct {
 	restarts map[member]int           // Health.Restarts after the change of its process
 	failures map[member]int           // the index of its diagnostic
 	progress map[int]plan.Progress    // by node: the last that its lane sent
+	turns    map[int]bool             // the nodes of hooks that end a turn which has begun
 }
 
 // batchResult is what a lane's goroutine sends back: progress while it runs,
@@ -235,6 +236,7 @@ func (w *walker) run(ctx context.Context) diag.List {
 			stop = nil
 			w.stopped, w.pauses = true, nil
 			w.emit(plan.Event{Type: plan.Stopping, Line: "waiting for running steps to finish"})
+			w.finishTurns(ctx)
 		}
 	}
 	w.endChecks(ctx)
@@ -276,6 +278,7 @@ func (w *walker) stopping() bool {
 func (w *walker) dispatch(ctx context.Context) {
 	w.nextRestores(ctx)
 	w.checkStages(ctx)
+	w.finishTurns(ctx)
 	if w.stopping() || ctx.Err() != nil {
 		w.startQueued()
 		return

@@ -61,7 +61,7 @@ func Read(ctx context.Context, d *plan.Desired, kept []*plan.Resource, lanes pla
 	diag.List) {
 	queries, beside := QueriesByLane(kept), map[string]bool{}
 	if o.Partial() {
-		concerned := d.Resources // of maintenance: a host's outage matters to the groups on other hosts too
+		concerned := slices.Concat(d.Resources, kept) // of maintenance: an outage matters to other hosts' groups too
 		if o.Maintenance == "" {
 			concerned = withGroups(d, kept)
 		}

@@ -145,8 +145,9 @@ func (ms *members) take(n int, it *Item, facts plan.Facts) {
 		m = ms.add(plan.Member{Lane: it.Lane, Facts: facts})
 	}
 	m.stays = m.stays || !it.Removal
-	if it.Change.IsChange() {
-		m.Changing, m.Specs = true, append(m.Specs, providersSpec(it.Spec))
+	m.Changing = m.Changing || it.Change.IsChange()
+	if it.Change.IsChange() && !it.hook {
+		m.Specs = append(m.Specs, providersSpec(it.Spec))
 		m.Disruptive = m.Disruptive || it.Change.Risk.Level >= plan.Restart
 		m.Moves = m.Moves || it.Change.Risk.Tasks > 0
 		m.shared = m.shared || len(it.OtherGroups) > 0

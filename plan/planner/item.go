@@ -25,6 +25,8 @@ type Item struct {
 	Undeclared []plan.FoundSetting
 	// Covered is the next value of that field of Entry.
 	Covered map[string]bool
+	// FinishedBy is, for the hook before a member's turn, the node of the hook after it; 0 for none.
+	FinishedBy int
 
 	// Removal: it is no longer declared (or everything is to be destroyed).
 	Removal bool
@@ -37,6 +39,7 @@ type Item struct {
 	// Gated: it changes in a Stage.
 	Gated bool
 
+	hook          bool // see plan.Hooks
 	renews        bool // its diff is repeated when its step begins
 	reacts        bool // to changes of its triggers
 	gone          bool // the object of a removal doesn't exist any more
@@ -136,7 +139,8 @@ func (it *Item) Row() rollout.Item {
 	c := it.Change
 	row := rollout.Item{Lane: it.Lane, Groups: it.Groups(), Todo: c.IsChange() ||
 		c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
-		Gate: it.Gate, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= plan.Restart, Leads: c.Blind}
+		Gate: it.Gate || it.Return, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= plan.Restart,
+		Leads: c.Blind || it.hook && it.Return}
 	row.Heavy, row.Joint = heavy(c.Ops)
 	switch c.Risk.Level {
 	case plan.Drains:
@@ -166,6 +170,9 @@ func (it *Item) IsProcess() bool {
 	_, ok := it.Spec.(plan.Reverter)
 	return ok
 }
+
+// IsHook reports whether it is one of plan.Hooks.
+func (it *Item) IsHook() bool { return it.hook }
 
 // Renews reports whether the diff must be repeated when the item's step begins.
 func (it *Item) Renews() bool { return it.renews }

@@ -84,6 +84,7 @@ type draft struct {
 	// awaits has the keys of everything else that must succeed before a removal, because its object is in use.
 	awaits map[*Item][]string
 	former []*formerEntry // see inherited
+	hooks  []hookPair
 }
 
 // Make reads every lane, compares, orders and proves. The plan is returned even
@@ -120,7 +121,8 @@ func (p *draft) read(ctx context.Context, lanes plan.Lanes) (kept []*plan.Resour
 		return nil, append(ds, c...), false
 	}
 	var rds diag.List
-	p.Read, rds = fleet.Read(ctx, d, kept, lanes, o)
+	p.findHooks(kept)
+	p.Read, rds = fleet.Read(ctx, d, slices.Concat(kept, p.hookResources()), lanes, o)
 	ds = append(ds, rds...)
 	if ctx.Err() != nil {
 		return nil, append(ds, fleet.Interrupted(ctx)), false
@@ -153,6 +155,7 @@ func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List
 		p.forgets = len(p.Read.Forgotten) > 0
 		kept, pds = p.pass(ctx, kept)
 		kept, ds = p.Read.Unpaused(kept), append(ds, pds...)
+		p.findHooks(kept)
 	}
 
 	orphans, ods := p.orphans(ctx)
@@ -175,6 +178,7 @@ func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List
 
 // guard adds what the decided changes do to members, to their users, and to the work of others.
 func (p *draft) guard(ctx context.Context) (_ disturbances, ds diag.List) {
+	p.decideHooks()
 	p.tenants, ds = p.findTenants(ctx)
 	disturbed, mds := p.guardMembers(ctx)
 	ds = append(ds, mds...)
@@ -234,6 +238,8 @@ func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 			p.removals = append(p.removals, it.Spec)
 		}
 	}
+	firstHook := len(all)
+	all = append(all, p.hookResources()...)
 	p.ix = depend.New(all)
 	order, ok := p.ix.Edges.Topo()
 	if !ok {
@@ -250,6 +256,11 @@ func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 	for _, n := range order {
 		if n >= len(all) {
 			continue // a barrier: its members marked it
+		}
+		if n >= firstHook {
+			p.item[n] = &Item{Resource: all[n], Change: plan.NoChange(), hook: true}
+			p.Items = append(p.Items, p.item[n])
+			continue
 		}
 		var it *Item
 		if n >= len(kept) {

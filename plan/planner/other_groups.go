@@ -41,7 +41,7 @@ func (p *draft) freeGates() {
 	shared, own := map[string]bool{}, map[string]bool{} // by member
 	for _, it := range p.item {
 		for _, name := range it.Groups() {
-			if member := plan.MemberKey(name, it.Lane); it.Change.IsChange() {
+			if member := plan.MemberKey(name, it.Lane); it.Change.IsChange() && !it.hook {
 				shared[member], own[member] = true, own[member] || len(it.OtherGroups) == 0
 			}
 		}
@@ -61,7 +61,8 @@ func (p *draft) freeGates() {
 			}
 		}
 		for m, change := range p.item {
-			if change.Lane == it.Lane && change.Change.IsChange() && slices.Contains(change.Groups(), it.Group) {
+			precedes := change.Lane == it.Lane && change.Change.IsChange() && !change.hook
+			if precedes && slices.Contains(change.Groups(), it.Group) {
 				p.ix.Edges.Edge(m, n)
 			}
 		}

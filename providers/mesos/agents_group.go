@@ -46,7 +46,7 @@ func (c *deployment) agentsRules() *plan.Group {
 		},
 		Test: c.testInService,
 		Size: len(agents), What: "available agents", Outage: "so no task can start",
-		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause,
+		Budget: c.Rollout.Failures, Pause: c.Rollout.Pause, Hooks: c.Rollout.Hooks(c.agentsGroup()),
 	}
 	if c.view != nil {
 		out.Shared = []*plan.Resource{c.kept("out_of_service", c.view), c.kept("apps", c.apps)}

@@ -23,6 +23,7 @@ func (c *deployment) mastersRules() *plan.Group {
 		Name: c.mastersGroup(), Source: c.Masters.At,
 		Health: c.masterHealth, Ask: c.askMaster, Decide: c.decideMasters,
 		Size: len(c.Masters.Nodes), What: "quorum", Together: true, Outage: "but tasks keep running",
+		Hooks: c.Rollout.Hooks(c.mastersGroup()),
 	}
 }
 

@@ -24,6 +24,7 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 		return isActive(own)
 	})
 	workers.Decide = rolling.Workers(policy, size)
+	managers.Hooks, workers.Hooks = policy.Hooks(managers.Name), policy.Hooks(workers.Name)
 	return []*plan.Group{managers, workers}
 }
 

@@ -55,7 +55,7 @@ func fleetOf(in *providers.Instance, service string, b *rolling.Block, x *provid
 		services: map[string]Service{}, checks: map[string]Service{}}
 	f.group = &plan.Group{Name: name, Source: in.Range, What: "healthy hosts",
 		Health: f.health, Ask: f.ask, Decide: f.decide,
-		Budget: policy.Failures, Pause: policy.Pause}
+		Budget: policy.Failures, Pause: policy.Pause, Hooks: policy.Hooks(name)}
 	in.World.Handles["fleet of "+name], x.Groups = f, append(x.Groups, f.group)
 	return f, ds
 }

@@ -21,6 +21,10 @@ type Block struct {
 	OrderBy        providers.Attr[string]               `cf:"order_by" doc:"label of the hosts, such as rack: a batch has only hosts with the same value, and one value is completed before the next"`
 	Pause          providers.Attr[providers.Duration]   `cf:"pause" doc:"time between two batches, to see whether the changed hosts stay healthy; default: none"`
 	MaxFailures    providers.Attr[int]                  `cf:"max_failures" doc:"hosts that may fail in one run before the rollout stops; unreachable hosts count. By default the first failure stops the rollout; with 0, an unreachable host does too"`
+
+	Before         providers.Attr[string]             `cf:"before" doc:"shell command that runs on each host before it is drained or restarted, with CLUSTERFORM_HOST and CLUSTERFORM_GROUP; its failure fails the host"`
+	After          providers.Attr[string]             `cf:"after" doc:"shell command that runs on each host after its turn, also after a failure; CLUSTERFORM_OUTCOME is succeeded, failed or interrupted"`
+	CommandTimeout providers.Attr[providers.Duration] `cf:"command_timeout" doc:"how long before and after may each take; default: 5m"`
 }
 
 // Policy limits how many members are unavailable at a time, and sets their order.
@@ -33,6 +37,7 @@ type Policy struct {
 	hosts    map[string]*providers.Host
 	Pause    time.Duration
 	Failures *int
+	commands commands
 }
 
 // Share is a number or a percentage; the other field is 0.
@@ -87,6 +92,7 @@ func (b *Block) Policy(w *providers.World, members []*providers.Host, noun strin
 	}
 	r := Policy{canary: b.Canary.V, Pause: b.Pause.V.Duration, label: b.OrderBy.V, hosts: w.Hosts}
 	var ds diag.List
+	r.commands, ds = b.commands(w)
 	for _, text := range b.Batches.V {
 		s, err := ParseShare(text, b.Batches.At, "batches", noun)
 		r.batches, ds = append(r.batches, s), append(ds, err...)

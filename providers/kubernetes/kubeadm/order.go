@@ -34,6 +34,7 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 		})
 		return d
 	}
+	planes.Hooks, workers.Hooks = policy.Hooks(planes.Name), policy.Hooks(workers.Name)
 	return []*plan.Group{planes, workers}
 }
 

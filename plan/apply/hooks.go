@@ -1,0 +1,58 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
+)
+
+// noteHook records that an item has run, successfully or not.
+func (w *walker) noteHook(n int) {
+	delete(w.turns, n)
+	if after := w.p.Node(n).FinishedBy; after != 0 {
+		w.turns[after] = true
+	}
+}
+
+// finishTurns runs the last hook of the members whose turn has ended early, after their restores. An aborted run leaves
+// that to the next one.
+func (w *walker) finishTurns(ctx context.Context) {
+	if len(w.restores) > 0 || ctx.Err() != nil {
+		return
+	}
+	for _, n := range slices.Sorted(maps.Keys(w.turns)) {
+		it, outcome := w.p.Node(n), ledger.Failed
+		if !w.s.Skipped(n) {
+			outcome = ledger.Interrupted
+		}
+		if w.s.Busy[it.Lane] || outcome == ledger.Interrupted && !w.stopping() {
+			continue
+		}
+		delete(w.turns, n)
+		step := plan.Step{Key: it.Key(), Ops: []plan.Operation{it.Spec.(plan.Finisher).Finish(outcome)}}
+		w.onLane(it.Lane, func(l plan.Lane) batchResult {
+			var r batchResult
+			r.outcomes, r.err = l.Run(ctx, plan.Batch{Steps: []plan.Step{step}}, func(plan.Progress) {})
+			r.verdicts = []string{""}
+			return batchResult{then: func() { w.tellFinished(n, outcome, r.outcome(0)) }}
+		})
+	}
+}
+
+func (w *walker) tellFinished(n int, outcome string, out plan.Outcome) {
+	it := w.p.Node(n)
+	d := diag.Diagnostic{Severity: diag.Warning, Summary: "Host's turn ended early", Host: it.Lane,
+		Detail: fmt.Sprintf("On %s, the command after its turn ran with the outcome %q.", it.Lane, outcome)}
+	if out.Err != nil {
+		d.Detail = fmt.Sprintf("On %s, the command after its turn failed with the outcome %q: %s.", it.Lane, outcome,
+			strings.TrimRight(out.Err.Error(), ". \n"))
+	}
+	d.Detail += " It runs again in the next apply that leaves the host healthy."
+	w.ds = append(w.ds, d)
+}
