@@ -49,6 +49,7 @@ var layers = []struct {
 	{"plan/limits", 5},
 	{"plan/programs", 5},
 	{"plan/diag", 5},
+	{"plan/debuglog", 5},
 	{"plan/sample", 5},
 	{"plan/secret", 5},
 	{"examples", 5},

@@ -162,6 +162,9 @@ func (w *labHosts) Run(c world.Command, signals <-chan os.Signal, out io.Writer)
 	if c.Released {
 		d.Binary = w.released
 	}
+	if c.Debugs {
+		d.Env = []string{"CLUSTERFORM_DEBUG=-"}
+	}
 	if c.Args[0] == "adopt" {
 		c.Args = append(slices.Clone(c.Args), d.Path)
 	}

@@ -1,7 +1,9 @@
 package histories
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -45,6 +47,28 @@ func (t *trial) maintain(n int, at cut) {
 			panic(violation{"the right hosts reboot", text})
 		}
 	}
+}
+
+// mend restarts one daemon, replaces one task, or spreads an app. A rollback still undoes the change before that.
+func (t *trial) mend(n int) {
+	t.settle()
+	host := t.declared.agents[n/4%len(t.declared.agents)]
+	args, touched := []string{"app", "restart", "web", "-spread"}, t.declared.agents
+	switch n % 4 {
+	case 0:
+		args, touched = []string{"reboot", "-daemon=mesos-agent", "-limit=" + host}, []string{host}
+	case 1:
+		args, touched = []string{"reboot", "-daemon=marathon", "-limit=m1"}, []string{"m1"}
+	case 2:
+		own := t.seen.where(func(k key) bool { return k.kind == taskOf && appName(k.of) == "web" })
+		first := slices.MinFunc(slices.Collect(maps.Keys(own)), func(a, b key) int {
+			return cmp.Compare(a.name, b.name)
+		})
+		args[3], touched = "-task="+first.name, []string{own[first]}
+	}
+	o := t.run(t.command(append(args, "-auto-approve", "-lock-timeout=2m")...), cut{})
+	o.maintained = touched
+	t.finishes(o, cut{})
 }
 
 // finishes judges a run that must succeed unless it is killed, and reports whether it has.

@@ -58,7 +58,7 @@ var secretKey = key{fileOf, "m2", secretFile}
 func (c config) secretContent() string { return when(c.greeting != "", "greeting="+c.greeting) }
 
 // secretsStayHidden searches what a run said. If the file has changed or should, it also searches the next plan and
-// that of a rollback, with their saved forms and their pages.
+// that of a rollback, with their saved forms, their pages and their debug logs, and the logs of the file's host.
 func secretsStayHidden(t *trial, o *outcome) string {
 	if !o.Released && strings.Contains(o.said.json(), secretPrefix) {
 		return "the run printed a secret"
@@ -69,8 +69,9 @@ func secretsStayHidden(t *trial, o *outcome) string {
 	saved := filepath.Join(t.w.Site().Configurations, "secret.plan")
 	page := filepath.Join(t.w.Site().Configurations, "secret.html")
 	for _, mode := range []string{"-rollback=false", "-rollback"} {
-		out := &output{}
-		exit := t.w.Run(t.command("plan", mode, "-out="+saved, "-html="+page), nil, out)
+		out, c := &output{}, t.command("plan", mode, "-out="+saved, "-html="+page)
+		c.Debugs = true
+		exit := t.w.Run(c, nil, out)
 		texts := map[string]string{"its output": out.json()}
 		for _, path := range []string{saved, page} {
 			text, err := os.ReadFile(path)
@@ -86,6 +87,12 @@ func secretsStayHidden(t *trial, o *outcome) string {
 				return fmt.Sprintf("plan %s has a secret in %s:\n%s", mode, place, out)
 			}
 		}
+	}
+	// Only the declared secret is known.
+	out := &output{}
+	if t.w.Run(t.command("logs", "m2"), nil, out); strings.HasPrefix(t.declared.greeting, secretPrefix) &&
+		strings.Contains(out.json(), t.declared.greeting) {
+		return "logs printed a secret:\n" + out.json()
 	}
 	return ""
 }

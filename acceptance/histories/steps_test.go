@@ -181,6 +181,7 @@ var actions = []action{
 	}},
 	{"maintain", 2, nil, func(t *trial, _ change, n int) { t.maintain(n, cut{}) }},
 	{"kill-maintain", 1, nil, func(t *trial, _ change, n int) { t.maintain(n, cutAt(os.Kill, n)) }},
+	{"mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n) }},
 	{"drain", 1, nil, func(t *trial, _ change, n int) { t.drain(n) }},
 	{"backup", 1, nil, func(t *trial, _ change, n int) { t.backUp(killedIfOdd(n)) }},
 	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(n/2, killedIfOdd(n)) }},

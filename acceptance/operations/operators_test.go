@@ -22,7 +22,7 @@ func TestAcceptanceOperators(t *testing.T) {
 		name string
 		run  func(*testing.T, *lab.State)
 	}{{"history", historyOfRuns}, {"ssh and exec", commandsOnHosts}, {"inventory", inventoryShrinks},
-		{"removed hosts", removedHosts}} {
+		{"logs and hooks", logsAndHooks}, {"removed hosts", removedHosts}} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, s) })
 	}
 }

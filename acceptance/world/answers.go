@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 	tasks "github.com/clusterform/clusterform/acceptance/standin/task"
@@ -238,6 +239,17 @@ func (s *mesos) askAgent(m *machine, u *url.URL, body string) steps.HTTPFact {
 		return document(object{"get_tasks": object{"launched_tasks": running, "terminated_tasks": untold}})
 	case "GET_FRAMEWORKS":
 		return document(s.frameworksView(func(f *scheduler) bool { return users[f] }))
+	case "/monitor/statistics": // each task keeps half a CPU busy
+		executors, now, memory := []object{}, float64(time.Now().UnixMicro())/1e6, 16<<20
+		if m.Files[Greedy].Kind == steps.Regular {
+			memory = 61 << 20
+		}
+		for _, t := range running {
+			executors = append(executors, object{"executor_id": t.ID.Value, "statistics": object{"timestamp": now,
+				"mem_rss_bytes": memory, "mem_limit_bytes": 64 << 20, "cpus_soft_limit": 0.2,
+				"cpus_user_time_secs": now / 2}})
+		}
+		return document(executors)
 	case "/flags", "/state": // tasks in memory have no sandboxes
 		return document(object{})
 	default:

@@ -18,6 +18,10 @@ const (
 	Firewall = "/etc/dropped-ports"
 	// While a host has this file, its new tasks don't answer.
 	Hang = "/run/hang"
+	// While a host has this file, its tasks use nearly all their memory.
+	Greedy = "/run/greedy"
+	// Turns gets a line from each command "note WORD", with the outcome if there is one. "test ! -e PATH" works too.
+	Turns = "/var/log/turns"
 	// With this file, a host in memory has none of the programs of the apps.
 	MissingPrograms = "/etc/missing-programs"
 )

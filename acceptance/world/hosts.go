@@ -3,6 +3,7 @@ package world
 import (
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -112,6 +113,9 @@ func (m *machine) runs(service string) bool { return m.processes[service].PID !=
 // do carries out an operation, and lets the daemons follow their services.
 func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	if c, ok := op.(steps.Command); ok {
+		if file, tests := strings.CutPrefix(c.Script, "test ! -e "); tests && m.Files[file].Kind != steps.Absent {
+			return errors.New("exit status 1")
+		}
 		m.script(c)
 	}
 	if _, ok := op.(steps.Upgrade); ok {
@@ -146,7 +150,7 @@ var (
 	removes    = regexp.MustCompile(`^rm -f (\S+)\n$`)
 	sweeps     = regexp.MustCompile(`(?s)for f in (\S+)/\* .*?esac`)
 	// harmlessScript matches the commands that only check something, or flush the disk.
-	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |libmesos with Java bindings`)
+	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |^test ! -e |libmesos with Java bindings`)
 )
 
 // script does what a shell would do with the commands of the providers.
@@ -162,6 +166,11 @@ func (m *machine) script(c steps.Command) {
 				kept := strings.Contains(loop[0], " "+steps.Quote(path.Base(p))+") ;;")
 				return path.Dir(p) == word(loop[1]) && n.Kind == steps.Regular && !kept
 			})
+		}
+	} else if text, notes := strings.CutPrefix(c.Script, "note "); notes {
+		m.put(Turns, regular(m.Files[Turns].Content+strings.TrimSpace(text+" "+c.Env["CLUSTERFORM_OUTCOME"])+"\n"))
+		if m.w.noted != nil {
+			m.w.noted(m.name + " " + text)
 		}
 	} else if c.Env["keys"] != "" {
 		m.onStore(c)
@@ -394,9 +403,22 @@ func (m *machine) prepare(q plan.Query) {
 		m.Outputs[output.Script] = m.listVolumes
 	case strings.Contains(output.Script, "\nshow args "):
 		m.Outputs[output.Script] = func(*conformance.Host) steps.OutputFact { return m.showStart(output.Script) }
+	case strings.Contains(output.Script, "journalctl --no-pager -q -a --show-cursor"):
+		m.Outputs[output.Script] = m.journal
 	case asksFollower(q):
 		m.follow()
 	}
+}
+
+// journal is that of a careless daemon, which logs the files /etc/*.conf.
+func (m *machine) journal(*conformance.Host) (f steps.OutputFact) {
+	for _, file := range slices.Sorted(maps.Keys(m.Files)) {
+		if logged, _ := path.Match("/etc/*.conf", file); logged { // the pattern is valid
+			n := m.Files[file]
+			f.Stdout = fmt.Appendf(f.Stdout, "%d.000000 %s daemon[1]: read %s", n.ModTime.Unix(), m.name, n.Content)
+		}
+	}
+	return f
 }
 
 // showStart answers the query of a daemon.Start.

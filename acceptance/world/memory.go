@@ -40,6 +40,7 @@ type Memory struct {
 	byAddress map[string]*machine
 	mesos     mesos
 	watcher   func([]string)
+	noted     func(string) // hears of each line for Turns; may be nil
 	pids      int
 	ended     bool
 }

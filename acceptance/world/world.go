@@ -93,6 +93,8 @@ type Command struct {
 	Released  bool
 	// OnLaptop runs it in a new copy of the configuration's directory, as on another workstation.
 	OnLaptop bool
+	// Debugs adds the debug log to the output. Hosts in memory have no connections or messages for it.
+	Debugs bool
 }
 
 // Path returns the directory in which a command runs.

@@ -147,6 +147,15 @@ type CheckLogger interface {
 	FailedCheck(Ask, Instance) []byte
 }
 
+// Replacer is an app whose single tasks can be replaced. Each method asks once, and also uses the answers to Queries.
+// Its errors are sentences without their full stop.
+type Replacer interface {
+	// ReplaceTask takes the whole id of a task, or its ShortID.
+	ReplaceTask(ask Ask, id string) (Replacement, error)
+	// Spread moves tasks until no host has more than its share.
+	Spread(Ask) (Replacement, error)
+}
+
 // Source is an app whose data can be copied away.
 type Source interface {
 	// Locate returns the directory of a mount of the running task, and the names and addresses of its host.

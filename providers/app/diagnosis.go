@@ -49,7 +49,7 @@ func (r Resource) Diagnose(addr plan.Addr, f plan.Facts, o Observer, differs fun
 func DiagnoseUndeclared(a App, f plan.Facts, o Observer) plan.Report {
 	d := diagnosis{Observer: o, app: a, name: a.Name(), state: a.Compare(plan.Input{Facts: f})}
 	r := d.report(f, false)
-	r.Kind, r.Findings, r.Notes = "undeclared app", nil, r.Findings
+	r.Kind, r.Findings, r.Notes = "undeclared app", nil, append(r.Findings, d.risks()...)
 	return r
 }
 
@@ -82,6 +82,10 @@ func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
 	}
 	if differs {
 		state += differing
+	}
+	r.Notes = append(r.Notes, d.risks()...)
+	if d.Parts {
+		r.Parts = d.parts()
 	}
 	r.Facts = append(d.facts(), plan.ReportField{Name: "state", Value: state, Text: brief},
 		plan.ReportField{Name: "reason", Value: why.Text})
@@ -294,8 +298,7 @@ func (d *diagnosis) facts() []plan.ReportField {
 		}
 	}
 	if !d.seen.Started.IsZero() {
-		since := max(0, d.Now.Sub(d.seen.Started))
-		age.Value, age.Text = int(since.Seconds()), Age(since)
+		age = AgeField(d.Now, d.seen.Started)
 	}
 	hosts := providers.SortedSet(providers.Map(d.seen.Hosts, d.Host))
 	return []plan.ReportField{{Name: "running", Value: d.state.Running}, {Name: "instances", Value: d.state.Wanted},

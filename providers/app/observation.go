@@ -23,6 +23,10 @@ type Observer struct {
 	Lost map[string]error
 	// MayReadLog limits the number of logs that one diagnosis reads; nil allows none.
 	MayReadLog func() bool
+	// Use has the samples of tasks, by their hosts and ids.
+	Use map[string]map[string]Use
+	// Parts asks for plan.Report.Parts.
+	Parts bool
 }
 
 // HostQuery is a query among the Wants of an app that is for the host of a task, not for the platform.
@@ -44,6 +48,10 @@ func (o Observer) IsRecent(t time.Time) bool { return o.Now.Sub(t) < Recently }
 type Observation struct {
 	Ready     int
 	Endpoints []Endpoint
+	// Tasks are all that haven't ended.
+	Tasks []LiveTask
+	// Crowded says that they share one of several hosts, and Movable that the app, as a Replacer, could spread them.
+	Crowded, Movable bool
 	// Hosts are those of the running tasks, and Started is when the youngest one began.
 	Hosts   []string
 	Started time.Time
@@ -62,13 +70,15 @@ type Observation struct {
 }
 
 // AddRunning notes a running task.
-func (o *Observation) AddRunning(host string, started time.Time, ready bool) {
-	o.Hosts = append(o.Hosts, host)
-	if started.After(o.Started) {
-		o.Started = started
-	}
+func (o *Observation) AddRunning(t LiveTask, ready bool) {
+	t.State = "not ready"
 	if ready {
+		t.State = "ready"
 		o.Ready++
+	}
+	o.Tasks, o.Hosts = append(o.Tasks, t), append(o.Hosts, t.Host)
+	if t.Started.After(o.Started) {
+		o.Started = t.Started
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
@@ -143,6 +144,8 @@ type App interface {
 	// Revision returns the app with a definition that the platform has stored (see State.Version),
 	// and asks once for that. Previous may ask more often.
 	Revision(ask Ask, version string) (App, error)
+	// Versions lists the definitions that the platform keeps, the newest first. It needn't return more than most.
+	Versions(ask Ask, most int) ([]StoredVersion, error)
 	// Endpoints lists the ports of the running tasks. It asks once, and Compare knows the health
 	// of single tasks if the answers are among its facts.
 	Endpoints(Ask) ([]Endpoint, error)
@@ -216,6 +219,8 @@ type Instance struct {
 	Failure string
 	// Outdated says that it belongs to an earlier version of its app.
 	Outdated bool
+	// EndedAt is zero while it runs, and if the platform doesn't tell.
+	EndedAt time.Time
 }
 
 // InstanceState says whether a task runs, and how well.
@@ -241,6 +246,10 @@ const (
 type LogChunk struct {
 	Task Instance
 	Text []byte
+	// Combined says that it has both streams, whichever was asked for.
+	Combined bool
+	// Routine matches the lines that the platform itself adds every few seconds; may be nil.
+	Routine *lazy.Regexp
 }
 
 // Run is one run of a job.

@@ -18,19 +18,15 @@ type LogOptions struct {
 	Run    string // read the tasks of this run of a job
 }
 
-// Logs reads the output of the running tasks or, if none runs, of the task that ended last. It
-// returns the tasks that it has chosen; see Workload.Logs for next.
-func Logs(w Workload, ask Ask, o LogOptions) (tasks []Instance, next func() ([]LogChunk, error), err error) {
+// LoggedTasks returns the tasks whose output is read: those that run or, if none does, the one that ended last.
+func LoggedTasks(w Workload, ask Ask, o LogOptions) (tasks []Instance, err error) {
 	if !o.Failed && o.Run == "" {
 		tasks, err = w.Tasks(ask, false)
 	}
 	if err == nil && len(tasks) == 0 {
-		tasks, err = chooseEnded(w, ask, o)
+		return chooseEnded(w, ask, o)
 	}
-	if err == nil {
-		next, err = w.Logs(ask, tasks, o.Stream, o.Bytes)
-	}
-	return tasks, next, err
+	return tasks, err
 }
 
 func chooseEnded(w Workload, ask Ask, o LogOptions) ([]Instance, error) {

@@ -1,5 +1,6 @@
 // Package maintenance takes whole hosts through a rollout: to patch them, reboot them, run a command
-// on them, or drain them. It has no block. It turns a configuration into another plan.Desired, in
+// on them, or drain them. It also restarts single daemons (restart.go). It has no block.
+// It turns a configuration into another plan.Desired, in
 // which the declared resources are only read, and each host has a few steps under the rules and the
 // gates of all its groups. Start reading at Request.Desired.
 package maintenance
@@ -27,6 +28,7 @@ const (
 	Exec    = "exec"
 	Drain   = "drain"
 	Undrain = plan.Undrain
+	Restart = plan.RestartDaemon
 )
 
 // When says which hosts reboot.
@@ -44,6 +46,7 @@ type Request struct {
 	Hosts     []string
 	Command   []string // of Exec
 	Reboot    When     // of Patch and Reboot
+	Daemon    string   // the service of Restart
 	// BootTimeout bounds a reboot, until the host has started its services.
 	BootTimeout time.Duration
 	Now         time.Time
@@ -100,28 +103,37 @@ func (r Request) job(d *plan.Desired) *job {
 
 // Desired returns what the planner needs to carry out a request on the hosts of d.
 func (r Request) Desired(d *plan.Desired) *plan.Desired {
-	j := r.job(d)
-	for _, name := range r.Hosts {
-		j.hosts[name] = &host{job: j, name: name}
-	}
 	out := &plan.Desired{Name: d.Name, Unnamed: d.Unnamed, Digest: d.Digest, Members: d.Members, APIs: d.APIs,
-		Checks: d.Checks, HostSource: d.HostSource, Base: d}
-	for _, res := range d.Resources {
-		if !j.take(res) && res.Group != "" {
-			out.Resources = append(out.Resources, &plan.Resource{Addr: res.Addr, Lane: res.Lane, Via: res.Via,
-				Source: res.Source, Group: res.Group, OtherGroups: res.OtherGroups, Spec: reading(res.Spec.Queries())})
-		}
+		Checks: d.Checks, HostSource: d.HostSource, Base: d, Groups: d.Groups}
+	if r.Operation == Restart {
+		out.Resources = r.restarting(d)
+	} else {
+		j := r.job(d)
+		out.Resources = j.resources()
+		out.Groups = j.groups()
 	}
-	for _, name := range r.Hosts {
-		out.Resources = append(out.Resources, j.hosts[name].resources()...)
-	}
-	out.Groups = j.groups()
 	if d.Examiner != nil && r.Operation != Drain && r.Operation != Undrain {
 		out.Examiner = func(_ *plan.Desired, foreign map[string][]plan.Claim) plan.Examiner {
 			return d.Examiner(d, foreign)
 		}
 	}
 	return out
+}
+
+// resources returns the steps of all hosts, and what their groups read.
+func (j *job) resources() (list []*plan.Resource) {
+	for _, name := range j.Hosts {
+		j.hosts[name] = &host{job: j, name: name}
+	}
+	for _, res := range j.declared.Resources {
+		if !j.take(res) && res.Group != "" {
+			list = append(list, onlyRead(res))
+		}
+	}
+	for _, name := range j.Hosts {
+		list = append(list, j.hosts[name].resources()...)
+	}
+	return list
 }
 
 // take notes what a declared resource means for its host. It reports whether the resource is a gate
@@ -155,11 +167,7 @@ func (j *job) take(r *plan.Resource) bool {
 	if e, ok := r.Spec.(daemon.Evacuator); ok {
 		h.evacuators, h.reads = append(h.evacuators, e), append(h.reads, r.Spec.Queries()...)
 	}
-	s, ok := r.Spec.(daemon.Service)
-	if !ok {
-		s.Service, ok = r.Spec.(linux.Service)
-	}
-	if ok && s.Running != nil && *s.Running {
+	if s, runs := daemon.ServiceOf(r); runs {
 		h.services = append(h.services, service{s, r.Group != ""})
 	}
 	if !r.Gate || r.Group == "" || j.Operation == Drain {
@@ -253,6 +261,11 @@ func (h *host) explain(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 
 // reading is a spec that only has queries: groups and gates judge by their answers.
 type reading []plan.Query
+
+func onlyRead(r *plan.Resource) *plan.Resource {
+	return &plan.Resource{Addr: r.Addr, Lane: r.Lane, Via: r.Via, Source: r.Source, Group: r.Group,
+		OtherGroups: r.OtherGroups, Spec: reading(r.Spec.Queries())}
+}
 
 func (r reading) Queries() []plan.Query     { return r }
 func (reading) Claim() plan.Claim           { return plan.Claim{} }

@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/tls"
@@ -119,4 +120,20 @@ func (h *Handle) ZooKeeperClients() *rolling.Clients { return h.cluster.Election
 func (h *Handle) RejectsPods() bool {
 	accepts := func(g *cluster.Group) bool { return !agent.ClosesAPI(g.Values()) }
 	return len(h.cluster.Groups) > 0 && !slices.ContainsFunc(h.cluster.Groups, accepts)
+}
+
+// DeactivatesAgents reports whether the masters can withhold the offers of an agent.
+func (h *Handle) DeactivatesAgents() bool { return release.Draining.In(h.cluster.Version) }
+
+// HostOf returns the name of the declared host whose agent has an address or a hostname, and any other as it is.
+func (h *Handle) HostOf(alias string) string {
+	if h == nil {
+		return alias
+	}
+	for host, aliases := range h.cluster.Aliases() {
+		if slices.Contains(aliases, alias) {
+			return host
+		}
+	}
+	return alias
 }

@@ -37,7 +37,7 @@ its status.`,
 			return a.fail(problem("Invalid flag value", "-instance=%d: must be at least 1.", which.Instance))
 		}
 		f.reads = true
-		return a.with(ctx, hostFlags{loadFlags: f, timeout: timeout}, ".", "", func(s *session) int {
+		return a.with(ctx, hostFlags{loadFlags: f, timeout: timeout}, a.dir, "", func(s *session) int {
 			status, ds := s.Exec(s.ctx, args[0], which, args[1:], a.terminal())
 			if ds != nil {
 				return s.report(ds)

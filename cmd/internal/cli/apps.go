@@ -2,17 +2,12 @@ package cli
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
-	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	apps "github.com/clusterform/clusterform/providers/app"
@@ -21,23 +16,24 @@ import (
 func (a *app) appCommand() *cobra.Command {
 	return a.parentOf("app",
 		"Lists, restarts and scales apps, shows their logs, and prepares their move",
-		`Operations on the apps of the configuration of this directory (or of -chdir). NAME is
-the address of an app as plans show it, such as app.web or app.web["eu"]. You can leave
-out "app.", or give the app's name on its platform.`, a.appList(), a.appLogs(), a.appExec(), a.appRestart(), a.appScale(), a.appRollback(),
-		a.appCheckMove(), a.appExport(), a.appRewrite())
+		`Operations on the apps of a configuration. NAME is the address of an app as plans show
+it, such as app.web or app.web["eu"]. You can leave out "app.", or give the app's name
+on its platform.`,
+		a.inDirectories(a.appList(), a.appLogs(), a.appExec(), a.appRestart(), a.appScale(), a.appRollback(),
+			a.appCheckMove(), a.appExport(), a.appRewrite())...)
 }
 
 func (a *app) appList() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "list", Short: "Shows the health and the URLs of the apps",
 		Args:    argsBetween(0, 0, "no arguments"),
-		Long:    "Shows for every app its ready tasks, their age, recent failures and URLs,\nand why it is ill.",
+		Long:    "Shows for every app its ready tasks, their age, recent failures and URLs,\nand why it is unhealthy.",
 		Example: "  clusterform app list\n  clusterform app list -json"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		f.reads = true
 		asJSON := f.objects()
-		return a.with(ctx, f, ".", "", func(s *session) int {
+		return a.with(ctx, f, a.dir, "", func(s *session) int {
 			list, ds := s.Apps(s.ctx)
 			view.Apps(a.out, list, asJSON)
 			return s.report(ds)
@@ -56,65 +52,32 @@ user needs access to the sandboxes on the agents.`,
   clusterform app logs web -failed -stderr -bytes=100000`})
 }
 
-// logs completes the command that shows the output of an app or a job.
-func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Command) *cobra.Command {
-	var f hostFlags
-	var follow, stderr bool
-	o := apps.LogOptions{Stream: apps.Stdout, Bytes: 4096}
-	f.register(c.Flags())
-	c.Flags().BoolVar(&follow, "follow", false, "keep showing new output, until ^C")
-	c.Flags().BoolVar(&stderr, "stderr", false, "the standard error instead")
-	c.Flags().BoolVar(&o.Failed, "failed", false, "the task that failed last, instead of those that run")
-	c.Flags().IntVar(&o.Bytes, "bytes", o.Bytes, "begin at most `N` bytes before the end")
-	c.ValidArgsFunction = completions(func() []string { return a.words(names) })
-	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		if o.Bytes < 0 {
-			return a.fail(problem("Invalid flag value", "-bytes=%d: must not be negative.", o.Bytes))
-		}
-		if stderr {
-			o.Stream = apps.Stderr
-		}
-		o.Run = argument(args, 1)
-		var wait time.Duration
-		if follow {
-			wait = time.Second
-		}
-		asJSON := f.objects()
-		f.reads = true
-		return a.with(ctx, f, ".", "", func(s *session) int {
-			rest := map[string]view.AppLog{} // lines that aren't complete yet, by task
-			ds := s.Logs(s.ctx, block, args[0], o, wait, func(chunks []apps.LogChunk) {
-				var rows []view.AppLog
-				for _, c := range chunks {
-					t := c.Task
-					row := view.AppLog{Task: t.ID, Host: t.Host, Container: t.Container, File: o.Stream}
-					for row.Text = range strings.SplitSeq(rest[t.ID].Text+string(c.Text), "\n") {
-						rows = append(rows, row)
-					}
-					rows, rest[t.ID] = rows[:len(rows)-1], rows[len(rows)-1]
-				}
-				view.List(a.out, rows, asJSON)
-			})
-			var open []view.AppLog // lines that don't end in a newline
-			for _, task := range slices.Sorted(maps.Keys(rest)) {
-				if rest[task].Text != "" {
-					open = append(open, rest[task])
-				}
-			}
-			view.List(a.out, open, asJSON)
-			return s.report(ds)
-		})
-	})
-	return c
-}
-
 func (a *app) appRestart() *cobra.Command {
 	c := &cobra.Command{Use: "restart NAME", Short: "Replaces the tasks of an app by new ones", Args: argsBetween(1, 1, "the name of an app"),
 		Long: `Replaces all tasks of an app without changing its definition, at the same pace as a
-deployment. Shows a plan and asks first.`,
-		Example: `  clusterform app restart web`}
+deployment. Shows a plan and asks first.
+
+On Marathon, -task replaces one task, which ends before the new one starts. -spread moves
+tasks, one at a time, until no agent has more than its share.`,
+		Example: `  clusterform app restart web
+  clusterform app restart web -task=5c1f0e2a.1    an id from the status of web
+  clusterform app restart web -spread`}
+	task := c.Flags().String("task", "", "replace only the task with this `ID`")
+	spread := c.Flags().Bool("spread", false, "replace only the tasks that crowd an agent, by tasks on other agents")
 	return a.acting(c, func([]string) (run.Act, diag.List) {
-		return func(r apps.Resource, _ apps.Ask) (plan.Spec, error) { return r.Restarted(), nil }, nil
+		one := c.Flags().Changed("task")
+		if one && *spread {
+			return nil, problem("Conflicting flags", "-spread chooses the tasks itself. Remove -task or -spread.")
+		}
+		return func(r apps.Resource, _ apps.Ask) (plan.Spec, error) {
+			switch {
+			case one:
+				return r.WithoutTask(*task)
+			case *spread:
+				return r.Spread()
+			}
+			return r.Restarted(), nil
+		}, nil
 	})
 }
 
@@ -148,7 +111,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 	var force bool
 	var consent planFlags
 	f.register(c.Flags())
-	l.register(c.Flags())
+	l.registerDryRun(c.Flags())
 	registerForce(c.Flags(), &force)
 	consent.registerAllow(c.Flags())
 	registerUnreachable(c.Flags(), &consent.allowUnreachable)
@@ -158,7 +121,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 		if ds != nil {
 			return a.fail(ds)
 		}
-		return a.with(ctx, f, ".", "apply", func(s *session) int {
+		return a.with(ctx, f, a.dir, "apply", func(s *session) int {
 			o := plan.Options{Parallelism: f.parallelism, Force: force, Allow: consent.allow,
 				AllowUnreachable: consent.allowUnreachable}
 			return exitCode(s.Act(s.ctx, args[0], act, o, a.how(f, l)))
@@ -169,7 +132,8 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 
 // how says how to apply a plan for a single resource.
 func (a *app) how(f hostFlags, l lockFlags) run.How {
-	return run.How{Approved: l.autoApprove, LockTimeout: l.lockTimeout, Confirm: func(ctx context.Context, question string) diag.List {
-		return a.confirm(ctx, f.input && !f.json, question)
-	}}
+	return run.How{Approved: l.autoApprove, LockTimeout: l.lockTimeout, DryRun: l.dryRun,
+		Confirm: func(ctx context.Context, question string) diag.List {
+			return a.confirm(ctx, f.input && !f.json, question)
+		}}
 }

@@ -117,7 +117,7 @@ After any interruption, run the same command again.`,
 	f.hostFlags.register(c.Flags())
 	f.registerAllow(c.Flags())
 	f.bundle.register(c.Flags())
-	lock.register(c.Flags())
+	lock.registerDryRun(c.Flags())
 	keys.registerIdentities(c.Flags())
 	c.Flags().StringArrayVar(&f.targets, "target", nil,
 		"only the data of the block with this `ADDRESS`; can be repeated")

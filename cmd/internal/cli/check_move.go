@@ -32,7 +32,7 @@ or the address of a platform's block. It contacts no host.`,
 		if to == "" {
 			return a.fail(problem("Missing flag", "Name the platform to move to, such as -to=swarm."))
 		}
-		res, ds := a.load(ctx, f, ".", true)
+		res, ds := a.load(ctx, f, a.dir, true)
 		if a.err.PrintDiagnostics(ds.WithoutStanding(), sourcesOf(res)); ds.HasErrors() {
 			return exitCode(ds)
 		}

@@ -54,6 +54,7 @@ type app struct {
 	noColor  bool
 	chdir    string
 	cwd      string // before -chdir, "" without it
+	dir      string // of the configuration; see inDirectory
 	version  bool
 	int      *run.Signals
 	code     int
@@ -65,10 +66,15 @@ type app struct {
 
 // Main runs the command line and returns the exit code.
 func Main(ctx context.Context, w World) int {
-	a := &app{World: w, secrets: &secret.Set{}, answers: map[string]string{}}
+	a := &app{World: w, secrets: &secret.Set{}, answers: map[string]string{}, dir: "."}
 	a.out, a.err = view.NewStreams(w.Stdout, w.Stderr)
 	a.prepare(a.out, w.Stdout)
 	a.prepare(a.err, w.Stderr)
+	ctx, closeLog, ds := a.debugging(ctx)
+	if ds != nil {
+		return a.fail(ds)
+	}
+	defer closeLog()
 	ctx, a.int = run.Listen(ctx, w.Signals, a.remark)
 	defer a.int.Close()
 	a.modules, a.sources = a.moduleCache(), &from.Reader{Environ: w.Environ}
@@ -123,11 +129,14 @@ func (a *app) root() *cobra.Command {
 		Long: `clusterform makes clusters and minimal container images from a directory of HCL files.
 It installs, adopts, upgrades and backs up Apache Mesos, Docker Swarm and Kubernetes over
 SSH, runs apps and jobs on them, and moves those from Mesos to the other two. plan reads
-the hosts and shows what would change, and in which order; apply does exactly that.`,
+the hosts and shows what would change, and in which order; apply does exactly that.
+
+CLUSTERFORM_DEBUG=FILE logs each connection, command and request, with its time.`,
 		Example: `  clusterform init -from=production prod            start from an example
   clusterform adopt -host='m[1-3]' -host=a1 prod    start from a running cluster
   clusterform plan prod                             show what would change
   clusterform apply prod                            change it
+  clusterform apply -rollback prod                  roll back the last change
   clusterform -chdir=prod image build               build and test its images`,
 		Annotations:       map[string]string{},
 		Args:              cobra.ArbitraryArgs,
@@ -152,11 +161,11 @@ the hosts and shows what would change, and in which order; apply does exactly th
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Every day", []*cobra.Command{a.planCommand(), a.applyCommand(), a.statusCommand(), a.validateCommand(),
-			a.appCommand(), a.jobCommand(), a.imageCommand()}},
+		{"Every day", []*cobra.Command{a.planCommand(), a.applyCommand(), a.statusCommand(), a.logsCommand(),
+			a.validateCommand(), a.appCommand(), a.jobCommand(), a.imageCommand()}},
 		{"Getting started", []*cobra.Command{a.initCommand(), a.adoptCommand(), a.labCommand()}},
-		{"Inspecting", []*cobra.Command{a.doctorCommand(), a.driftCommand(), a.historyCommand(), a.outputCommand(),
-			a.showCommand(), a.verifyCommand(), a.sshCommand()}},
+		{"Inspecting", []*cobra.Command{a.doctorCommand(), a.driftCommand(), a.historyCommand(),
+			a.inDirectory(a.outputCommand()), a.showCommand(), a.inDirectory(a.verifyCommand()), a.sshCommand()}},
 		{"Maintenance", []*cobra.Command{a.patchCommand(), a.rebootCommand(), a.drainCommand(), a.undrainCommand(),
 			a.execCommand(), a.backupCommand(), a.restoreCommand(), a.lockCommand(), a.mesosCommand(),
 			a.destroyCommand()}},

@@ -15,26 +15,28 @@ import (
 
 func (a *app) sshCommand() *cobra.Command {
 	f := hostFlags{loadFlags: loadFlags{hostsOnly: true}, anyway: true, apart: true}
-	c := &cobra.Command{Use: "ssh HOST [-- COMMAND...]", Short: "Opens a shell on a host",
+	c := &cobra.Command{Use: "ssh HOST [DIR] [-- COMMAND...]", Short: "Opens a shell on a host",
 		Args: func(c *cobra.Command, args []string) error {
-			if len(args) != 1 && c.ArgsLenAtDash() != 1 {
+			if names := namesBeforeDash(c, args); len(names) != 1 && (len(names) != 2 || !a.isDirectory(names[1],
+				true)) {
 				return wrongArguments(c, "needs the name of one host, and -- before a command.")
 			}
 			return nil
 		},
-		Long: `Logs in to a host with the address, user, keys and jump hosts of the configuration in
-this directory (or of -chdir), without sudo. As with ssh, the user's shell runs the
+		Long: `Logs in to a host with the address, user, keys and jump hosts of the configuration,
+without sudo. As with ssh, the user's shell runs the
 command, and clusterform exits with its status. Errors in other blocks don't stop it.`,
 		Example: `  clusterform ssh m1
   clusterform ssh m1 -- sudo journalctl -u mesos-master -n 50`}
 	f.loadFlags.register(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(hostNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		return a.with(ctx, f, ".", "", func(s *session) int {
+		names := namesBeforeDash(c, args)
+		return a.with(ctx, f, dirOf(names[1:]), "", func(s *session) int {
 			if ds := s.Unknown(args[:1]); ds != nil {
 				return s.report(ds)
 			}
-			status, ds := s.Login(s.ctx, args[0], strings.Join(args[1:], " "), a.terminal())
+			status, ds := s.Login(s.ctx, args[0], strings.Join(args[len(names):], " "), a.terminal())
 			if ds != nil {
 				return s.report(ds)
 			}
@@ -118,6 +120,13 @@ failure ends the run, and the same command line continues it.`,
 		})
 	})
 	return c
+}
+
+func namesBeforeDash(c *cobra.Command, args []string) []string {
+	if dash := c.ArgsLenAtDash(); dash > 0 {
+		return args[:dash]
+	}
+	return args
 }
 
 // wrongArguments rejects a command line. A command for hosts comes after --, or its flags would be

@@ -14,9 +14,10 @@ import (
 )
 
 func (a *app) jobCommand() *cobra.Command {
-	return a.parentOf("job", "Lists, starts and stops jobs, and shows their runs and logs", `Operations on the jobs of the configuration of this directory (or of -chdir). NAME is
-the label of a job block, with the key of its instance if it has several, or the
-job's name on its platform.`, a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs(), a.jobStop())
+	return a.parentOf("job", "Lists, starts and stops jobs, and shows their runs and logs",
+		`Operations on the jobs of a configuration. NAME is the label of a job block, with the key
+of its instance if it has several, or the job's name on its platform.`,
+		a.inDirectories(a.jobList(), a.jobRun(), a.jobHistory(), a.jobLogs(), a.jobStop())...)
 }
 
 func (a *app) jobList() *cobra.Command {
@@ -29,7 +30,7 @@ func (a *app) jobList() *cobra.Command {
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
 		f.reads = true
-		return list(ctx, a, f, ".", nil, func(s *session) ([]view.Job, diag.List) { return s.Jobs(s.ctx) })
+		return list(ctx, a, f, a.dir, nil, func(s *session) ([]view.Job, diag.List) { return s.Jobs(s.ctx) })
 	})
 	return c
 }
@@ -47,7 +48,9 @@ command ends when the run does. If the run failed, it fails and shows its last l
 	bound(c.Flags(), "wait", true)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.JobNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		return list(ctx, a, f, ".", nil, func(s *session) ([]view.JobRun, diag.List) { return s.RunJob(s.ctx, args[0], wait) })
+		return list(ctx, a, f, a.dir, nil, func(s *session) ([]view.JobRun, diag.List) {
+			return s.RunJob(s.ctx, args[0], wait)
+		})
 	})
 	return c
 }
@@ -64,7 +67,9 @@ func (a *app) jobHistory() *cobra.Command {
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.JobNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		f.reads = true
-		return list(ctx, a, f, ".", nil, func(s *session) ([]view.JobRun, diag.List) { return s.JobHistory(s.ctx, args[0], last) })
+		return list(ctx, a, f, a.dir, nil, func(s *session) ([]view.JobRun, diag.List) {
+			return s.JobHistory(s.ctx, args[0], last)
+		})
 	})
 	return c
 }
@@ -88,10 +93,10 @@ func (a *app) jobStop() *cobra.Command {
 the schedule stays enabled. Shows a plan and asks first.`,
 		Example: `  clusterform job stop report`}
 	f.register(c.Flags())
-	l.register(c.Flags())
+	l.registerDryRun(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.JobNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		return a.with(ctx, f, ".", "apply", func(s *session) int {
+		return a.with(ctx, f, a.dir, "apply", func(s *session) int {
 			one := argument(args, 1)
 			return exitCode(s.StopJob(s.ctx, args[0], one, plan.Options{Parallelism: f.parallelism}, a.how(f, l)))
 		})

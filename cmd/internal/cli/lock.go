@@ -3,14 +3,15 @@ package cli
 import (
 	"context"
 
+	"github.com/spf13/cobra"
+
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/spf13/cobra"
 )
 
 func (a *app) lockCommand() *cobra.Command {
 	return a.parentOf("lock", "Shows and breaks the locks of hosts", `apply and destroy lock every host they change. A lock ends with its connection and
-has a heartbeat, so you rarely need to break one.`, a.lockStatus(), a.lockBreak())
+has a heartbeat, so you rarely need to break one.`, a.lockStatus(), a.inDirectory(a.lockBreak()))
 }
 
 func (a *app) lockStatus() *cobra.Command {
@@ -19,9 +20,17 @@ func (a *app) lockStatus() *cobra.Command {
 		Long: "Shows for every host who holds its lock, from where, since when, and the age of the\n" +
 			"last heartbeat. It changes nothing.",
 		Example: "  clusterform lock status"}
+	var limit []string
 	f.register(c.Flags())
+	registerLimit(c.Flags(), &limit)
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		return list(ctx, a, f, dirOf(args), nil, func(s *session) ([]view.Lock, diag.List) { return s.Locks(s.ctx, nil, false) })
+		return list(ctx, a, f, dirOf(args), nil, func(s *session) ([]view.Lock, diag.List) {
+			hosts, ds := s.namedHosts(nil, limit)
+			if ds != nil {
+				return nil, ds
+			}
+			return s.Locks(s.ctx, hosts, false)
+		})
 	})
 	return c
 }
@@ -32,15 +41,14 @@ func (a *app) lockBreak() *cobra.Command {
 	c := &cobra.Command{Use: "break HOST...", Short: "Releases locks by ending the sessions that hold them",
 		Args: argsBetween(1, 1<<20, "the names of hosts"),
 		Long: `Releases the locks of hosts by ending the session that holds them, with everything
-it runs there. A running apply fails on that host. Uses the configuration of this
-directory (or of -chdir).`,
+it runs there. A running apply fails on that host.`,
 		Example: `  clusterform lock status
   clusterform lock break m1`}
 	c.ValidArgsFunction = completions(func() []string { return a.words(hostNames) })
 	f.register(c.Flags())
 	c.Flags().BoolVar(&sure, "auto-approve", false, "break without asking")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		return list(ctx, a, f, ".", args, func(s *session) ([]view.Lock, diag.List) {
+		return list(ctx, a, f, a.dir, args, func(s *session) ([]view.Lock, diag.List) {
 			if !sure {
 				held, ds := s.Locks(s.ctx, args, false)
 				view.List(a.out, held, false)

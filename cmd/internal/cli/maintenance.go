@@ -24,8 +24,7 @@ type maintenanceFlags struct {
 
 func (f *maintenanceFlags) register(set *pflag.FlagSet) {
 	f.hostFlags.register(set)
-	f.lockFlags.register(set)
-	set.BoolVar(&f.DryRun, "dry-run", false, "only show the plan")
+	f.registerDryRun(set)
 	set.BoolVar(&f.expand, "expand", false, "show every step with its operations")
 	set.Func("allow", "accept a `DANGER` for this run, or with DANGER:ADDRESS for one resource: "+
 		"kills (end tasks that can't be moved), "+
@@ -79,17 +78,29 @@ func (a *app) rebootCommand() *cobra.Command {
 	var f maintenanceFlags
 	var ifNeeded bool
 	r := maintenance.Request{Operation: maintenance.Reboot, Reboot: maintenance.Always}
-	c := &cobra.Command{Use: "reboot [DIR]", Short: "Reboots the hosts, as a rollout",
+	c := &cobra.Command{Use: "reboot [DIR]", Short: "Reboots the hosts, or restarts one daemon, as a rollout",
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Takes each host through a rollout: drain, reboot, wait for a new boot id, start the
-declared services, wait until the host is healthy.` + continues,
+declared services, wait until the host is healthy.` + continues + `
+
+With -daemon, only that service restarts, in the order and with the checks of an apply.
+No edit of the configuration is applied, and apply -rollback still undoes the last one.`,
 		Example: `  clusterform reboot -if-needed       hosts with a new kernel, or with /run/reboot-required
-  clusterform reboot -limit=a1,a2`}
+  clusterform reboot -limit=a1,a2
+  clusterform reboot -daemon=mesos-master -limit=m2`}
 	f.registerRolling(c.Flags())
 	registerBootTimeout(c.Flags(), &r)
 	c.Flags().BoolVar(&ifNeeded, "if-needed", false, "only hosts whose packages need a reboot")
+	c.Flags().StringVar(&r.Daemon, "daemon", "", "don't reboot; only restart this `SERVICE`, such as mesos-agent")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		if ifNeeded {
+		switch restarts := c.Flags().Changed("daemon"); {
+		case restarts && r.Daemon == "":
+			return a.fail(problem("Flag without its value", "-daemon needs the name of a service."))
+		case restarts && ifNeeded:
+			return a.fail(problem("Conflicting flags", "-daemon reboots no host. Remove -if-needed."))
+		case restarts:
+			r.Operation, r.Reboot = maintenance.Restart, maintenance.Never
+		case ifNeeded:
 			r.Reboot = maintenance.Needed
 		}
 		return a.maintain(ctx, f, dirOf(args), r)

@@ -15,7 +15,9 @@ import (
 )
 
 func (a *app) mesosCommand() *cobra.Command {
-	return a.parentOf("mesos", "Operations on Mesos clusters", `Operations on Mesos clusters outside of plans, and information about Mesos versions.`, a.mesosLogLevel(), a.upgradePath())
+	return a.parentOf("mesos", "Operations on Mesos clusters",
+		`Operations on Mesos clusters outside of plans, and information about Mesos versions.`,
+		a.inDirectory(a.mesosLogLevel()), a.upgradePath())
 }
 
 func (a *app) mesosLogLevel() *cobra.Command {
@@ -25,11 +27,13 @@ func (a *app) mesosLogLevel() *cobra.Command {
 		Long: `Shows the log level of the running masters and agents, or raises it for a while with
 -level. Each daemon returns to its previous level when the time is over or when it
 restarts. No file changes: for a permanent change, set logging_level in the
-configuration. Uses the configuration of this directory (or of -chdir).`,
+configuration.`,
 		Example: `  clusterform mesos log-level                               the current levels
   clusterform mesos log-level -level=2 -duration=15mins m1   more detail on one host
   clusterform mesos log-level -level=1 -service=mesos-slave  on all agents`}
+	var limit []string
 	f.register(c.Flags())
+	registerLimit(c.Flags(), &limit)
 	c.Flags().IntVar(&level, "level", -1, fmt.Sprintf("level to raise to, `0..%d`", mesos.MaxLogLevel))
 	c.Flags().StringVar(&duration, "duration", duration, "how long, such as 90s or 15mins")
 	c.Flags().StringVar(&service, "service", "", "only the daemons of this `NAME`: mesos-master or mesos-slave")
@@ -50,7 +54,13 @@ configuration. Uses the configuration of this directory (or of -chdir).`,
 		if set {
 			to = run.LogLevel{Level: level, For: d}
 		}
-		return list(ctx, a, f, ".", args, func(s *session) ([]view.LogLevel, diag.List) { return s.LogLevels(s.ctx, args, service, to) })
+		return list(ctx, a, f, a.dir, args, func(s *session) ([]view.LogLevel, diag.List) {
+			hosts, ds := s.namedHosts(args, limit)
+			if ds != nil {
+				return nil, ds
+			}
+			return s.LogLevels(s.ctx, hosts, service, to)
+		})
 	})
 	return c
 }

@@ -42,11 +42,8 @@ func (a *app) output(ctx context.Context, f hostFlags, name string, raw bool) in
 	if raw && (f.json || name == "") {
 		return a.fail(problem("Conflicting flags", "-raw needs the name of an output, and can't be combined with -json."))
 	}
-	if ds := a.directoryNamed(name); ds != nil {
-		return a.fail(ds)
-	}
 	asJSON := f.objects()
-	s, code := a.open(ctx, f, ".", "output")
+	s, code := a.open(ctx, f, a.dir, "output")
 	if s == nil {
 		return code
 	}
@@ -82,15 +79,6 @@ func (a *app) output(ctx context.Context, f hostFlags, name string, raw bool) in
 		a.out.PrintOutputs(values)
 	}
 	return exitCode(ds)
-}
-
-// directoryNamed explains how to show the outputs of another directory, if the argument names a
-// directory with a configuration and the working directory has none.
-func (a *app) directoryNamed(name string) diag.List {
-	if name == "" || config.Found(os.DirFS(".")) || !config.Found(os.DirFS(name)) {
-		return nil
-	}
-	return problem("Outputs of another directory", "%s is a directory with a configuration, not an output. To show its outputs: clusterform -chdir=%[1]s output", name)
 }
 
 // notKnown explains why the requested output has no value. In a list of outputs this is a warning;

@@ -33,7 +33,7 @@ no host.`,
 		Example: "  clusterform app rewrite\n  clusterform app rewrite app.web"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
-		res, ds := a.load(ctx, f, ".", false)
+		res, ds := a.load(ctx, f, a.dir, false)
 		if !ds.HasErrors() {
 			ds = a.rewrite(ctx, f, res, args)
 		}

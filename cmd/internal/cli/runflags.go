@@ -150,12 +150,19 @@ func (p *planFlags) alone(others map[string]bool) diag.List {
 type lockFlags struct {
 	lockTimeout time.Duration
 	autoApprove bool
+	dryRun      bool
 }
 
 func (l *lockFlags) register(f *pflag.FlagSet) {
 	f.DurationVar(&l.lockTimeout, "lock-timeout", 0, "wait up to `DURATION` for locks of other runs, such as 30s or 5m")
 	bound(f, "lock-timeout", true)
 	f.BoolVar(&l.autoApprove, "auto-approve", false, "change without asking")
+}
+
+// registerDryRun is register for the commands whose plan the command plan can't show.
+func (l *lockFlags) registerDryRun(f *pflag.FlagSet) {
+	l.register(f)
+	f.BoolVar(&l.dryRun, "dry-run", false, "only show the plan")
 }
 
 func (p *planFlags) options() plan.Options {
@@ -175,6 +182,14 @@ type session struct {
 func (s *session) report(ds diag.List) int {
 	s.view.Diagnostics(ds)
 	return exitCode(ds)
+}
+
+// namedHosts returns the hosts that arguments and -limit select together; nil without either.
+func (s *session) namedHosts(args, limit []string) ([]string, diag.List) {
+	if len(limit) == 0 {
+		return args, s.Unknown(args)
+	}
+	return s.Limited(slices.Concat(args, limit))
 }
 
 // with opens a session, runs the body of a command in it, and returns the exit code.

@@ -90,18 +90,24 @@ func schemaOf(s *providers.Schema) blockSchema {
 }
 
 func (a *app) schemaCommand() *cobra.Command {
-	c := &cobra.Command{Use: "schema", Short: "Describes every block and attribute, for editors and other programs", Args: argsBetween(0, 0, "no arguments"),
-		Long: `Lists the blocks of the language. With -json, it writes an object with every block: its
+	c := &cobra.Command{Use: "schema [NAME]",
+		Short: "Explains blocks and attributes, also for editors and other programs",
+		Args:  argsBetween(0, 1, "at most one name, such as mesos.agents"),
+		Long: `Lists the blocks of the language, or explains the block or attribute NAME.
+
+With -json, it writes an object with NAME, or else with every block: its
 attributes with type, default and explanation, its nested blocks, and what other blocks
 can refer to. A default is a value, or says where it comes from. A name of an earlier
 release has same_as. The flags of masters and agents follow, with the versions of Mesos
 that have them. With -json-lines, schema writes a JSON Schema of the lines that plan,
 apply, destroy, drift and show write with -json. New versions only add to both.`,
-		Example: `  clusterform schema -json | jq '.blocks.file.attributes'
+		Example: `  clusterform schema mesos.agents
+  clusterform schema app.health.interval
+  clusterform schema -json | jq '.blocks.file.attributes'
   clusterform schema -json-lines > lines.schema.json`}
 	asJSON := c.Flags().Bool("json", false, "everything about each block, as a JSON object")
 	lines := c.Flags().Bool("json-lines", false, "the JSON Schema of the lines that other commands write with -json")
-	c.RunE = a.run(func(context.Context, []string) int {
+	c.RunE = a.run(func(_ context.Context, args []string) int {
 		if *lines {
 			a.out.Print(view.LinesSchema)
 			return exitOK
@@ -123,6 +129,9 @@ apply, destroy, drift and show write with -json. New versions only add to both.`
 				b.Doc, b.On, b.Exports = d.Doc, d.Hosts, d.Exports
 				blocks[d.Type] = b
 			}
+		}
+		if len(args) > 0 {
+			return a.explain(blocks, args[0], *asJSON)
 		}
 		if !*asJSON {
 			for _, name := range slices.Sorted(maps.Keys(blocks)) {

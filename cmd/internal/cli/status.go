@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -16,19 +17,29 @@ import (
 func (a *app) statusCommand() *cobra.Command {
 	var f hostFlags
 	var watch time.Duration
-	var metrics string
+	var name, metrics string
 	var shown view.ReportOptions
-	c := &cobra.Command{Use: "status [DIR]", Short: "Shows how the platform is doing, problems first", Args: argsBetween(0, 1, "at most one directory"),
+	c := &cobra.Command{Use: "status [NAME] [DIR]", Short: "Shows how the platform, an app, a job or a host is doing",
+		Args: argsBetween(0, 2, "at most one name and one directory"),
 		Long: `Shows a verdict, then each problem with its cause and its remedy, then tables of
-hosts, daemons, agents and apps. Logs are read only for what is ill. It changes nothing.
+hosts, daemons, agents and apps. It changes nothing.
+
+NAME is an app, a job or a host, declared or not. An app gets its tasks with their use of
+memory and CPUs, its deployment, its last ended tasks and its versions. A host gets its
+daemons, its tasks and its last changes. If a directory with a configuration has the same
+name, write app.NAME, job.NAME or host.NAME.
 
 The exit code is 2 if there is a problem. Notes, such as those about undeclared apps,
 don't change it.`,
 		Example: `  clusterform status
-  clusterform status -watch=10s
+  clusterform status web
+  clusterform status a1 -watch=10s
   clusterform status -json       one object per line: status
   clusterform status -prometheus=/var/lib/prometheus/node-exporter/clusterform.prom`}
+	var limit []string
 	f.register(c.Flags())
+	registerLimit(c.Flags(), &limit)
+	c.ValidArgsFunction = completions(func() []string { return a.words(run.Subjects) })
 	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and the problems that follow from others")
 	c.Flags().DurationVar(&watch, "watch", 0, "show it again every `DURATION`, until ^C")
 	bound(c.Flags(), "watch", true)
@@ -40,10 +51,18 @@ don't change it.`,
 			return a.fail(problem("Wrong command line",
 				"-json and -prometheus=- both write to standard output. Give -prometheus a file."))
 		}
+		// The names of Marathon's apps look like paths.
+		if len(args) == 2 || len(args) == 1 && !isConfiguration(args[0]) && isConfiguration(".") {
+			name, args = args[0], args[1:]
+		}
+		if shown.One = name != ""; shown.One && (metrics != "" || limit != nil) {
+			return a.fail(problem("Conflicting flags", "-prometheus and -limit are for the whole platform. "+
+				"Remove them, or the name %q.", name))
+		}
 		return a.with(ctx, f, dirOf(args), "", func(s *session) int {
 			for {
-				rows, ds := s.Status(s.ctx)
-				if metrics != "-" {
+				rows, ds := s.status(name, limit)
+				if metrics != "-" && (rows != nil || ds == nil) {
 					if watch > 0 && !shown.JSON {
 						a.out.Page(time.Now().Format(time.TimeOnly))
 					}
@@ -71,6 +90,13 @@ don't change it.`,
 		})
 	})
 	return c
+}
+
+func (s *session) status(name string, limit []string) ([]plan.Report, diag.List) {
+	if name != "" {
+		return s.Inspect(s.ctx, name)
+	}
+	return s.Status(s.ctx, limit...)
 }
 
 // writeMetrics replaces a file at once, because node exporter may read it at any time.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -127,8 +128,30 @@ var habits = map[string]string{
 	"taint":        "Change the block, or the host: plan shows every difference.",
 	"get":          "Every command downloads missing modules.",
 	"providers":    "All providers are built in.",
-	"logs":         "To read the log of a daemon: clusterform ssh HOST -- sudo journalctl -u SERVICE",
-	"docs":         "The manual is in the directory docs of the source, and every command has -help.",
+	"restart": "To replace the tasks of an app: clusterform app restart NAME. " +
+		"To restart a daemon: clusterform reboot -daemon=SERVICE -limit=HOST",
+	"rollback": "To undo the last change: clusterform apply -rollback. For one app: clusterform app rollback NAME",
+	"kill":     "To replace one task: clusterform app restart NAME -task=ID",
+	"stop":     "To stop an app: clusterform app scale NAME 0. To stop a run of a job: clusterform job stop NAME",
+	"describe": "To look at an app, a job or a host: clusterform status NAME",
+	"explain":  "To read about a block or an attribute: clusterform schema mesos.agents",
+	"deploy":   "Change the configuration, and run clusterform apply.",
+	"docs":     "The manual is in the directory docs of the source, and every command has -help.",
+}
+
+// synonyms maps further words to those of habits.
+var synonyms = map[string]string{"undo": "rollback", "revert": "rollback", "redeploy": "restart", "inspect": "describe",
+	"ps": "describe", "top": "describe", "tasks": "describe", "upgrade": "deploy", "update": "deploy", "doc": "explain"}
+
+// commandsNamed returns the commands with a name, at any depth.
+func commandsNamed(c *cobra.Command, name string) (paths []string) {
+	for _, sub := range c.Commands() {
+		if sub.Name() == name && !sub.Hidden {
+			paths = append(paths, sub.CommandPath())
+		}
+		paths = append(paths, commandsNamed(sub, name)...)
+	}
+	return paths
 }
 
 // unknownCommand says which command was meant.
@@ -138,9 +161,13 @@ func (a *app) unknownCommand(parent *cobra.Command, name string) int {
 		known = append(known, c.Name())
 	}
 	detail := parent.CommandPath() + " has no command \"" + name + "\"."
-	if remedy := habits[name]; remedy != "" && !parent.HasParent() {
+	remedy, elsewhere := habits[cmp.Or(synonyms[name], name)], commandsNamed(parent.Root(), name)
+	switch {
+	case remedy != "" && (!parent.HasParent() || parent.Name() == "app"):
 		detail += " " + remedy
-	} else {
+	case elsewhere != nil:
+		detail += " Did you mean " + strings.Join(elsewhere, " or ") + "?"
+	default:
 		detail += diag.DidYouMean(name, known)
 	}
 	return a.fail(diag.List{{Summary: "Unknown command", Detail: detail + "\n\nAll commands: " + parent.CommandPath() + " -help"}})

@@ -28,7 +28,9 @@ If a failed or killed run has left checks pending on a host, verify runs them fi
   clusterform verify -image=alpine a1 a2         in a container of this image
   clusterform verify -reach=10.0.0.5:5000        can tasks reach the registry?
   clusterform verify -command='nvidia-smi'       something of your own`}
+	var limit []string
 	f.register(c.Flags())
+	registerLimit(c.Flags(), &limit)
 	c.Flags().StringVar(&t.Task.Command, "command", "", "also run this shell `COMMAND` in each task, and show its output")
 	c.Flags().StringVar(&t.Task.Image, "image", "", "run in a container of this Docker `IMAGE`, which must have a shell")
 	c.Flags().BoolVar(&t.Task.Docker, "docker", false, "the Docker containerizer runs the image, instead of Mesos' own")
@@ -48,12 +50,13 @@ If a failed or killed run has left checks pending on a host, verify runs them fi
 				return a.fail(problem("Invalid flag value", "-reach=%s: must be HOST:PORT, such as 10.0.0.5:5000.", r))
 			}
 		}
-		t.Hosts = args
 		asJSON := f.objects()
-		return a.with(ctx, f, ".", "", func(s *session) int {
-			if ds := s.Unknown(args); ds != nil {
+		return a.with(ctx, f, a.dir, "", func(s *session) int {
+			hosts, ds := s.namedHosts(args, limit)
+			if ds != nil {
 				return a.fail(ds)
 			}
+			t.Hosts = hosts
 			list, ds := s.Verify(s.ctx, t)
 			view.Verifications(a.out, list, ds, asJSON)
 			return s.report(ds)

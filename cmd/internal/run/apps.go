@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
@@ -26,7 +25,7 @@ func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 		one.Via = nil // its lane is the first that answers
 		list, names[r.Addr] = append(list, &one), workload(r).Name()
 	}
-	found := s.diagnose(ctx, list)
+	found := s.diagnose(ctx, list, focus{})
 	for _, r := range found.reports {
 		if r.Kind == app.Apps && !r.Unknown {
 			out = append(out, view.App{Report: r, OnPlatform: names[r.Of]})
@@ -100,7 +99,7 @@ func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o
 	}
 	ds = Ended(ctx, ds)
 	s.show(p, ds, view.PlanOptions{Expand: how.Expand})
-	if ds.HasErrors() || p.NothingToDo() {
+	if ds.HasErrors() || p.NothingToDo() || how.DryRun {
 		return ds
 	}
 	if !how.Approved {
@@ -174,79 +173,4 @@ func (o *opened) hostOf(names []string) string {
 	}
 	o.lanes.Join(names[0], plan.MemberRef{Address: names[len(names)-1], Sudo: o.config.SSH.Sudo.V})
 	return names[0]
-}
-
-// Logs passes on what the tasks of an app or a job write. With follow, it continues until the context ends.
-func (s *Session) Logs(ctx context.Context, block, name string, o app.LogOptions, follow time.Duration,
-	tell func([]app.LogChunk)) diag.List {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r, ds := s.named(ctx, block, name)
-	if ds != nil {
-		return ds
-	}
-	ds, err := readLogs(ctx, block, workload(r), s.asking(ctx, r), o, follow, tell)
-	if err != nil && ctx.Err() == nil { // after ^C, a person has read enough
-		return append(ds, Problem("Logs can't be read", "%s: %s", r.Addr, Sentence(err))...)
-	}
-	return ds
-}
-
-// readLogs passes on the output of a workload, and returns warnings about it.
-func readLogs(ctx context.Context, block string, w app.Workload, ask app.Ask, o app.LogOptions, follow time.Duration,
-	tell func([]app.LogChunk)) (ds diag.List, _ error) {
-	tasks, next, err := app.Logs(w, ask, o)
-	if err == nil && !slices.ContainsFunc(tasks, func(t app.Instance) bool { return !t.Ended() }) {
-		follow = 0
-		ds = diag.List{{Severity: diag.Warning, Summary: "Task has ended",
-			Detail: "This is the output of " + tasks[0].ID + ", which no longer runs."}}
-	}
-	if block == app.Jobs || o.Failed {
-		ds = nil // as expected
-	}
-	if len(tasks) > 0 && block == app.Apps && tasks[0].Failure != "" {
-		reason, _, _ := strings.Cut(tasks[0].Failure, "\n")
-		ds = append(ds, diag.Warnf(diag.Range{}, "Task has failed", "On %s: %s", tasks[0].Host, reason)...)
-	}
-	empty := true
-	for err == nil {
-		var written []app.LogChunk
-		if written, err = next(); err != nil {
-			break
-		}
-		if tell(written); len(written) > 0 {
-			empty = false
-			continue
-		}
-		if follow == 0 {
-			if empty && o.Bytes > 0 {
-				ds = append(ds, emptyLog(w, ask, tasks, o)...)
-			}
-			return ds, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, nil
-		case <-time.After(follow):
-		}
-	}
-	return ds, err
-}
-
-// emptyLog points to the other stream, if the tasks wrote only there.
-func emptyLog(w app.Workload, ask app.Ask, tasks []app.Instance, o app.LogOptions) diag.List {
-	other, remedy := app.Stderr, "Add -stderr"
-	if o.Stream == app.Stderr {
-		other, remedy = app.Stdout, "Leave out -stderr"
-	}
-	// Errors only cost the hint: the requested stream has been read.
-	next, err := w.Logs(ask, tasks, other, o.Bytes)
-	if err != nil {
-		return nil
-	}
-	if written, _ := next(); len(written) == 0 {
-		return nil
-	}
-	return diag.Warnf(diag.Range{}, "Log is empty", "There is no output on %s, but there is on %s. %s to read it.",
-		o.Stream, other, remedy)
 }

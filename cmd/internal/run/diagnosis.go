@@ -24,6 +24,9 @@ type diagnosis struct {
 	differs func([]plan.Delta) bool
 	// logs has the apps whose logs it reads.
 	logs map[string]bool
+	// See app.Observer for these.
+	use   samples
+	parts bool
 }
 
 // bystanders is the spec of a reporter that finds the apps of a platform which no block declares.
@@ -52,7 +55,9 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 	switch spec := r.Spec.(type) {
 	case app.Resource:
 		report := plan.Report{Kind: app.Apps, Name: strings.TrimPrefix(string(r.Addr), "app."), Unknown: true}
-		if in.Facts != nil {
+		if in.Facts != nil && spec.Written == nil {
+			report = app.DiagnoseUndeclared(spec.App, in.Facts, d.observer(r.Lane, spec.App))
+		} else if in.Facts != nil {
 			report = spec.Diagnose(r.Addr, in.Facts, d.observer(r.Lane, spec.App), d.differs)
 		}
 		out = append(out, report)
@@ -76,7 +81,11 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 
 func (d *diagnosis) observer(lane string, a app.App) app.Observer {
 	clock, _ := steps.Clock{}.In(d.facts[lane])
-	o := app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, Lanes: d.facts, Lost: d.lost}
+	o := app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, Lanes: d.facts, Lost: d.lost, Use: d.use,
+		Parts: d.parts}
+	if a == nil {
+		return o
+	}
 	o.MayReadLog = func() bool {
 		if len(d.logs) < mostLogs {
 			d.logs[a.Name()] = true

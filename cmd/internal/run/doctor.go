@@ -37,7 +37,7 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 		return nil, Ended(ctx, ds)
 	}
 	facts, errs := p.Facts()
-	found := s.diagnose(ctx, s.allReporters())
+	found := s.diagnose(ctx, s.allReporters(), focus{})
 	for lane, f := range found.facts { // so that both find the same about a host
 		if facts[lane] != nil {
 			maps.Copy(facts[lane], f)

@@ -35,6 +35,15 @@ func (s *Session) Limited(limit []string) ([]string, diag.List) {
 	return hosts, nil
 }
 
+// selected is like Limited. Without a limit, it also selects hosts that aren't declared.
+func (s *Session) selected(limit []string) (func(host string) bool, diag.List) {
+	if len(limit) == 0 {
+		return func(string) bool { return true }, nil
+	}
+	hosts, ds := s.Limited(limit)
+	return func(host string) bool { return slices.Contains(hosts, host) }, ds
+}
+
 func (o *opened) executor() (executor, diag.List) {
 	on, ok := o.lanes.Hosts.(executor)
 	if !ok {

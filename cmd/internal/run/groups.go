@@ -8,7 +8,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Some problems show only in the reports of several members.
@@ -29,21 +28,6 @@ func withRivals(list []plan.Report) []plan.Report {
 		for _, i := range all {
 			list[i].Findings = []plan.Finding{{Problem: diag.Listed(hosts, 5) + " each claim to lead",
 				Remedy: "If that lasts, they don't use the same election. Compare their settings: clusterform drift"}}
-		}
-	}
-	return list
-}
-
-// withCrowding notes the apps that one of several agents runs alone.
-func withCrowding(list []plan.Report) []plan.Report {
-	if len(providers.Filter(list, func(r plan.Report) bool { return r.Kind == "agent" })) < 2 {
-		return list
-	}
-	for i, r := range list {
-		hosts, _ := r.Fact("hosts").Value.([]string)
-		if ready, _ := r.Fact("ready").Value.(int); r.Kind == app.Apps && r.Well() && ready > 1 && len(hosts) == 1 {
-			note := plan.Finding{Problem: fmt.Sprintf("all its %d tasks run on %s", ready, hosts[0])}
-			list[i].Notes = append(r.Notes, note)
 		}
 	}
 	return list

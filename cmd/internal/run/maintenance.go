@@ -20,7 +20,6 @@ type Maintenance struct {
 	maintenance.Request
 	Reason  string // of a drain
 	Refresh bool   // update the package lists first
-	DryRun  bool
 }
 
 // Maintain plans maintenance, shows it, and carries it out. The view has already shown all errors.
@@ -31,6 +30,9 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 	}
 	if m.Hosts, ds = s.Limited(o.Limit); ds == nil && m.Refresh {
 		ds = s.refresh(ctx, m.Hosts, o)
+	}
+	if ds == nil && m.Daemon != "" {
+		m.Hosts, ds = hostsRunning(s.Config(), m.Daemon, m.Hosts)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,14 +66,14 @@ func (s *Session) maintain(ctx context.Context, m Maintenance, o plan.Options, h
 				". This plan finishes it; the other hosts follow in the next one.")
 			first := m
 			first.Request, resumed = part, true
-			if ds := s.maintain(ctx, first, o, how); ds.HasErrors() || m.DryRun {
+			if ds := s.maintain(ctx, first, o, how); ds.HasErrors() || how.DryRun {
 				return ds
 			}
 			continue
 		}
 		ds, p.Timeline = Ended(ctx, ds), maintenance.Turns(p.Timeline, declared)
 		s.show(p, ds, view.PlanOptions{Expand: how.Expand})
-		if ds.HasErrors() || m.DryRun || p.NothingToDo() {
+		if ds.HasErrors() || how.DryRun || p.NothingToDo() {
 			return ds
 		}
 		if !how.Approved && !p.Empty() {

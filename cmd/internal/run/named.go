@@ -65,17 +65,14 @@ func workload(r *plan.Resource) app.Workload {
 	return r.Spec.(app.Resource).App
 }
 
-// named finds an app or job by its address, its label, or its name on the platform.
+// named finds a declared app or job, on a lane that answers.
 func (o *opened) named(ctx context.Context, block, name string) (*plan.Resource, diag.List) {
-	list := apps(o.config)
-	if block == app.Jobs {
-		list = jobs(o.config)
+	if r := o.declared(block, name); r != nil {
+		return o.reached(ctx, r)[0], nil
 	}
-	known := labels(block, list)
-	for i, r := range list {
-		if own := workload(r).Name(); name == string(r.Addr) || name == known[i] || name == own || "/"+name == own {
-			return o.reached(ctx, r)[0], nil
-		}
+	known := AppNames(o.config)
+	if block == app.Jobs {
+		known = JobNames(o.config)
 	}
 	return nil, Problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, meant(name, known))
 }

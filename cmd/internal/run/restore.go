@@ -40,7 +40,7 @@ func (s *Session) Restore(ctx context.Context, f *backupfile.File, o plan.Option
 	for again := how.Approved; ; again = false { // see pass.again
 		s.survey(ctx, &r)
 		p, ds := s.planRestore(ctx, f, r, o, how)
-		if ds.HasErrors() {
+		if ds.HasErrors() || how.DryRun {
 			return ds
 		}
 		ds, moved := s.walk(ctx, p, how, again)
@@ -133,7 +133,7 @@ func (s *Session) planRestore(ctx context.Context, f *backupfile.File, r backup.
 		text += "\n\n" + name + ": " + all[name][0].Loses
 	}
 	s.view.Diagnostics(diag.Warnf(diag.Range{}, "Changes since the backup will be lost", "%s", text))
-	if !how.Approved {
+	if !how.Approved && !how.DryRun {
 		ds = how.Confirm(ctx, "Restore this backup, and lose the changes of the last "+age+"?")
 		s.view.Diagnostics(ds)
 	}

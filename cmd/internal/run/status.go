@@ -19,19 +19,44 @@ import (
 
 // Status reports the health of hosts and of everything that is declared on them, as their providers see it: see
 // plan.StatusReporter. It queries the hosts of a healthy platform once, and can be called repeatedly.
-func (s *Session) Status(ctx context.Context) ([]plan.Report, diag.List) {
+// With a limit, it shows only the selected hosts, and doesn't read those that are excluded by name.
+func (s *Session) Status(ctx context.Context, limit ...string) ([]plan.Report, diag.List) {
+	selects, ds := s.selected(limit)
+	if ds != nil {
+		return nil, ds
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost {
 		s.reconnect()
 	}
-	found := s.diagnose(ctx, s.allReporters())
+	within := focus{excludes: plan.Options{Limit: limit}.Excludes}
+	found := s.diagnose(ctx, append(s.allReporters(), s.meters(selects)...), within)
 	s.lost = len(found.errs) > 0
 	s.askRoutes(&found, func(asked map[string][]plan.Query) map[string]plan.Facts {
-		got, _ := s.readings(ctx, asked)
+		got, _ := s.readings(ctx, within.lanes(asked))
 		return factsOf(got)
 	})
-	return withCauses(withCutOffHosts(withCrowding(withRivals(found.reports)))), Ended(ctx, nil)
+	elsewhere := func(r plan.Report) bool { return r.Host != "" && !selects(r.Host) }
+	return slices.DeleteFunc(explain(found.reports), elsewhere), Ended(ctx, nil)
+}
+
+// explain relates the findings of a whole diagnosis to each other.
+func explain(reports []plan.Report) []plan.Report {
+	return withCauses(withCutOffHosts(withRivals(reports)))
+}
+
+// focus says what a diagnosis looks at more or less closely. The zero value is the overview.
+type focus struct {
+	parts    bool    // see app.Observer.Parts
+	earlier  samples // for rates
+	excludes func(lane string) bool
+}
+
+// lanes returns the queries for the lanes that may be read.
+func (f focus) lanes(asked map[string][]plan.Query) map[string][]plan.Query {
+	maps.DeleteFunc(asked, func(lane string, _ []plan.Query) bool { return f.excludes != nil && f.excludes(lane) })
+	return asked
 }
 
 func (o *opened) allReporters() []*plan.Resource {
@@ -47,12 +72,12 @@ type survey struct {
 }
 
 // diagnose reads what some reporters need, and then whatever explains their findings.
-func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource) (s survey) {
+func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource, within focus) (s survey) {
 	var ledgers map[string]*ledger.Ledger
 	var took time.Duration
 	began := time.Now()
 	read := func(asked map[string][]plan.Query) map[string]plan.Facts {
-		got, failed := o.readings(ctx, asked)
+		got, failed := o.readings(ctx, within.lanes(asked))
 		if ledgers == nil {
 			ledgers, s.errs, took = ledgersOf(got), failed, time.Since(began)
 		}
@@ -61,6 +86,7 @@ func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource) (s survey) {
 	rs, facts := readReachable(rs, statusQueries, read)
 	s.diagnosis = o.diagnosis(facts, began)
 	s.reporters, s.ledgers, s.diagnosis.lost = rs, ledgers, s.errs
+	s.use, s.parts = samplesOf(rs, facts, within.earlier), within.parts
 	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took),
 		lastChange(ledgers, len(facts)), lost(s.errs))
 	s.reports = withDrains(merge(all), ledgers)

@@ -41,6 +41,7 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	view.List(out, []view.Row{view.AppLog{File: "stdout"}, view.Job{History: app.History{Next: now}},
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.LogLevel{},
+		view.LogLine{Daemon: "docker", Time: now}, view.LogLine{Task: "web.1", File: "stderr"},
 		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
 	moved := report.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}},
 		Calls: []report.Call{{}}}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // Row is one line of a listing: cells for people, an object for programs.
@@ -75,6 +76,44 @@ func (l AppLog) cells() []string {
 		return []string{l.Host, l.Container, oneLine(l.Text)}
 	}
 	return []string{l.Host, oneLine(l.Text)}
+}
+
+// LogLine is a line that a daemon or a task wrote.
+type LogLine struct {
+	// Time is zero if neither this line nor an earlier one has one. Stamped says that it isn't a part of Text.
+	Time    time.Time
+	Stamped bool
+	// Host is the name in the configuration, and PlatformHost the one that the platform of a task has.
+	Host, PlatformHost    string
+	Daemon                string
+	Task, Container, File string
+	Text                  string
+}
+
+// Origin names the daemon or the task.
+func (l LogLine) Origin() string { return joined("/", l.Daemon, app.ShortID(l.Task), l.Container) }
+
+// OfApp returns the line as app logs shows it.
+func (l LogLine) OfApp() AppLog { return AppLog{l.Task, l.PlatformHost, l.Container, l.File, l.Text} }
+
+func (l LogLine) object() map[string]any {
+	o := map[string]any{"type": "log", "host": l.Host, "text": l.Text}
+	if l.Daemon != "" {
+		o["daemon"] = l.Daemon
+	} else {
+		o["task"], o["container"], o["file"] = l.Task, l.Container, l.File
+	}
+	if !l.Time.IsZero() {
+		o["time"] = l.Time.UTC().Format(time.RFC3339Nano)
+	}
+	return o
+}
+
+func (l LogLine) cells() []string {
+	if l.Stamped {
+		l.Text = l.Time.UTC().Format(time.RFC3339) + " " + l.Text
+	}
+	return []string{oneLine(l.Host), oneLine(l.Origin()), oneLine(l.Text)}
 }
 
 // LogLevel is what one daemon says about the level of its messages.

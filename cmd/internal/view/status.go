@@ -15,6 +15,8 @@ type ReportOptions struct {
 	JSON bool
 	// All shows every row, and the findings that another one explains.
 	All bool
+	// One says that the reports are about one thing, so that nothing is added up.
+	One bool
 }
 
 // Reports shows a verdict, the problems with their remedies, and tables. It reports whether there are problems.
@@ -25,7 +27,7 @@ func Reports(s *Stream, typ string, list []plan.Report, o ReportOptions) bool {
 			s.object(reportObject(typ, r))
 		}
 	} else {
-		s.Print(joined("\n", s.verdict(list), s.problems(list, o.All), s.tables(list, o.All)))
+		s.Print(joined("\n", s.verdict(list), s.problems(list, o.All), s.tables(list, o)))
 	}
 	return slices.ContainsFunc(list, func(r plan.Report) bool { return len(r.Findings) > 0 })
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/app"
 )
 
 // column shows a fact of reports.
@@ -26,6 +27,22 @@ var columns = map[string][]column{
 	"app": appColumns, "undeclared app": appColumns, "used name": useColumns, "used port": useColumns,
 }
 
+// The kinds of the reports about the parts of a host.
+const KindDaemon, KindChange = "daemon", "change"
+
+// partColumns has those of the kinds that only the status of one thing shows. They have no health of their own.
+var partColumns = map[string][]column{
+	app.KindTask: {{"OF", "of"}, {"HOST", "host"}, {"STATE", "state"}, {"VERSION", "version"}, {"AGE", "age_seconds"},
+		{"MEMORY (MB)", "memory_bytes"}, {"CPUS", "cpus"}},
+	app.KindEndedTask:  {{"HOST", "host"}, {"STATE", "state"}, {"AGO", "age_seconds"}, {"REASON", "reason"}},
+	app.KindDeployment: {{"STATE", "state"}},
+	app.KindVersion:    {{"AGE", "age_seconds"}, {"CHANGE", "change"}},
+	app.KindRun:        {{"STATE", "state"}, {"AGE", "age_seconds"}, {"TOOK", "seconds"}},
+	KindDaemon:         {{"STATE", "state"}, {"AGE", "age_seconds"}, {"AUTOMATIC RESTARTS", "restarts"}},
+	KindChange: {{"AGO", "age_seconds"}, {"BY", "by"}, {"COMMAND", "operation"}, {"OUTCOME", "outcome"},
+		{"BLOCKS", "blocks"}},
+}
+
 // A table with more than mostRows shows the ill things, and fills up to fewRows. A component has up to fewRows.
 const (
 	mostRows = 12
@@ -33,7 +50,8 @@ const (
 )
 
 // tables shows the components, the kinds that have columns, and the last change.
-func (s *Stream) tables(list []plan.Report, all bool) string {
+func (s *Stream) tables(list []plan.Report, o ReportOptions) string {
+	all := o.All
 	var components []gridRow
 	var tables []string
 	footer := ""
@@ -42,11 +60,13 @@ func (s *Stream) tables(list []plan.Report, all bool) string {
 		case first.Kind == "last change":
 			footer = oneLine("Last change: "+joined(", ", first.Name, stateOf(first))) + "\n"
 		case first.Kind == "this machine", first.Kind == "cluster", first.Kind == "check": // they have only findings
+		case partColumns[first.Kind] != nil:
+			tables = append(tables, s.tableOf(same, partColumns[first.Kind], all))
 		case columns[first.Kind] == nil:
 			components = append(components, componentRows(same, all)...)
 		default:
-			tables = append(tables, s.tableOf(same, all))
-			if first.Fact("target").Name == "" && first.Kind != "undeclared app" {
+			tables = append(tables, s.tableOf(same, columns[first.Kind], all))
+			if first.Fact("target").Name == "" && first.Kind != "undeclared app" && !o.One {
 				components = append(components, tallyRow(same, "", freeInAll(same)))
 			}
 		}
@@ -174,10 +194,10 @@ func styleOf(r plan.Report) style {
 }
 
 // tableOf shows things of one kind in its columns.
-func (s *Stream) tableOf(same []plan.Report, all bool) string {
+func (s *Stream) tableOf(same []plan.Report, columns []column, all bool) string {
 	kind := same[0].Kind
 	headers := []string{strings.ToUpper(kind)}
-	for _, c := range columns[kind] {
+	for _, c := range columns {
 		headers = append(headers, c.header)
 	}
 	spread := slices.ContainsFunc(same, func(r plan.Report) bool { return r.Host != same[0].Host })
@@ -186,11 +206,11 @@ func (s *Stream) tableOf(same []plan.Report, all bool) string {
 		if !all && len(same) > mostRows && (i == mostRows || i >= fewRows && styleOf(r) == "") {
 			return s.grid(headers, rows) + omitted(len(same)-i)
 		}
-		if spread && r.Name != r.Host {
+		if spread && r.Name != r.Host && partColumns[kind] == nil {
 			r.Name = joined(" on ", r.Name, r.Host)
 		}
 		row := gridRow{[]string{r.Name}, styleOf(r)}
-		for _, c := range columns[kind] {
+		for _, c := range columns {
 			fact := r.Fact(c.fact)
 			if fact.Name == "" && c.fact != "gpus_free" {
 				fact.Text = "?"
@@ -234,6 +254,7 @@ func Apps(s *Stream, apps []App, asJSON bool) {
 		}
 	}
 	if !asJSON && len(apps) > 0 {
-		s.Print(joined("\n", s.problems(reports, true), s.tableOf(reports, true), s.grid([]string{"APP", "URL"}, urls)))
+		s.Print(joined("\n", s.problems(reports, true), s.tableOf(reports, appColumns, true),
+			s.grid([]string{"APP", "URL"}, urls)))
 	}
 }

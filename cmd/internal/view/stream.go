@@ -46,6 +46,13 @@ func NewStreams(stdout, stderr io.Writer) (out, err *Stream) {
 // a run on hosts.
 func (s *Stream) Print(text string) { s.show(text, (*secret.Set).Redact) }
 
+// Redact hides the stream's secrets in a text for another destination.
+func (s *Stream) Redact(text string) string {
+	s.screen.mu.Lock()
+	defer s.screen.mu.Unlock()
+	return s.Secrets.Redact(text)
+}
+
 func (s *Stream) show(text string, redact func(*secret.Set, string) string) {
 	if text == "" {
 		return

@@ -157,8 +157,12 @@ func (a App) Observe(o app.Observer) (seen app.Observation, err error) {
 					Reason: app.Reason{Text: fmt.Sprintf("%s, status %d", end.Text("reason"), end.Int("exitCode"))}})
 			}
 		}
+		listed := app.LiveTask{ID: task.ID, Host: task.Host, State: strings.ToLower(pod.Text("status.phase")),
+			Version: pod.Label("pod-template-hash"), Started: timeOf(started)}
 		if started != "" {
-			seen.AddRunning(task.Host, timeOf(started), pod.Condition("Ready")["status"] == "True")
+			seen.AddRunning(listed, pod.Condition("Ready")["status"] == "True")
+		} else {
+			seen.Tasks = append(seen.Tasks, listed)
 		}
 		cause, _ := a.cause(f, pod)
 		seen.Progress.Text = cmp.Or(seen.Progress.Text, cause)
@@ -200,6 +204,7 @@ func (w workload) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error)
 				t.State = app.Failed
 			}
 			if ended && end != nil && (declared || t.State == app.Failed) {
+				t.EndedAt = timeOf(end.Text("finishedAt"))
 				out, at[t] = append(out, t), fmt.Sprint(end["finishedAt"], end["startedAt"], i)
 			}
 		}
@@ -258,7 +263,7 @@ func (w workload) Logs(ask app.Ask, tasks []app.Instance, _ string, last int) (f
 				written = written[max(0, len(written)-last):]
 			}
 			if len(written) > 0 {
-				out = append(out, app.LogChunk{Task: tasks[i], Text: written})
+				out = append(out, app.LogChunk{Task: tasks[i], Text: written, Combined: true})
 			}
 		}
 		return out, err

@@ -114,6 +114,15 @@ func (a App) recording(f plan.Facts, v view, healthy string) *steps.Ask {
 	return a.store(f, kept)
 }
 
+// Versions implements app.App.
+func (a App) Versions(ask app.Ask, _ int) (list []app.StoredVersion, _ error) {
+	f, err := ask(a.history())
+	for _, s := range a.versions(f) {
+		list = append(list, app.StoredVersion{Name: s.Digest})
+	}
+	return list, err
+}
+
 // Revision implements app.App.
 func (a App) Revision(ask app.Ask, version string) (app.App, error) {
 	f, err := ask(queries(append(a.lists(a.owned), a.history())...)...)

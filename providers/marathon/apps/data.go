@@ -52,12 +52,17 @@ var updateLeavesData = plan.Rule{Kind: plan.LeavesBehind,
 		"start them on other agents. A `shared` or `disposable` volume doesn't count.",
 	Unchecked: "whether it has files, and everything while the plan doesn't know all agents"}
 
-// leftByUpdate returns the local data of a running definition that the new tasks may start without.
-func (a App) leftByUpdate(f plan.Facts, old object) (effects []plan.Effect) {
+// boundData returns the directories and volumes of hosts that the tasks of a definition may keep data in.
+func (a App) boundData(def object) []string {
 	portable := providers.Map(a.portable, path.Clean)
-	sources := providers.Filter(localData(old), func(source string) bool {
+	return providers.Filter(localData(def), func(source string) bool {
 		return placement.MayHoldData(source) && !slices.Contains(portable, path.Clean(source))
 	})
+}
+
+// leftByUpdate returns the local data of a running definition that the new tasks may start without.
+func (a App) leftByUpdate(f plan.Facts, old object) (effects []plan.Effect) {
+	sources := a.boundData(old)
 	if len(sources) == 0 || hasPersistent(old) || !a.mayMove(f, old) { // a persistent volume holds its task
 		return nil
 	}

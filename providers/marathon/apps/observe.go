@@ -48,12 +48,18 @@ func (a App) Observe(o app.Observer) (seen app.Observation, _ error) {
 	for _, t := range now.Tasks {
 		switch {
 		case t.State == "TASK_UNREACHABLE", t.State == "TASK_RUNNING" && registered.lacks(t):
-			seen.Obstacle = lostWith(o.Host(t.Host))
+			t.State, seen.Obstacle = "TASK_UNREACHABLE", lostWith(o.Host(t.Host))
+			seen.Tasks = append(seen.Tasks, now.listed(t))
 		case t.State == "TASK_RUNNING":
-			seen.AddRunning(t.Host, t.since(), now.ready(t))
+			seen.AddRunning(now.listed(t), now.ready(t))
+		case t.mayRun():
+			seen.Tasks = append(seen.Tasks, now.listed(t))
 		}
 	}
 	ill := now.unhealthy() != "" || len(now.Deployments) > 0
+	if !ill && len(seen.Hosts) > 1 {
+		seen.Crowded, seen.Movable = a.crowded(f, now)
+	}
 	if ill || now.mayHaveFailed(o) {
 		seen.Failures, seen.Incomplete = a.failures(o, now)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -222,11 +223,11 @@ func (a App) Revision(ask app.Ask, version string) (app.App, error) {
 	return old, nil
 }
 
-// history returns the versions that Marathon keeps, the oldest first.
-func (a App) history(ask app.Ask) (all []App, err error) {
+// stored reads the last versions that Marathon keeps, and returns their names, the oldest first.
+func (a App) stored(ask app.Ask, last int) ([]string, plan.Facts, error) {
 	f, err := ask(a.versions())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var view struct{ Versions []string }
 	into := any(&view)
@@ -235,17 +236,24 @@ func (a App) history(ask app.Ask) (all []App, err error) {
 	}
 	answer, _ := a.versions().In(f)
 	if why := problem(answer); why != "" {
-		return nil, errors.New(why)
+		return nil, nil, errors.New(why)
 	}
 	if err := json.Unmarshal(answer.Body, into); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	slices.Sort(view.Versions) // times, in UTC and of one form
-	qs := providers.Map(view.Versions, func(v string) plan.Query { return a.version(v) })
-	if f, err = ask(qs...); err != nil {
+	names := view.Versions[max(0, len(view.Versions)-last):]
+	f, err = ask(providers.Map(names, func(v string) plan.Query { return a.version(v) })...)
+	return names, f, err
+}
+
+// history returns the versions that Marathon keeps, the oldest first.
+func (a App) history(ask app.Ask) (all []App, _ error) {
+	names, f, err := a.stored(ask, math.MaxInt)
+	if err != nil {
 		return nil, err
 	}
-	for _, v := range view.Versions {
+	for _, v := range names {
 		if old, err := a.restored(f, v); err == nil { // Marathon may have dropped it just now
 			all = append(all, old)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -71,6 +72,11 @@ func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
 		out = append(out, Task{Framework: t.Framework.Value, Started: at(0), Changed: at(last),
 			Instance: app.Instance{ID: t.ID.Value, Host: agent.Hostname, Node: agent.ID, State: state, Failure: failure},
 			Finished: t.State == "TASK_FINISHED", Reason: t.Statuses[last].Reason})
+	}
+	for i, t := range out {
+		if t.Ended() {
+			out[i].EndedAt = t.Changed
+		}
 	}
 	slices.SortStableFunc(out, func(a, b Task) int { return a.Changed.Compare(b.Changed) })
 	return out, nil
@@ -170,6 +176,9 @@ func each[T any](ask app.Ask, boxes []*sandbox, what string, path func(*sandbox)
 // page is how many bytes an agent returns per request (Mesos src/files/files.cpp).
 const page = 16 * 4096
 
+// routineCheck matches what an executor writes to the task's stderr about each health check. A failure is a warning.
+var routineCheck = lazy.Compile(`^I\d+ [\d:.]+ +\d+ checker_process\.cpp:`)
+
 // Logs implements app.Workload.Logs.
 func (c Cluster) Logs(ask app.Ask, tasks []app.Instance, stream string,
 	last int) (func() ([]app.LogChunk, error), error) {
@@ -193,7 +202,7 @@ func (c Cluster) Logs(ask app.Ask, tasks []app.Instance, stream string,
 	return func() (out []app.LogChunk, err error) {
 		err = each(ask, boxes, what, path, func(b *sandbox, p part) error {
 			if b.at += len(p.Data); p.Data != "" {
-				out = append(out, app.LogChunk{Task: b.task, Text: []byte(p.Data)})
+				out = append(out, app.LogChunk{Task: b.task, Text: []byte(p.Data), Routine: routineCheck})
 			}
 			return nil
 		})

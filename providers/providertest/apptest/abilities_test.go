@@ -13,8 +13,8 @@ import (
 
 // An interface that stands elsewhere, or has no row, would be an ability that no platform has to account for.
 func TestEachInterfaceOfAPlatformIsAnAbility(t *testing.T) {
-	// Images, proxies, exports and package move implement these.
-	others := []string{"Built", "AddressBook", "Router", "Definition", "Mover"}
+	// Images, proxies, exports, package move and agents implement these.
+	others := []string{"Built", "AddressBook", "Router", "Definition", "Mover", "Meter"}
 	declaration := regexp.MustCompile(`(?m)^type ([A-Z]\w*) interface`)
 	files, _ := filepath.Glob("../../app/*.go")
 	rows := 1 // for plan.Heir

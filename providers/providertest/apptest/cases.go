@@ -264,7 +264,9 @@ func (s *suite) output(o app.LogOptions) (text string) {
 	s.Helper()
 	l := s.connect()
 	o.Bytes = 1 << 15
-	_, next, err := app.Logs(l, l.Ask, o)
+	tasks, err := app.LoggedTasks(l, l.Ask, o)
+	s.check(err)
+	next, err := l.Logs(l.Ask, tasks, o.Stream, o.Bytes)
 	s.check(err)
 	chunks, err := next()
 	s.check(err)

@@ -305,11 +305,13 @@ func (w workload) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 	return out, err
 }
 
+func (w workload) Versions(app.Ask, int) ([]app.StoredVersion, error) { return nil, nil }
+
 func (w workload) Observe(o app.Observer) (seen app.Observation, err error) {
 	seen.Endpoints, err = w.Endpoints(o.Ask)
 	r, _ := w.read(o.Ask) // Endpoints has the error
 	for range r.running() {
-		seen.AddRunning("m1", o.Now, true)
+		seen.AddRunning(app.LiveTask{Host: "m1", Started: o.Now}, true)
 	}
 	return seen, err
 }

@@ -43,14 +43,10 @@ func (c containers) Tasks(_ app.Ask, ended bool) (out []app.Instance, _ error) {
 	return out, nil
 }
 
-func (containers) Logs(app.Ask, []app.Instance, string, int) (func() ([]app.LogChunk, error), error) {
-	return nil, nil
-}
-
 // Logs of an ended task include all its containers, and nothing of an earlier app with the same name.
 func TestLogsOfEndedContainers(t *testing.T) {
 	for want, names := range map[string][]string{"43": {"", "a", "b", "a", "b"}, "2": {"a", "", ""}} {
-		tasks, _, err := app.Logs(containers{names: names}, nil, app.LogOptions{})
+		tasks, err := app.LoggedTasks(containers{names: names}, nil, app.LogOptions{})
 		got := ""
 		for _, task := range tasks {
 			got += task.ID

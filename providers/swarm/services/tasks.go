@@ -56,12 +56,21 @@ func (a App) Observe(o app.Observer) (seen app.Observation, err error) {
 	}
 	v, err := a.fetch(o.Ask)
 	for _, t := range v.tasks {
+		task := app.LiveTask{ID: t.ID, Host: v.host(t), State: t.Status.State, Version: v.digest(),
+			Started: t.CreatedAt}
+		task.Memory = float64(amount(t.Spec, "Resources.Limits.MemoryBytes"))
+		task.CPUs = float64(amount(t.Spec, "Resources.Limits.NanoCPUs")) / 1e9
+		if v.superseded(t) {
+			task.Version = "earlier"
+		}
 		switch state := t.Status.State; {
 		case t.Runs():
-			seen.AddRunning(v.host(t), t.CreatedAt, t.Serves())
+			seen.AddRunning(task, t.Serves())
 		case (state == "failed" || state == "rejected") && !v.outdated[t.ID]:
 			seen.Failures = append(seen.Failures, app.Failure{Task: app.Instance{ID: t.ID, Host: v.host(t)},
 				Started: t.CreatedAt, Ended: t.Status.Timestamp, Reason: app.Reason{Text: cmp.Or(t.Status.Err, state)}})
+		case t.DesiredState == "running":
+			seen.Tasks = append(seen.Tasks, task)
 		}
 	}
 	return seen, err
@@ -93,6 +102,7 @@ func (a App) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
 		one := app.Instance{ID: t.ID, Host: v.host(t), Node: t.NodeID, State: state, Outdated: v.superseded(t)}
 		listed := t.DesiredState == "running"
 		if one.Ended() {
+			one.EndedAt = t.Status.Timestamp
 			listed = ended && t.Status.ContainerStatus.ContainerID != ""
 		}
 		if known && listed {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -98,6 +99,20 @@ func (a App) keeping(f plan.Facts, v view, keep int) (*steps.Ask, error) {
 		}
 	}
 	return nil, nil
+}
+
+// Versions implements app.App. The present one is stored only when another replaces it.
+func (a App) Versions(ask app.Ask, _ int) (list []app.StoredVersion, _ error) {
+	f, err := ask(a.versions())
+	if err != nil {
+		return nil, err
+	}
+	all, err := swarm.Read[[]stored](f, a.versions())
+	slices.SortFunc(all, func(x, y stored) int { return y.CreatedAt.Compare(x.CreatedAt) })
+	for _, c := range all {
+		list = append(list, app.StoredVersion{Name: strings.TrimPrefix(c.Spec.Name, configName(""))})
+	}
+	return list, err
 }
 
 // Revision implements app.App.
