@@ -34,6 +34,9 @@ const (
 	VolumesDir = "/var/lib/mesos/volumes"
 )
 
+// ClusterD is the package of that fork of Mesos. A test must put it into the Offers of a host.
+const ClusterD = "aventer-mesos"
+
 // Rows is the content of the file rows in each persistent volume.
 const Rows = "orders-of-today"
 

@@ -74,6 +74,7 @@ func newMachine(w *Memory, name string, latency time.Duration) *machine {
 			Files: map[string]conformance.Node{ProxyCfg: regular("")}},
 		"marathon": {Users: []string{"marathon"}, Services: map[string]conformance.Service{"marathon": enabled},
 			Files: map[string]conformance.Node{"/etc/default/marathon": regular("")}},
+		ClusterD: {Services: map[string]conformance.Service{"mesos-master": enabled, "mesos-agent": enabled}},
 		"mesos": {Services: map[string]conformance.Service{"mesos-master": enabled, "mesos-slave": enabled},
 			Files: map[string]conformance.Node{framework.Library: regular(""), "/etc/mesos/zk": regular(""),
 				"/etc/mesos-master/work_dir": regular(""), "/etc/mesos-slave/work_dir": regular("")}},
@@ -95,7 +96,7 @@ func newMachine(w *Memory, name string, latency time.Duration) *machine {
 		case steps.TCP:
 			return w.connect(m, q)
 		case steps.Process:
-			if p, runs := m.processes[q.Service]; runs {
+			if p, runs := m.processes[daemonOf(q.Service)]; runs {
 				pid, _ := strconv.Atoi(p.PID) // our own
 				return steps.ProcessFact{PID: pid, Args: append([]string{"/usr/sbin/" + q.Service}, p.Args...),
 					Mesos: p.flagVariables()}
@@ -107,6 +108,15 @@ func newMachine(w *Memory, name string, latency time.Duration) *machine {
 }
 
 func (m *machine) address() string { return m.w.At.Addresses[m.name] }
+
+// serviceOf returns the service of one of the Daemons. Only ClusterD gives one another name.
+func (m *machine) serviceOf(daemon string) string {
+	return cmp.Or(when(daemon == "mesos-slave" && m.Packages[ClusterD].Version != "", "mesos-agent"), daemon)
+}
+
+func daemonOf(service string) string {
+	return strings.Replace(service, "mesos-agent", "mesos-slave", 1)
+}
 
 func (m *machine) runs(service string) bool { return m.processes[service].PID != "" }
 
@@ -124,7 +134,7 @@ func (m *machine) do(op plan.Operation, carryOut func() error) error {
 	m.Now = time.Now().Add(-time.Second) // the host adds a second
 	err := carryOut()
 	for _, service := range Daemons {
-		s := m.Services[service]
+		s := m.Services[m.serviceOf(service)]
 		if s.Active == "active" && s.Started.Equal(m.started[service]) {
 			continue
 		}
@@ -150,7 +160,7 @@ var (
 	removes    = regexp.MustCompile(`^rm -f (\S+)\n$`)
 	sweeps     = regexp.MustCompile(`(?s)for f in (\S+)/\* .*?esac`)
 	// harmlessScript matches the commands that only check something, or flush the disk.
-	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |^test ! -e |libmesos with Java bindings`)
+	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |^test ! -e |libmesos with Java bindings| ldd "\$library"`)
 )
 
 // script does what a shell would do with the commands of the providers.
@@ -212,7 +222,7 @@ func (m *machine) variables(paths ...string) map[string]string {
 
 // arguments returns the command line that the start wrapper of the packages makes.
 func (m *machine) arguments(service string) (args []string) {
-	set := m.variables("/etc/default/mesos", "/etc/default/"+service)
+	set := m.variables("/etc/default/mesos", "/etc/default/"+m.serviceOf(service))
 	read := map[string]string{"mesos-master": "zk port cluster ip logs", "mesos-slave": "master isolation ip logs"}
 	for name := range strings.FieldsSeq(read[service]) {
 		if value := set[strings.ToUpper(name)]; value != "" {
@@ -221,7 +231,7 @@ func (m *machine) arguments(service string) (args []string) {
 	}
 	joined := map[string][]string{}
 	for _, p := range slices.Sorted(maps.Keys(m.Files)) {
-		name, below := strings.CutPrefix(p, "/etc/"+service+"/")
+		name, below := strings.CutPrefix(p, "/etc/"+m.serviceOf(service)+"/")
 		value := strings.TrimSpace(m.Files[p].Content)
 		switch dir, item, nested := strings.Cut(name, "/"); {
 		case !below || m.Files[p].Kind != steps.Regular:
@@ -254,7 +264,7 @@ func (m *machine) unit(service string) map[string]string {
 func (m *machine) start(service string) {
 	m.w.pids++
 	p := Process{PID: strconv.Itoa(m.w.pids)}
-	variables := m.variables("/etc/default/" + service)
+	variables := m.variables("/etc/default/" + m.serviceOf(service))
 	switch service {
 	case "mesos-master", "mesos-slave":
 		p.Args = m.arguments(service)
@@ -291,6 +301,7 @@ func (m *machine) exit(service string) {
 		return
 	}
 	m.end(service)
+	service = m.serviceOf(service)
 	s := m.Services[service]
 	s.Active = "activating"
 	m.Services[service] = s
@@ -435,7 +446,7 @@ func (m *machine) showStart(script string) (f steps.OutputFact) {
 		f.Stdout = fmt.Appendf(f.Stdout, "%s %s x%x\n", kind, name, strings.Join(content, "\x00"))
 	}
 	service := between(`show -p "$1" `, ".service")
-	if p, runs := m.processes[service]; runs {
+	if p, runs := m.processes[daemonOf(service)]; runs {
 		program := cmp.Or(when(service == "zookeeper", "/usr/bin/java"), "/usr/sbin/"+service)
 		show("args", "cmdline", append([]string{program}, p.Args...)...)
 		show("env", "environ", p.Environ...)

@@ -38,6 +38,7 @@ type Memory struct {
 	disks     map[string]conformance.Hosts // by configuration: each has its own ledgers and copies
 	machines  map[string]*machine
 	byAddress map[string]*machine
+	archives  map[string][]string // the files in each, by its digest
 	mesos     mesos
 	watcher   func([]string)
 	noted     func(string) // hears of each line for Turns; may be nil
@@ -77,29 +78,18 @@ func NewMemory(t *testing.T, hosts, archives []string) *Memory {
 		Archives: archives, NoRelease: "it needs hosts", Startup: 20 * time.Second, Interval: 5 * time.Second,
 		Limit: 90 * time.Second, Backups: t.TempDir(), Configurations: t.TempDir(), Repositories: true}
 	w.mesos = newMesos(w)
-	contents := map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}
+	w.archives = map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}
 	for n, path := range archives {
 		data, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		contents[fmt.Sprintf("%x", sha256.Sum256(data))] = []string{fmt.Sprint("release-", n)}
+		w.archives[fmt.Sprintf("%x", sha256.Sum256(data))] = []string{fmt.Sprint("release-", n)}
 	}
 	var inventory []byte
 	for n, name := range hosts {
-		w.At.Addresses[name] = fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200)
-		// Hosts differ in their latency, so that the clock decides the order of parallel work.
-		m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
-		m.Archives = contents
-		m.Aliases = map[string]string{"zookeeper.service": "zookeeper", "mesos-slave.service": "mesos-slave"}
-		for _, disks := range w.disks {
-			disks[name] = conformance.NewHost()
-			disks[name].Files, disks[name].Services, disks[name].Aliases = m.Files, m.Services, m.Aliases
-		}
-		w.disks["test"][name] = m.Host
-		w.machines[name] = m
-		w.byAddress[m.address()] = m
-		inventory = fmt.Appendf(inventory, "Host %s\n  HostName %s\n", name, m.address())
+		w.addHost(name, fmt.Sprintf("10.0.%d.%d", n/200, 11+n%200))
+		inventory = fmt.Appendf(inventory, "Host %s\n  HostName %s\n", name, w.At.Addresses[name])
 	}
 	w.At.Inventory = filepath.Join(t.TempDir(), "ssh_config")
 	if err := os.WriteFile(w.At.Inventory, inventory, 0o600); err != nil {
@@ -114,6 +104,37 @@ func NewMemory(t *testing.T, hosts, archives []string) *Memory {
 		}
 	})
 	return w
+}
+
+func (w *Memory) addHost(name, address string) *machine {
+	n := len(w.machines)
+	// Hosts differ in their latency, so that the clock decides the order of parallel work.
+	m := newMachine(w, name, 20*time.Millisecond+time.Duration(n*n+n)*time.Microsecond)
+	m.Archives = w.archives
+	m.Aliases = map[string]string{"zookeeper.service": "zookeeper", "mesos-slave.service": "mesos-slave"}
+	for _, disks := range w.disks {
+		disks[name] = conformance.NewHost()
+		disks[name].Files, disks[name].Services, disks[name].Aliases = m.Files, m.Services, m.Aliases
+	}
+	w.disks["test"][name] = m.Host
+	w.At.Addresses[name], w.machines[name], w.byAddress[address] = address, m, m
+	return m
+}
+
+// Host makes the hosts of a configuration that don't exist yet, and calls equip for each new one. The configuration
+// takes the place of "test".
+func (w *Memory) Host(configuration string, addresses map[string]string, equip func(*conformance.Host)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.disks[configuration] = w.disks["test"]
+	for _, name := range slices.Sorted(maps.Keys(addresses)) {
+		if w.machines[name] == nil {
+			m := w.addHost(name, addresses[name])
+			m.put(steps.PathsFor(configuration, "").Dir, m.Files["/etc"])
+			equip(m.Host)
+		}
+		w.byAddress[addresses[name]] = w.machines[name]
+	}
 }
 
 // later calls a function under the lock, after some time.
