@@ -21,7 +21,7 @@ var (
 // A client takes a password in an option whose name doesn't say so.
 type client struct{ programs, option *lazy.Regexp }
 
-// clients follows the programs' manuals. docs/operate/secrets.md lists them.
+// clients follows the programs' manuals. docs/reference/plans.md lists them.
 var clients = []client{
 	{exactly(`curl`), exactly(`-[a-zA-Z]*u|--user`)},
 	{exactly(`ldap(search|whoami|add|modify)`), exactly(`-w`)},
