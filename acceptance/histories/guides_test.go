@@ -28,10 +28,11 @@ const recommendedExample = "../../examples/production"
 // valid, and have a plan for new hosts and for the running cluster. A plan that the page shows must be that plan.
 // The sample has only the shown plans, and validates only the end of each page.
 //
-// testdata/guides/PART/PAGE has the files that the snippets of a page read, and values for their variables.
+// testdata/guides/PART/PAGE has the files that the snippets of a page read, and values for their variables. Its
+// before.hcl is a snippet for a cluster that starts differently, such as with an older version.
 func TestGuides(t *testing.T) {
 	t.Parallel()
-	onRecommendedCluster(t, func(r *recommended) {
+	onRecommendedCluster(t, "", func(r *recommended) {
 		for _, part := range []string{"platforms", "apps", "operate"} {
 			pages, _ := filepath.Glob("../../docs/" + part + "/*.md") // the pattern is valid
 			if len(pages) == 0 {
@@ -39,7 +40,14 @@ func TestGuides(t *testing.T) {
 			}
 			for _, page := range pages {
 				name := part + "/" + strings.TrimSuffix(filepath.Base(page), ".md")
-				t.Run(name, func(t *testing.T) { r.follow(t, page, filepath.Join("testdata/guides", name)) })
+				t.Run(name, func(t *testing.T) {
+					extras := filepath.Join("testdata/guides", name)
+					if before, err := os.ReadFile(filepath.Join(extras, "before.hcl")); err == nil {
+						onRecommendedCluster(t, string(before), func(r *recommended) { r.follow(t, page, extras) })
+					} else {
+						r.follow(t, page, extras)
+					}
+				})
 			}
 		}
 	})
@@ -52,12 +60,14 @@ type recommended struct {
 	inBubble func(func(*world.Memory))
 }
 
-func onRecommendedCluster(t *testing.T, use func(*recommended)) {
+// onRecommendedCluster applies the example, with a snippet added to it.
+func onRecommendedCluster(t *testing.T, snippet string, use func(*recommended)) {
 	r := &recommended{files: configuration{}}
 	names, _ := filepath.Glob(recommendedExample + "/*.cf.hcl") // the pattern is valid
 	for _, name := range names {
 		r.files[filepath.Base(name)] = read(t, name)
 	}
+	r.files = r.files.with(t, snippet)
 	calls, returned, ended := make(chan func(*world.Memory)), make(chan struct{}), make(chan struct{})
 	r.inBubble = func(f func(*world.Memory)) { calls <- f; <-returned }
 	go func() {
@@ -72,7 +82,7 @@ func onRecommendedCluster(t *testing.T, use func(*recommended)) {
 	}()
 	defer func() { close(calls); <-ended }()
 	for _, args := range [][]string{{"apply", "-auto-approve"}, {"plan", "-detailed-exitcode"}} {
-		if out, code := r.run(t, r.files, "testdata/guides/none", args...); code != 0 {
+		if out, code := r.run(t, r.files, "", args...); code != 0 {
 			t.Fatalf("%s of the recommended cluster: exit code %d\n%s", args[0], code, out)
 		}
 	}
@@ -204,7 +214,7 @@ func equip(h *conformance.Host) {
 	for _, p := range recommendedPackages {
 		h.PackageFiles[fmt.Sprintf("%x", sha256.Sum256(debOf(p)))] = p
 	}
-	h.Offers[world.ClusterD] = []string{"1.11.0-0.9.0.debian12", "1.11.0-0.8.1.debian12"}
+	h.Offers[world.ClusterD] = []string{"1.11.0-0.9.0.debian12", "1.11.0-0.8.0.debian12"}
 	for name, service := range map[string]string{"docker.io": "docker", "docker-registry": "docker-registry"} {
 		h.Offers[name] = []string{"20.10.24-1"}
 		h.Brings[name] = conformance.Brought{

@@ -25,25 +25,23 @@ var promises = []struct {
 		"another workstation sees the same plan", "a second plan is empty"}},
 	{words: "are simulated", invariants: []string{"members only restart in a simulated step",
 		"daemons run, and restart only for a reason", "tasks end only for a reason", "no app falls below its budget"}},
-	{words: "A plan names its", invariants: []string{"the plan names each difference", "nothing foreign is touched",
+	{words: "A plan lists its", invariants: []string{"the plan names each difference", "nothing foreign is touched",
 		"the data of volumes survives", "the proxy grants what marathon-lb did"}},
 	// goesBack and rollBack decide what is right.
-	{words: "gets its last working configuration back", invariants: []string{"files have the right content",
+	{words: "An unhealthy member is", invariants: []string{"files have the right content",
 		"daemons have the right command line", "apps have the right definition"}},
 	// The run after an unfinished one starts on another workstation.
-	{words: "A killed run is", invariants: []string{"the exit code tells what happened", "a second plan is empty",
+	{words: "finishes a killed one", invariants: []string{"the exit code tells what happened", "a second plan is empty",
 		"a complete run leaves no agent drained or in maintenance", "exactly the tasks of the apps run"}},
 	{words: "Plans and ledgers contain no", suite: "../hosts/secret_test.go",
 		invariants: []string{"no plan, saved plan, page or error contains a secret, present or past"}},
-	{words: "that lacks its program or a library", suite: "../images/tested_test.go"},
+	{words: "that lacks a library", suite: "../images/tested_test.go"},
 }
 
 func TestEveryPromiseIsChecked(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := regexp.MustCompile(`(?m)^\| \*\*.*`).FindAllString(string(readme), -1)
+	_, section, _ := strings.Cut(read(t, readmePath), "\n## Promises\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	rows := regexp.MustCompile(`(?m)^- .*`).FindAllString(section, -1)
 	if len(rows) != len(promises) {
 		t.Fatalf("the README has %d promises, and the table %d", len(rows), len(promises))
 	}

@@ -54,6 +54,9 @@ func quotes(shown, output string) bool {
 		}
 		return out
 	}
+	if strings.Trim(shown, " \n…") == "" {
+		return false
+	}
 	pattern := strings.ReplaceAll(regexp.QuoteMeta("\n"+strings.Join(lines(shown), "")), "\n…", `(?:\n.*)*`)
 	return regexp.MustCompile(`^` + pattern + `$`).MatchString("\n" + strings.Join(lines(output), ""))
 }
@@ -186,7 +189,7 @@ func TestQuotingOfPlans(t *testing.T) {
 	for shown, want := range map[string]bool{
 		output: true, "~ a  main.cf.hcl:12\n…\nPlan.\n": true, "…\nPlan.\n…\n": true,
 		"~ a  main.cf.hcl:9\nPlan.\n": false, "…\n  1  b: 3 tasks\n…\n": false, "~ a\n…\n": false, "": false,
-		"…\n  2  b: 2 tasks\n…\n": false,
+		"…\n  2  b: 2 tasks\n…\n": false, "…\n": false,
 	} {
 		if quotes(shown, output) != want {
 			t.Errorf("%q: want %v", shown, want)

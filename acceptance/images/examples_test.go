@@ -279,19 +279,23 @@ func newest(t *testing.T, dir string) time.Time {
 	return last
 }
 
-// TestImageOfReadme builds the image that the README shows, which tests itself. It uses only Docker.
-func TestImageOfReadme(t *testing.T) {
+// TestSmallestPython builds an image with Python and no shell, which tests itself. It uses only Docker.
+func TestSmallestPython(t *testing.T) {
 	daemon, _ := dockerd(t)
-	if err := shared.PushPackages(t.Context(), "readme/python:3.11", "python3"); err != nil {
+	if err := shared.PushPackages(t.Context(), "smallest/python:3.11", "python3"); err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, block, _ := strings.Cut(string(readme), "```hcl\nimage ")
-	block, _, _ = strings.Cut("image "+block, "```")
-	block = strings.Replace(block, `"python:`, `"`+shared.Bases()+`/readme/python:`, 1)
+	block := `image "web" {
+  from = "scratch"
+  take {
+    from     = "` + shared.Bases() + `/smallest/python:3.11"
+    programs = ["python3"]
+    with     = ["certificates", "user"]
+  }
+  entrypoint = ["python3", "-m", "http.server", "8000"]
+  test { url = "http://localhost:8000/" }
+}
+`
 	d := at(t, map[string]string{"main.cf.hcl": block})
 	d.Env = append(d.Env, "BUILDKIT_HOST=", "DOCKER_HOST="+daemon.Address)
 	t.Log(must(t, d, 0, "image", "build").Stdout)

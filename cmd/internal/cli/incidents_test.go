@@ -57,10 +57,10 @@ func TestIncidents(t *testing.T) {
 	}
 }
 
-// The README and the manual quote the output of status for recorded incidents. A line "…" stands for omitted ones.
+// The manual quotes the output of status for recorded incidents. A line "…" stands for omitted ones.
 func TestIncidentsOfManual(t *testing.T) {
 	manual := pages(t)
-	for page, name := range map[string]string{"README.md": "zookeeper-data", "docs/operate/status.md": "memory"} {
+	for page, name := range map[string]string{"docs/operate/status.md": "memory"} {
 		_, quoted, _ := strings.Cut(manual[filepath.Join(checkout, page)], "$ clusterform status\n")
 		quoted, _, _ = strings.Cut(quoted, "```")
 		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(quoted), "…\n", `(.*\n)+`) + "$")

@@ -67,18 +67,14 @@ func TestLinksOfManual(t *testing.T) {
 	}
 }
 
-// Every sample is HCL, and the README's image is valid. TestPlanOfReadme in acceptance/histories plans its cluster.
+// Every sample is HCL. TestGuides and TestSnippetsOfReadme in acceptance/histories hold them to the examples.
 func TestSamplesOfManual(t *testing.T) {
-	all := pages(t)
-	for name, text := range all {
+	for name, text := range pages(t) {
 		for _, m := range hclSample.FindAllStringSubmatch(text, -1) {
 			if _, ds := config.Format([]byte(m[1]), name); ds.HasErrors() {
 				t.Errorf("%v in\n%s", ds, m[1])
 			}
 		}
-	}
-	for _, m := range hclSample.FindAllStringSubmatch(all[filepath.Join(checkout, "README.md")], -1)[1:] {
-		mustValidate(t, m[1])
 	}
 }
 
