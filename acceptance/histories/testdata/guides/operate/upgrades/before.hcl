@@ -1,0 +1,1 @@
+variable "clusterd_release" { default = "0.8.0" }
