@@ -1,7 +1,6 @@
-// Package maintenance takes whole hosts through a rollout: to patch them, reboot them, run a command
-// on them, or drain them. It also restarts single daemons (restart.go). It has no block.
-// It turns a configuration into another plan.Desired, in
-// which the declared resources are only read, and each host has a few steps under the rules and the
+// Package maintenance takes whole hosts through a rollout: to patch them, reboot them, run a command on them, or drain
+// them. It also restarts single daemons (restart.go). It has no block. It turns a configuration into another
+// plan.Desired, in which the declared resources are only read, and each host has a few steps under the rules and the
 // gates of all its groups. Start reading at Request.Desired.
 package maintenance
 
