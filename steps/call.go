@@ -25,9 +25,12 @@ type Call struct {
 	// same name run one after the other.
 	Mutex string
 	Merge Merge
+	// Incidental: it only replaces tasks, which no rollback brings back.
+	Incidental bool
 }
 
-func (o Call) Describe() string { return o.What }
+func (o Call) Describe() string    { return o.What }
+func (o Call) Traits() plan.Traits { return plan.Traits{Incidental: o.Incidental} }
 
 // Merge lets calls of one batch run at the same time. Their requests become one if they differ only
 // in the items of a JSON list. The zero value merges nothing.

@@ -32,6 +32,9 @@ func (t *trial) restore(n int, at cut) {
 	opens := t.backUp(cut{})
 	saved, declared := t.seen, t.declared
 	later := []string{"version", "app", "scale", "job"}
+	if declared.names { // no backup has them, so the apply after the restore would change those of another app
+		later[1] = "version"
+	}
 	t.change(changeNamed(later[n%len(later)]), n/len(later)*2, cut{}) // even numbers leave the routes alone
 	t.putDatabase()
 	back := snapshot{}

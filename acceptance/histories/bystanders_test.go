@@ -167,7 +167,8 @@ func (o *outcome) declaredThings(s snapshot) observer.Snapshot {
 // allNamed compares what a run has changed with its plan.
 func allNamed(t *trial, o *outcome) string {
 	before, after := o.bystanders(o.before), o.bystanders(o.after)
-	if o.exit == 0 && !t.unfinished && !o.Released {
+	decidesLate := !o.before.runs("m1", "marathon") // the plan shows its apps with a question mark
+	if o.exit == 0 && !t.unfinished && !o.Released && !decidesLate {
 		maps.Copy(before, o.declaredThings(o.before))
 		maps.Copy(after, o.declaredThings(o.after))
 	}

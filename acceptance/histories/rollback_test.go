@@ -145,6 +145,11 @@ func (t *trial) appStays(o *outcome, way snapshot, id string) bool {
 			return true
 		}
 	}
+	for k := range o.before.where(kind(appOf)) {
+		if appName(k.of) == appName(id) && k.of != id { // its move was cut short
+			return true
+		}
+	}
 	declared := t.declared.apps[appName(id)]
 	return t.rollout.keepsApps || !o.before.runs("m1", "marathon") || declared.platform+"/"+appName(id) != id
 }

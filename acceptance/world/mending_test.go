@@ -160,6 +160,7 @@ func TestMending(t *testing.T) {
 			other := c.edit(newRack...)
 			c.must(7, "reboot -auto-approve -daemon=mesos-agent", "Run clusterform apply")
 			other()
+			c.must(0, restartApp+"web")
 			c.must(0, apply+" -rollback", "gc_delay")
 			undo()
 		}},

@@ -37,7 +37,8 @@ func (r restart) Diff(in plan.Input) plan.Change {
 	s.Restarts = true
 	s.Capacity = r.Resource.App.Capacity(in, s)
 	s.NoHealthCheck = false // the definition is known to work
-	c := plan.Change{Action: plan.Update, Ops: r.Resource.App.Apply(Restart, s), Notes: []string{s.traffic()},
+	c := plan.Change{Action: plan.Update, Ops: incidental(r.Resource.App.Apply(Restart, s)),
+		Notes:  []string{s.traffic()},
 		Deltas: []plan.Delta{{Field: "restarted", Before: "false", After: "true", Effect: true}}}
 	s.Capacity.AddTo(&c)
 	if c.Risk, c.Agreed = s.risk(); s.Deployment.ID != "" {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Replacement is what it takes to end some tasks of an app, one at a time, so that its platform starts new ones.
@@ -66,7 +67,7 @@ func (r replacement) Diff(in plan.Input) plan.Change {
 	if len(x.Tasks) == 0 {
 		return plan.Change{Action: plan.None, Notes: x.Notes}
 	}
-	c := plan.Change{Action: plan.Update, Ops: x.Ops, Effects: x.Effects,
+	c := plan.Change{Action: plan.Update, Ops: incidental(x.Ops), Effects: x.Effects,
 		Risk: plan.Risk{Level: plan.Drains, Tasks: len(x.Tasks)}}
 	for _, t := range x.Tasks {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "task " + ShortID(t.ID), Before: "on " + t.Host,
@@ -80,4 +81,15 @@ func (r replacement) Diff(in plan.Input) plan.Change {
 			"upgrade strategy, which may start a new task first", x.Needed))
 	}
 	return c
+}
+
+// incidental marks the calls that replace tasks, so that a rollback still undoes the change before them.
+func incidental(ops []plan.Operation) []plan.Operation {
+	return providers.Map(ops, func(op plan.Operation) plan.Operation {
+		if call, is := op.(steps.Call); is {
+			call.Incidental = true
+			return call
+		}
+		return op
+	})
 }
