@@ -105,3 +105,56 @@ func TestGitLabJobsOnTheirRunner(t *testing.T) {
 	const elsewhere = `export XDG_CACHE_HOME="$(mktemp -d)" GOROOT="$(go env GOROOT)"`
 	want(t, run("rm -r out", elsewhere, binary+" plan -out=other.plan"), "This plan can't be applied here")
 }
+
+// asGitHubUser runs the script $2 in the directory $1, as a user who has clusterform ($3), and sudo-rs without a
+// password. The user and the rule exist only in this mount namespace.
+const asGitHubUser = `archive=$(apt-get indextargets --format '$(REPO_URI)' | grep -m 1 '/debian/*$')
+mount -t tmpfs none /srv && cd /srv && mkdir bin upper work
+mmdebstrap --quiet --variant=extract --include=sudo-rs trixie root "$archive"
+install -m 4755 root/usr/lib/cargo/bin/sudo bin && install "$3" bin/clusterform
+mount -t overlay none -o lowerdir=/etc,upperdir=upper,workdir=work /etc
+useradd -d /srv/home runner && echo 'runner ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers-rs && chmod 440 /etc/sudoers-rs
+cp -r "$1" home && chown -R runner home && cd home
+exec setpriv --reuid runner --regid runner --init-groups env -i HOME=/srv/home PATH=/srv/bin:/usr/bin:/usr/sbin \
+  GITHUB_STEP_SUMMARY=summary bash -ec "$2"`
+
+// TestGitHubJobUnderSudoRS runs the steps of the manual's test job on the merge commit of a pull request.
+func TestGitHubJobUnderSudoRS(t *testing.T) {
+	if !sample.Long() {
+		t.Skip("it makes hosts twice, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
+	}
+	manual, err := os.ReadFile(filepath.Join(root, "docs/operate/pipelines.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var workflow struct {
+		Jobs struct {
+			Test struct{ Steps []struct{ Run string } }
+		}
+	}
+	text := regexp.MustCompile("(?s)```yaml\n(name: platform.*?)```").FindSubmatch(manual)[1]
+	if err := yaml.Unmarshal(text, &workflow); err != nil {
+		t.Fatal(err)
+	}
+	d := harness.Dir{Path: t.TempDir()}
+	write(t, d, "main.cf.hcl", `host "h" { address = "h.company.invalid" }`+"\n")
+	write(t, d, "main.cftest.hcl", `run "applies" {}`+"\n")
+	write(t, d, "motd.cf.hcl",
+		"file \"motd\" {\n  on      = host.h\n  path    = \"/etc/motd\"\n  content = \"hello\"\n}\n")
+	script := []string{"sudo --version 2>&1",
+		"git config --global user.name test", "git config --global user.email test@example.com",
+		"git init -qb main", "git add *.hcl", "git commit -qm first", "git checkout -qb change",
+		"sed -i s/hello/welcome/ motd.cf.hcl", "git commit -qam edit",
+		"git checkout -q main", "git merge -q --no-ff -m merge change"}
+	for _, step := range workflow.Jobs.Test.Steps {
+		if step.Run != "" && !strings.Contains(step.Run, "install-clusterform") {
+			script = append(script, step.Run)
+		}
+	}
+	out, err := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec", asGitHubUser, "runner",
+		d.Path, strings.Join(append(script, "cat summary"), "\n"), binary).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	want(t, string(out), "sudo-rs", `\*\*pass\*\* .the change does what its plan says`, "pass +applies")
+}
