@@ -106,8 +106,9 @@ func TestAcceptanceAfterEarlyRelease(t *testing.T) {
 func TestAcceptanceAfterRelease(t *testing.T) {
 	suite.AskForResources(t)
 	t.Parallel()
-	changes := map[string]string{"d9cf4485": `Nothing to do`}
+	changes := map[string]string{"4193f4ea": `Nothing to do`}
 	if sample.Long() {
+		changes["d9cf4485"] = `Nothing to do`
 		changes["a40d71ae"] = `its\s+tasks\s+leave\s+clusterform-tasks`
 		changes["c452f354"] = `follower`
 	}

@@ -16,7 +16,7 @@ import (
 
 // version of the program; the commit it was built from stands in the build
 // information.
-const version = "0.3.0"
+const version = "0.4.0"
 
 func (a *app) versionCommand() *cobra.Command {
 	c := &cobra.Command{Use: "version", Short: "Shows the version", Args: argsBetween(0, 0, ""),
