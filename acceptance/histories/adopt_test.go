@@ -174,7 +174,7 @@ func (t *trial) changeAdoptedApp(n int) {
 		platform = "spare"
 	}
 	id := platform + "/admin"
-	want := snapshot{}
+	want, apply := snapshot{}, []string{"apply"}
 	switch n % 3 {
 	case 0:
 		version := t.fresh()
@@ -188,6 +188,9 @@ func (t *trial) changeAdoptedApp(n int) {
 			want[key{appOf, to + "/admin", field}] = t.seen[key{appOf, id, field}]
 		}
 		want[key{appOf, to + "/admin", "owner"}] = "test"
+		if t.declared.proxy { // the service port that a Marathon has chosen closes
+			apply = append(apply, "-allow=access")
+		}
 	default:
 		if t.seen[key{appOf, id, "owner"}] != "" { // clusterform may have made this one
 			return
@@ -195,7 +198,7 @@ func (t *trial) changeAdoptedApp(n int) {
 		f.Body().RemoveBlock(block)
 	}
 	t.declared.adopted = string(f.Bytes())
-	o := t.run(t.command("apply"), cut{})
+	o := t.run(t.command(apply...), cut{})
 	o.must(want)
 	t.finishes(o, cut{})
 	t.closeRollout()

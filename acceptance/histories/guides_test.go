@@ -29,7 +29,7 @@ const recommendedExample = "../../examples/production"
 // The sample has only the shown plans, and validates only the end of each page.
 //
 // testdata/guides/PART/PAGE has the files that the snippets of a page read, and values for their variables. Its
-// before.hcl is a snippet for a cluster that starts differently, such as with an older version.
+// before.snippet is a snippet for a cluster that starts differently, such as with an older version.
 func TestGuides(t *testing.T) {
 	t.Parallel()
 	onRecommendedCluster(t, "", func(r *recommended) {
@@ -42,7 +42,7 @@ func TestGuides(t *testing.T) {
 				name := part + "/" + strings.TrimSuffix(filepath.Base(page), ".md")
 				t.Run(name, func(t *testing.T) {
 					extras := filepath.Join("testdata/guides", name)
-					if before, err := os.ReadFile(filepath.Join(extras, "before.hcl")); err == nil {
+					if before, err := os.ReadFile(filepath.Join(extras, "before.snippet")); err == nil {
 						onRecommendedCluster(t, string(before), func(r *recommended) { r.follow(t, page, extras) })
 					} else {
 						r.follow(t, page, extras)

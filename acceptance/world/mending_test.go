@@ -167,6 +167,7 @@ func TestMending(t *testing.T) {
 		{"status of one thing", func(c *cluster) {
 			c.must(0, "status web", `a2 ready \S+ \S+ 16/64 0.50/0.2`, "the oldest that Marathon keeps")
 			c.must(0, "status a2", `mesos-slave running \S+ 0`, "web ready", "apply succeeded mesos.prod")
+			c.must(0, "status web -limit=a2", `CPUS \S+ a2 ready \S+ \S+ \S+ \S+ VERSION`)
 			c.must(1, "status wep", "Did you mean web")
 			c.Write("a3", map[string]string{Greedy: ""})
 			c.must(0, "status", "1 note", "app web: a task uses 95% of its memory limit on a3")
@@ -187,6 +188,13 @@ func spreadTasks(c *cluster) {
 	c.must(0, apply)
 	c.least = map[string]int{"/api": 4}
 	c.must(0, "status", "app api: all its 5 tasks run on a1", "app restart -spread api")
+	apps := c.more
+	c.more += strings.Replace(app("big", "1", 2, `marathon { constraints = [["hostname", "UNLIKE", "`+
+		c.At.Addresses["a1"]+`"]] }`), "0.1", "0.95", 1)
+	c.must(0, apply)
+	c.must(1, "app restart -auto-approve -spread api", "three tasks must move, but the other agents have room for 0")
+	c.more = apps
+	c.must(0, apply)
 	c.must(0, "app restart -auto-approve -spread api", "replaces three tasks; at least 4 of 5 keep serving")
 	for host, tasks := range c.state().tasks {
 		if n := strings.Count(tasks, "api."); n < 1 || n > 2 {

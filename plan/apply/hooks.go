@@ -28,10 +28,10 @@ func (w *walker) finishTurns(ctx context.Context) {
 	}
 	for _, n := range slices.Sorted(maps.Keys(w.turns)) {
 		it, outcome := w.p.Node(n), ledger.Failed
-		if !w.s.Skipped(n) {
+		if w.stopping() { // the stop may also have failed a step
 			outcome = ledger.Interrupted
 		}
-		if w.s.Busy[it.Lane] || outcome == ledger.Interrupted && !w.stopping() {
+		if w.s.Busy[it.Lane] || !w.s.Skipped(n) && !w.stopping() {
 			continue
 		}
 		delete(w.turns, n)

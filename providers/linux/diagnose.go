@@ -57,7 +57,7 @@ func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
 	s, asked := steps.Service{Name: d.Unit}.In(f)
 	known, service := asked && s.Error == "", "the service "+d.Unit
 	remedy := "If clusterform drift shows a change by hand, undo it: clusterform apply\n" +
-		"Otherwise, read its log: sudo journalctl -u " + d.Unit + " -n 50"
+		"Otherwise, read its log: clusterform logs " + d.Unit
 	var found plan.Finding
 	switch {
 	case known && !s.Loaded:

@@ -133,6 +133,6 @@ func (m soleServerMasters) Back(before plan.Facts, _ plan.Input) []plan.Operatio
 	return []plan.Operation{steps.WaitFor{
 		What: "a master of " + m.name + " to lead again", Queries: m.Queries(), Timeout: 3 * time.Minute, Until: m.leads,
 		Hint: "The leading master exits when its ZooKeeper session times out, and its service starts it again. " +
-			"Read its log: journalctl -u mesos-master.",
+			"Read its log: clusterform logs mesos-master.",
 	}}
 }

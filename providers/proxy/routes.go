@@ -358,7 +358,7 @@ func (s routes) findings(status table.Status) (out []plan.Finding) {
 		out = append(out, plan.Finding{Problem: "ready tasks fail the proxy's check: " + diag.Listed(down, 12),
 			Symptom: plan.RouteDown, Lacks: s.appsOf(failing),
 			Remedy: "Check the firewalls between this host and those of the tasks, and your own lines for HAProxy. " +
-				"It logs the reason: journalctl -u " + haproxyService})
+				"It logs the reason: clusterform logs " + haproxyService})
 	}
 	for _, text := range status.Problems {
 		out = append(out, plan.Finding{Problem: text, Remedy: "Change the app; see docs/reference/routes.md.",

@@ -63,7 +63,7 @@ name a zone.`,
   clusterform logs mesos-master -since=15m   all masters`}
 	f.register(c.Flags())
 	c.Flags().BoolVar(&f.stderr, "stderr", false,
-		"only the standard error of tasks, with the routine lines of health checks")
+		"only the standard error of tasks, with the routine lines of their executors")
 	c.Flags().StringVar(&f.Daemon, "daemon", "", "only this `SERVICE` of the hosts")
 	c.Flags().IntVar(&f.Lines, "lines", 0, "show the last `N` lines of each log; default: 50, or 10000 with -since")
 	bound(c.Flags(), "lines", false)

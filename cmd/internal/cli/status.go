@@ -55,9 +55,9 @@ don't change it.`,
 		if len(args) == 2 || len(args) == 1 && !isConfiguration(args[0]) && isConfiguration(".") {
 			name, args = args[0], args[1:]
 		}
-		if shown.One = name != ""; shown.One && (metrics != "" || limit != nil) {
-			return a.fail(problem("Conflicting flags", "-prometheus and -limit are for the whole platform. "+
-				"Remove them, or the name %q.", name))
+		if shown.One = name != ""; shown.One && metrics != "" {
+			return a.fail(problem("Conflicting flags", "-prometheus is for the whole platform. "+
+				"Remove it, or the name %q.", name))
 		}
 		return a.with(ctx, f, dirOf(args), "", func(s *session) int {
 			for {
@@ -94,7 +94,7 @@ don't change it.`,
 
 func (s *session) status(name string, limit []string) ([]plan.Report, diag.List) {
 	if name != "" {
-		return s.Inspect(s.ctx, name)
+		return s.Inspect(s.ctx, name, limit...)
 	}
 	return s.Status(s.ctx, limit...)
 }

@@ -19,20 +19,24 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Inspect is Status for one app, job or host, with its parts and its past.
-func (s *Session) Inspect(ctx context.Context, name string) ([]plan.Report, diag.List) {
+// Inspect is Status for one app, job or host, with its parts and its past. A limit selects the hosts of tasks.
+func (s *Session) Inspect(ctx context.Context, name string, limit ...string) ([]plan.Report, diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost {
 		s.reconnect()
 	}
+	selects, ds := s.selected(limit)
+	if ds.HasErrors() {
+		return nil, ds
+	}
 	var list []plan.Report
-	var ds diag.List
 	if r := s.findWorkload(ctx, "", name); r != nil {
 		list, ds = s.inspectWorkload(ctx, r)
 	} else {
 		list, ds = s.inspectHost(ctx, name)
 	}
+	list = slices.DeleteFunc(list, func(r plan.Report) bool { return r.Kind == app.KindTask && !selects(r.Host) })
 	return list, Ended(ctx, ds)
 }
 

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -74,7 +75,9 @@ func (o *opened) named(ctx context.Context, block, name string) (*plan.Resource,
 	if block == app.Jobs {
 		known = JobNames(o.config)
 	}
-	return nil, Problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, meant(name, known))
+	hint := cmp.Or(meant(name, known),
+		" To change an undeclared one, declare it first: clusterform adopt writes its block.")
+	return nil, Problem("Unknown "+block, "The configuration declares no %s %q.%s", block, name, hint)
 }
 
 // meant suggests a name in the form in which commands take it, without quotes.

@@ -76,6 +76,6 @@ func (c client) Back(before plan.Facts, _ plan.Input) []plan.Operation {
 			return ok || !wasRegistered, last
 		},
 		Hint: fmt.Sprintf("%s exits when it loses its connection to ZooKeeper, and its service starts it again. "+
-			"Read its log: journalctl -u %s.", c.Title, c.Name),
+			"Read its log: clusterform logs %s.", c.Title, c.Name),
 	}}
 }

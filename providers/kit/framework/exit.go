@@ -125,7 +125,7 @@ func (f *Framework) explain(e exit) plan.Finding {
 
 func (f *Framework) remedy(c cause) string {
 	names := strings.NewReplacer("ZKPATH", f.Path(), "UNIT", f.Name)
-	return names.Replace(cmp.Or(c.remedy, "Read its log: sudo journalctl -u UNIT"))
+	return names.Replace(cmp.Or(c.remedy, "Read its log: clusterform logs UNIT"))
 }
 
 // loopRestarts is how many restarts during one wait make a loop of exits whose cause may pass.

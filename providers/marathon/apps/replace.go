@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -91,15 +92,16 @@ func (t task) is(other task) bool { return t.life() == other.life() }
 // the same agent again. So the agents that have their share get no offers while a task starts.
 type spread struct {
 	App
+	shape   workload.Shape
 	targets []agent // that are in service, and suit the app
 	share   int
 }
 
 // spreadOver returns the spread of an app over the agents that the masters list.
 func (a App) spreadOver(f plan.Facts, now shown) spread {
-	s := spread{App: a}
+	s := spread{App: a, shape: shapeOf(now.def, cmp.Or(text(now.def["role"]), a.role()))}
 	registered := providers.Filter(a.listedAgents(f), func(g agent) bool { return !g.Deactivated })
-	s.targets, _ = shapeOf(now.def, cmp.Or(text(now.def["role"]), a.role())).Suitable(registered)
+	s.targets, _ = s.shape.Suitable(registered)
 	if len(s.targets) > 0 {
 		s.share = (now.Instances + len(s.targets) - 1) / len(s.targets)
 	}
@@ -133,14 +135,27 @@ func (a App) keepsData(def object) bool {
 func (s spread) excess(now shown) (list []task) {
 	count := map[string]int{}
 	for _, t := range slices.SortedFunc(slices.Values(now.Tasks), func(x, y task) int {
-		return cmp.Compare(x.ID,
-			y.ID)
+		return cmp.Compare(x.ID, y.ID)
 	}) {
 		if count[t.SlaveID]++; count[t.SlaveID] > s.share {
 			list = append(list, t)
 		}
 	}
 	return list
+}
+
+// room returns how many more tasks the agents below their share have resources for.
+func (s spread) room(now shown) (tasks int) {
+	for _, g := range s.targets {
+		if lacking := s.share - now.tasksOn(g); lacking > 0 {
+			tasks += s.shape.Spare(g, lacking)
+		}
+	}
+	return tasks
+}
+
+func (s shown) tasksOn(g agent) int {
+	return len(providers.Filter(s.Tasks, func(t task) bool { return t.SlaveID == g.ID }))
 }
 
 // Spread implements app.Replacer.
@@ -162,6 +177,9 @@ func (a App) Spread(ask app.Ask) (r app.Replacement, _ error) {
 		return r, errors.New("The tasks keep data on their hosts, which would stay behind")
 	case now.unhealthy() != "" || len(now.Deployments) > 0:
 		return r, errors.New("The app can't spare a task while it is unhealthy or being deployed. Try again afterwards")
+	case s.room(now) < len(s.excess(now)):
+		return r, fmt.Errorf("%s must move, but the other agents have room for %d. clusterform status lists their "+
+			"free resources", providers.Count(len(s.excess(now)), "task"), s.room(now))
 	}
 	r.Tasks, r.Left = providers.Map(s.excess(now), a.leaving), now.Instances-1
 	r.Notes = []string{"while a task starts, agents with their share get no new tasks of any app; " +
@@ -199,8 +217,7 @@ func (s spread) move(f plan.Facts, t steps.Turn) steps.Move {
 	}
 	closed := s.deactivated(f)
 	for _, g := range s.targets {
-		own := providers.Filter(now.Tasks, func(t task) bool { return t.SlaveID == g.ID })
-		if len(own) >= s.share && !closed[g.ID] {
+		if now.tasksOn(g) >= s.share && !closed[g.ID] {
 			return steps.Move{State: g.Hostname + " takes tasks", Try: new(s.agentCall("DEACTIVATE_AGENT", g.ID))}
 		}
 	}

@@ -241,7 +241,8 @@ func (a App) stored(ask app.Ask, last int) ([]string, plan.Facts, error) {
 	if err := json.Unmarshal(answer.Body, into); err != nil {
 		return nil, nil, err
 	}
-	slices.Sort(view.Versions) // times, in UTC and of one form
+	// They are times, in UTC and of one form. After a forced deployment, Marathon 1.10 lists some twice.
+	view.Versions = providers.SortedSet(view.Versions)
 	names := view.Versions[max(0, len(view.Versions)-last):]
 	f, err = ask(providers.Map(names, func(v string) plan.Query { return a.version(v) })...)
 	return names, f, err

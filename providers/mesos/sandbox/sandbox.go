@@ -176,8 +176,9 @@ func each[T any](ask app.Ask, boxes []*sandbox, what string, path func(*sandbox)
 // page is how many bytes an agent returns per request (Mesos src/files/files.cpp).
 const page = 16 * 4096
 
-// routineCheck matches what an executor writes to the task's stderr about each health check. A failure is a warning.
-var routineCheck = lazy.Compile(`^I\d+ [\d:.]+ +\d+ checker_process\.cpp:`)
+// routineLine matches the information that an executor or the fetcher writes to the task's stderr, such as each health
+// check. Their warnings and errors are no routine.
+var routineLine = lazy.Compile(`^I\d+ [\d:.]+ +\d+ (checker_process|exec|executor|fetcher|logging)\.cpp:`)
 
 // Logs implements app.Workload.Logs.
 func (c Cluster) Logs(ask app.Ask, tasks []app.Instance, stream string,
@@ -202,7 +203,7 @@ func (c Cluster) Logs(ask app.Ask, tasks []app.Instance, stream string,
 	return func() (out []app.LogChunk, err error) {
 		err = each(ask, boxes, what, path, func(b *sandbox, p part) error {
 			if b.at += len(p.Data); p.Data != "" {
-				out = append(out, app.LogChunk{Task: b.task, Text: []byte(p.Data), Routine: routineCheck})
+				out = append(out, app.LogChunk{Task: b.task, Text: []byte(p.Data), Routine: routineLine})
 			}
 			return nil
 		})

@@ -87,6 +87,9 @@ func (a App) succeeds(others []Agent) bool {
 
 func (a App) hasSuccessor() bool { return len(a.Tasks)-len(a.with(Failing)) > a.Wanted }
 
+// Spare returns how many more tasks fit beside those that an agent runs, but no more than enough.
+func (s Shape) Spare(g Agent, enough int) int { return s.Room(unused([]Agent{g}), enough).Tasks }
+
 // unused returns the agents that take tasks, with the resources that they have left.
 func unused(agents []Agent) (out []Agent) {
 	for _, g := range agents {
