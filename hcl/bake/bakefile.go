@@ -101,7 +101,7 @@ func (f *bakeFile) addBlock(b *hcl.Block, s *source) hcl.Diagnostics {
 		}
 		maps.Copy(f.variables[name], v.Attributes)
 		if len(v.Blocks) > 0 {
-			s.losef("The validation of the variable %s isn't carried over.", name)
+			s.losef("The validation of the variable %s wasn't converted.", name)
 		}
 		return ds
 	}

@@ -60,7 +60,7 @@ func (w *writer) image(name string) string {
 	for _, attribute := range sorted(im.left) {
 		if empty := []string{"", "false", "[]", "map[]"}; !slices.Contains(empty, text(im.left[attribute])) {
 			remedy := cmp.Or(remedies[attribute], "Blocks have no such setting.")
-			im.losef("%s isn't carried over. %s", attribute, remedy)
+			im.losef("%s wasn't converted. %s", attribute, remedy)
 		}
 	}
 	return comments(im.notes) + im.block("image", label(name))
@@ -122,7 +122,7 @@ func isRemote(context string) bool {
 	return strings.Contains(strings.TrimPrefix(context, "cwd://"), "://") || strings.HasPrefix(context, "git@")
 }
 
-const whyChanging = "%s isn't carried over, because it depends on the time or the machine."
+const whyChanging = "%s wasn't converted, because it depends on the time or the machine."
 
 // dropChanging removes the values that differ from run to run or from machine to machine.
 func (im *image) dropChanging() {
@@ -234,11 +234,11 @@ func (im *image) contexts() map[string]string {
 		case isBlock && im.obstacle(other) == "":
 			out[name] = "image." + label(other)
 		case isBlock:
-			im.losef("the context %s isn't carried over, because %s has no block.", name, other)
+			im.losef("the context %s wasn't converted, because %s has no block.", name, other)
 		case strings.HasPrefix(im.plain(value), "docker-image:"):
 			out[name] = im.quote(value)
 		case isRemote(im.plain(value)):
-			im.losef("the context %s isn't carried over, because it is a URL. Fetch it in another image block.", name)
+			im.losef("the context %s wasn't converted, because it is a URL. Fetch it in another image block.", name)
 		default:
 			out[name] = im.quote(im.path(value))
 		}

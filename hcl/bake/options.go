@@ -11,7 +11,7 @@ import (
 // loseOptions names the options of an entry that nothing has taken.
 func (im *image) loseOptions(attribute string, o options) {
 	if len(o) > 0 {
-		im.losef("these options in %s aren't carried over: %s.", attribute, strings.Join(sorted(o), ", "))
+		im.losef("these options in %s weren't converted: %s.", attribute, strings.Join(sorted(o), ", "))
 	}
 }
 
@@ -28,7 +28,7 @@ func (im *image) outputs() {
 		}
 		switch {
 		case kind != "" && dest != "" && strings.Trim(im.plain(dest), "./") == "":
-			im.losef("the output to %s isn't carried over, because an output replaces its directory.", im.plain(dest))
+			im.losef("the output to %s wasn't converted, because an output replaces its directory.", im.plain(dest))
 		case kind != "" && dest != "" && dest != "-":
 			if !im.claims(filepath.Clean(im.plain(dest))) {
 				continue
@@ -40,11 +40,11 @@ func (im *image) outputs() {
 			}
 			im.add(b, "output", kind)
 		case exporter == "docker" && dest == "":
-			im.losef("the output docker isn't carried over. Run image build -load.")
+			im.losef(`the output type "docker" wasn't converted. Run image build -load.`)
 		case exporter == "registry" || exporter == "image" || exporter == "cacheonly":
 			o.take("push")
 		default:
-			im.losef("the output %s isn't carried over. Blocks have no such output.", cmp.Or(exporter, im.plain(dest)))
+			im.losef("the output %s wasn't converted. Blocks have no such output.", cmp.Or(exporter, im.plain(dest)))
 			continue
 		}
 		im.loseOptions("output", o)
@@ -73,7 +73,7 @@ func (im *image) secrets() {
 	}
 	for _, o := range optionsOf(im.take("ssh"), "id") {
 		if o.take("id"); len(o) > 0 {
-			im.losef("the keys in ssh aren't carried over. Steps use your SSH agent: add the keys with ssh-add.")
+			im.losef("the keys in ssh weren't converted. Steps use your SSH agent: add the keys with ssh-add.")
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (im *image) cache(c cache) {
 		im.setMap(&b, "options", c.options)
 	case "inline":
 	default:
-		im.losef("the cache of the type %s isn't carried over. Blocks have no such cache.", c.kind)
+		im.losef("the cache of the type %s wasn't converted. Blocks have no such cache.", c.kind)
 		return
 	}
 	if !c.write {
@@ -153,7 +153,7 @@ func (im *image) attestations() {
 			im.set("sbom", im.quote(cmp.Or(o.take("generator"), "spdx")))
 			im.loseOptions("attest", o)
 		default:
-			im.losef("the attestation %s isn't carried over. Blocks have no such setting.", kind)
+			im.losef("the attestation %s wasn't converted. Blocks have no such setting.", kind)
 		}
 	}
 }

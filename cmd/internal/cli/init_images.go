@@ -28,7 +28,7 @@ func (a *app) writeImages(file, dir string, targets []string) diag.List {
 	}
 	a.out.Println("wrote " + path)
 	if converted.Lost != nil {
-		lost := diag.Warnf(diag.Range{}, "Not everything is carried over",
+		lost := diag.Warnf(diag.Range{}, "Some settings weren't converted",
 			"These notes are also comments in %s:\n  %s", path, strings.Join(converted.Lost, "\n  "))
 		a.err.PrintDiagnostics(lost, nil)
 	}

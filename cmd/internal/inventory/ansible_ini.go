@@ -63,7 +63,7 @@ func (a *ansible) ini(s source, text []byte) {
 		for _, f := range fields[1:] {
 			k, v, ok := strings.Cut(f, "=")
 			if !ok {
-				a.errorf(at, "After the name of a host there are only variables, written as name=value; this is %q.", f)
+				a.errorf(at, "Expected name=value after the host name, got %q.", f)
 				break
 			}
 			vars[k] = variable{value: iniValue(v), at: at}

@@ -124,9 +124,9 @@ func checkRoles(b *Block, masters map[string]bool) diag.List {
 	}
 	if n := len(masters); n > 0 && n%2 == 0 {
 		ds = append(ds, diag.Warnf(b.Masters.Hosts.At, "Even number of masters",
-			"%s need a quorum of %d, so they tolerate the loss of %d, no more than %d masters do. "+
-				"Use an odd number.%s",
-			diag.Capitalize(providers.Count(n, "master")), rolling.Quorum(n), n-rolling.Quorum(n), n-1,
+			"%s need a quorum of %d and tolerate %s, the same as %s. Use an odd number.%s",
+			diag.Capitalize(providers.Count(n, "master")), rolling.Quorum(n),
+			providers.Count(n-rolling.Quorum(n), "failure"), providers.Count(n-1, "master"),
 			map[bool]string{true: " A new cluster of two masters is rejected, " +
 				"because two can't form a quorum."}[n == 2])...)
 	}

@@ -77,8 +77,9 @@ func (p *Preflight) pins(sys steps.SystemFact) []string {
 			return nil
 		}
 	}
-	return []string{fmt.Sprintf("the agent measures cpus, mem and disk itself and fails to start again when they have "+
-		"changed; resources = { cpus = %d, mem = \"%dMB\", disk = … } pins them", sys.CPUs, MemoryOf(sys))}
+	return []string{fmt.Sprintf("resources doesn't set cpus, mem or disk, so the agent detects them and won't "+
+		"restart after a hardware change; resources = { cpus = %d, mem = \"%dMB\", disk = … } pins them",
+		sys.CPUs, MemoryOf(sys))}
 }
 
 func (p *Preflight) isolatorNotes() []string {

@@ -74,7 +74,7 @@ func runningOn(f plan.Facts, of release.Component) (p steps.ProcessFact, service
 		case found.Service == "":
 			unowned = fmt.Sprintf("a Mesos %s runs there, but no service starts it", of)
 		case shared || main.PID != found.PID && !strings.Contains(found.Service, "mesos"):
-			unowned = fmt.Sprintf("a Mesos %s runs there below the service %s, and needs a service of its own",
+			unowned = fmt.Sprintf("a Mesos %s runs under the service %q, but adopt needs a dedicated service",
 				of, found.Service)
 		default:
 			return found.ProcessFact, found.Service, ""
