@@ -28,13 +28,14 @@ func (a *app) adoptCommand() *cobra.Command {
 		Args: argsBetween(1, 1, "a directory for the new configuration"),
 		Long: `Reads hosts that somebody set up by hand or with another tool, and writes a
 configuration that declares what is on them: ZooKeeper, Mesos with its settings,
-credentials, access rules, certificates, networks, roles, quotas and reservations, and
-Marathon with its apps, or a swarm with its services. It changes nothing on the hosts.
+credentials, ACLs, certificates, networks, roles, quotas and reservations, and
+Marathon with its apps, or a swarm with its services. adopt changes nothing on the
+hosts.
 
 Then it shows the plan of the new configuration. If the plan is empty, apply only
-records that clusterform owns what is there. Secrets go to a file of their own,
-secrets.auto.cfvars.hcl, that only you can read. adopt can miss a password,
-so read the other files before you commit them.
+records that clusterform owns what is there. Secrets go to a separate file,
+secrets.auto.cfvars.hcl, that only you can read. adopt can miss a password, so read
+the other files before you commit them.
 
 Hosts come from -host, or with -from from an Ansible inventory (INI or YAML), an
 ssh_config file, or the ZooKeeper of the cluster.`,
@@ -44,7 +45,8 @@ ssh_config file, or the ZooKeeper of the cluster.`,
 	fl := c.Flags()
 	fl.StringArrayVar(&s.Hosts, "host", nil, "adopt this `HOST`: [USER@]NAME[:PORT], also with a range, as in a[1-40]; can be repeated")
 	fl.StringArrayVar(&s.From, "from", nil, "adopt the hosts of this `SOURCE`: an Ansible inventory, an ssh_config file or zk://HOST:2181/PATH; can be repeated")
-	fl.StringSliceVar(&s.Limit, "limit", nil, "only these `HOSTS`, names or groups separated by commas; !NAME leaves one out")
+	fl.StringSliceVar(&s.Limit, "limit", nil,
+		"only these `HOSTS`, names or groups separated by commas; !NAME excludes a host")
 	fl.BoolVar(&f.json, "json", false, "one JSON object per line")
 	fl.BoolVar(&f.input, "input", true, "never prompt, even on a terminal")
 	fl.DurationVar(&f.timeout, "timeout", 0, "stop the run after `DURATION`, such as 90s, 10m or 1h30m")

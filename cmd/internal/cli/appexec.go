@@ -18,16 +18,17 @@ func (a *app) appExec() *cobra.Command {
 	var f loadFlags
 	var timeout time.Duration
 	which := apps.Which{Instance: 1}
-	c := &cobra.Command{Use: "exec NAME -- COMMAND [ARGUMENT...]", Short: "Runs a command beside a task of an app", Args: argsBetween(2, 1<<20, "the name of an app, -- and a command"),
+	c := &cobra.Command{Use: "exec NAME -- COMMAND [ARGUMENT...]", Short: "Runs a command in a running task of an app",
+		Args: argsBetween(2, 1<<20, "the name of an app, -- and a command"),
 		Long: `Runs a command in the container of a running task or, without Docker, with the
-namespaces, directory, user and environment of the task. Its agent is reached over SSH.
-The command gets the terminal, if there is one, and clusterform exits with
-its status.`,
+namespaces, directory, user and environment of the task. clusterform connects to the
+task's agent over SSH. The command gets the terminal, if there is one, and clusterform
+exits with its status.`,
 		Example: `  clusterform app exec web -- sh
   clusterform app exec web -instance=2 -- cat /etc/hosts
   clusterform app exec db -- pg_dump shop > shop.sql`}
 	f.register(c.Flags())
-	c.Flags().DurationVar(&timeout, "timeout", 0, "end the command after `DURATION`, such as 90s, 10m or 1h30m")
+	c.Flags().DurationVar(&timeout, "timeout", 0, "stop the command after `DURATION`, such as 90s, 10m or 1h30m")
 	c.Flags().IntVar(&which.Instance, "instance", which.Instance, "the `N`th task, in the order of their hosts")
 	c.Flags().StringVar(&which.Container, "container", "", "the container block with this `NAME`, in an app with several")
 	bound(c.Flags(), "timeout", true)

@@ -21,12 +21,12 @@ func (a *app) applyCommand() *cobra.Command {
 	var f applyFlags
 	c := &cobra.Command{Use: "apply [DIR|PLANFILE]", Short: "Changes the hosts to match the configuration",
 		Args: argsBetween(0, 1, "at most one directory or saved plan"),
-		Long: `Makes a plan, shows it, asks for confirmation and applies it: it locks every host
-concerned, reads again and stops if something changed, changes the hosts in the
-order shown, verifies every change, and waits until each group is healthy before
-it continues.
+		Long: `Makes a plan, shows it, asks for confirmation and applies the plan. apply locks every
+affected host, reads the hosts again and stops if something changed, changes the hosts
+in the order shown, verifies every change, and waits until each group is healthy
+before it continues.
 
-With a saved plan, it applies that plan, or rejects it if hosts or configuration
+With a saved plan, apply runs that plan, or rejects the plan if hosts or configuration
 have changed since (exit code 6). A saved plan contains no secrets, so pass the
 variables again.
 
@@ -38,25 +38,25 @@ With -auto-approve, it locks the hosts while it reads them. If it had to wait fo
 another run, and that run changed something, it plans once more.
 
 A change that would kill tasks instead of moving them is rejected (exit code 7),
-unless you consent with -allow=kills (also when the plan was saved) or in its block.
-A change that stops or removes something in use needs -allow=in-use. Each refusal
+unless you consent with -allow=kills (also when the plan was saved) or in the block. A
+change that stops or removes something in use needs -allow=in-use. Each rejection
 prints the flag for just that change, such as -allow=data-loss:app.db.
 
-With -rollback, it undoes the last rollout. Hosts keep the files, package versions
-and service states that a rollout replaced until the next one begins. apply restores
-them with the order, drains and health checks of any rollout, and rejects the plan
-if something can't be restored. It doesn't undo commands, users, data in the masters,
-or members that joined or left a group. The configuration is unchanged, so the next
-apply makes the changes again.`,
+With -rollback, apply rolls back the last rollout. Hosts keep the files, package
+versions and service states that a rollout replaced until the next rollout begins.
+apply restores them with the order, drains and health checks of any rollout, and
+rejects the plan if something can't be restored. It doesn't undo commands, users, data
+in the masters, or members that joined or left a group. The configuration is
+unchanged, so the next apply makes the changes again.`,
 		Example: `  clusterform apply                                   plan, ask, change
   clusterform apply -auto-approve -lock-timeout=5m    in a pipeline
   clusterform apply tonight.plan                      a plan saved with plan -out=tonight.plan
-  clusterform apply -rollback                         undo the last rollout`}
+  clusterform apply -rollback                         roll back the last rollout`}
 	f.planFlags.register(c.Flags())
 	f.registerChange(c.Flags())
 	f.bundle.register(c.Flags())
 	f.lockFlags.register(c.Flags())
-	c.Flags().BoolVar(&f.destroy, "destroy", false, "same as the command destroy")
+	c.Flags().BoolVar(&f.destroy, "destroy", false, "same as the destroy command")
 	c.Flags().BoolVar(&f.through, "through", false, "don't stop between the versions of an upgrade, or where frameworks need changes")
 	c.Flags().BoolVar(&f.refreshOnly, "refresh-only", false, "only show what changed on the hosts; there is no state to refresh")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
@@ -80,10 +80,10 @@ func (a *app) destroyCommand() *cobra.Command {
 	f := applyFlags{destroy: true}
 	c := &cobra.Command{Use: "destroy [DIR]", Short: "Removes everything that the configuration owns from the hosts",
 		Args: argsBetween(0, 1, "at most one directory"),
-		Long: `Removes everything that the configuration owns on its hosts, in the reverse order
-of its creation, and clusterform's own files. What existed before clusterform
-stays. If something outside the configuration still uses what would be removed,
-destroy names it and needs -allow=in-use.
+		Long: `Removes everything that the configuration owns on its hosts, in the reverse order of
+its creation, and clusterform's own files. What existed before clusterform stays. If
+something outside the configuration still uses what would be removed, destroy
+reports that use and needs -allow=in-use.
 
 With -target, it removes the target and everything that depends on it. With
 -target='!ADDRESS', that block stays, and everything that it needs. destroy removes

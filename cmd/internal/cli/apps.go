@@ -15,7 +15,7 @@ import (
 
 func (a *app) appCommand() *cobra.Command {
 	return a.parentOf("app",
-		"Lists, restarts and scales apps, shows their logs, and prepares their move",
+		"Lists, restarts and scales apps, shows their logs, and prepares moves",
 		`Operations on the apps of a configuration. NAME is the address of an app as plans show
 it, such as app.web or app.web["eu"]. You can leave out "app.", or give the app's name
 on its platform.`,
@@ -53,17 +53,18 @@ user needs access to the sandboxes on the agents.`,
 }
 
 func (a *app) appRestart() *cobra.Command {
-	c := &cobra.Command{Use: "restart NAME", Short: "Replaces the tasks of an app by new ones", Args: argsBetween(1, 1, "the name of an app"),
+	c := &cobra.Command{Use: "restart NAME", Short: "Replaces the tasks of an app with new tasks",
+		Args: argsBetween(1, 1, "the name of an app"),
 		Long: `Replaces all tasks of an app without changing its definition, at the same pace as a
 deployment. Shows a plan and asks first.
 
-On Marathon, -task replaces one task, which ends before the new one starts. -spread moves
-tasks, one at a time, until no agent has more than its share.`,
+On Marathon, -task replaces one task, which stops before its replacement starts. -spread
+moves tasks, one at a time, until no agent has more than its share.`,
 		Example: `  clusterform app restart web
   clusterform app restart web -task=5c1f0e2a.1    an id from the status of web
   clusterform app restart web -spread`}
 	task := c.Flags().String("task", "", "replace only the task with this `ID`")
-	spread := c.Flags().Bool("spread", false, "replace only the tasks that crowd an agent, by tasks on other agents")
+	spread := c.Flags().Bool("spread", false, "move tasks from agents that run more than their share to other agents")
 	return a.acting(c, func([]string) (run.Act, diag.List) {
 		one := c.Flags().Changed("task")
 		if one && *spread {
@@ -82,10 +83,12 @@ tasks, one at a time, until no agent has more than its share.`,
 }
 
 func (a *app) appRollback() *cobra.Command {
-	c := &cobra.Command{Use: "rollback NAME", Short: "Returns to the previous version of an app", Args: argsBetween(1, 1, "the name of an app"),
-		Long: `Deploys the version that an app had before the present one, with as many tasks as it
-has now. Run it again to go back further. The configuration still declares the newer
-version, and the next apply returns to it. Shows a plan and asks first.`,
+	c := &cobra.Command{Use: "rollback NAME", Short: "Rolls an app back to its previous version",
+		Args: argsBetween(1, 1, "the name of an app"),
+		Long: `Deploys the version that an app had before the current version, with the current
+number of tasks. Run the command again to roll back further. The configuration still
+declares the newer version, and the next apply deploys that version again. Shows a
+plan and asks first.`,
 		Example: `  clusterform app rollback web`}
 	return a.acting(c, func([]string) (run.Act, diag.List) { return apps.Resource.Earlier, nil })
 }

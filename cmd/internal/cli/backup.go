@@ -24,10 +24,10 @@ func (a *app) backupCommand() *cobra.Command {
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Copies the data of ZooKeeper, with the state of Marathon and Metronome in it, the
 registry of the Mesos masters, the raft log of swarms, the etcd of Kubernetes, and the
-ledgers of all hosts. Nothing stops. The file is always encrypted with age: give public
-keys, or a passphrase in a file or in the variable ` + passphraseVariable + `.
+ledgers of all hosts. No service stops. The file is always encrypted with age: give
+public keys, or a passphrase in a file or in the variable ` + passphraseVariable + `.
 
-backup locks the hosts that have such data. It checks each copy, and passes over a member
+backup locks the hosts that have such data. It checks each copy, and skips a member
 whose files are damaged. It writes no file unless it gets all data, and never replaces
 an existing file.`,
 		Example: `  clusterform backup -recipients-file=operators.txt          writes NAME-TIME.backup
@@ -105,12 +105,13 @@ func (a *app) restoreCommand() *cobra.Command {
 		Long: `Verifies a backup, makes a plan, says what will be lost, asks for confirmation and
 applies the plan. It stops all ZooKeeper servers, masters, frameworks and control
 planes, gives each member the data of the backup, and starts them together. New hosts
-are installed on the way, and agents and workers get their addresses. The replaced data
-stays on each host, beside the new data. A swarm is restored onto a single manager.
+are installed during the restore, and agents and workers get their addresses. The
+replaced data stays on each host, beside the new data. A swarm is restored onto a
+single manager.
 
-Installed daemons keep their settings. The plan names the apps and jobs that end, come
-back or restart, and restore waits until the apps serve. Persistent volumes that are
-newer than the backup are set aside, or need -allow=data-loss. Run plan afterwards.
+Installed daemons keep their settings. The plan lists the apps and jobs that stop, are
+restored or restart, and restore waits until the apps serve. Persistent volumes that
+are newer than the backup are set aside, or need -allow=data-loss. Run plan afterwards.
 After any interruption, run the same command again.`,
 		Example: `  clusterform restore -identity=key.txt prod.backup
   clusterform restore -passphrase-file=pass -target=zookeeper.main prod.backup`}

@@ -22,14 +22,14 @@ type keyFlags struct {
 }
 
 func (k *keyFlags) registerRecipients(f *pflag.FlagSet) {
-	f.StringArrayVar(&k.recipients, "recipient", nil, "encrypt for this public `KEY` of age; can be repeated")
+	f.StringArrayVar(&k.recipients, "recipient", nil, "encrypt for this age public `KEY`; can be repeated")
 	f.StringArrayVar(&k.files, "recipients-file", nil,
 		"encrypt for the public keys in `FILE`, one per line; can be repeated")
 	f.StringVar(&k.passphraseFile, "passphrase-file", "", "encrypt with the passphrase in `FILE` instead")
 }
 
 func (k *keyFlags) registerIdentities(f *pflag.FlagSet) {
-	f.StringArrayVar(&k.files, "identity", nil, "decrypt with the private keys of age in `FILE`; can be repeated")
+	f.StringArrayVar(&k.files, "identity", nil, "decrypt with the age private keys in `FILE`; can be repeated")
 	f.StringVar(&k.passphraseFile, "passphrase-file", "", "decrypt with the passphrase in `FILE`")
 }
 

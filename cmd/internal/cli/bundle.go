@@ -22,25 +22,30 @@ func (a *app) bundleCommand() *cobra.Command {
 	var o collect.Request
 	var check string
 	c := &cobra.Command{Use: "bundle [DIR]", Short: "Collects everything a configuration needs, for networks without internet access", Args: argsBetween(0, 1, "at most one directory"),
-		Long: `Downloads everything that the hosts of a configuration would download, and writes it to
-one file: packages with their dependencies for each distribution, archives and other
-files, modules, images, and clusterform itself. apply -bundle=FILE uses it where hosts have no
-internet access. It contains no secrets, and not the configuration: copy that too.
+		Long: `Downloads everything that the hosts of a configuration would download, and writes it to one
+file: packages with their dependencies for each distribution, archives and other files,
+modules, images, and clusterform itself. apply -bundle=FILE uses the bundle where hosts have
+no internet access. The bundle contains neither secrets nor the configuration: copy the
+configuration separately.
 
-bundle asks the hosts what they run. Use -os for hosts that this machine can't reach.
+bundle detects the distribution of each host. Use -os for hosts that this machine can't
+reach.
 
-If the file exists, bundle downloads only what is new. The file keeps what it has for
-other configurations. An interrupted run continues.`,
-		Example: `  clusterform bundle -out=site.bundle                      ask the hosts what they run
+If the file exists, bundle downloads only what is new. Content for other configurations is
+kept. An interrupted run can be resumed.`,
+		Example: `  clusterform bundle -out=site.bundle                      detect the hosts' distributions
   clusterform bundle -out=site.bundle -os=debian:12        all hosts run Debian 12 on amd64
   clusterform bundle -os=debian:12 -os='a*=ubuntu:22.04/arm64'
   clusterform bundle -check=site.bundle                    verify and list a file that was copied
-  clusterform apply -bundle=site.bundle                    on the other side`}
+  clusterform apply -bundle=site.bundle                    on the offline network`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&o.File, "out", "clusterform.bundle", "write or extend `FILE`")
-	c.Flags().StringArrayVar(&o.Systems, "os", nil, "what hosts run: `[HOSTS=]DISTRIBUTION:RELEASE[/ARCHITECTURE]`, for example debian:12; can be repeated, and the last one that names a host counts")
+	c.Flags().StringArrayVar(&o.Systems, "os", nil,
+		"distribution of the hosts: `[HOSTS=]DISTRIBUTION:RELEASE[/ARCHITECTURE]`, for example debian:12; "+
+			"can be repeated, and the last match for a host wins")
 	registerTarget(c.Flags(), &o.Plan.Targets)
-	c.Flags().StringSliceVar(&o.Plan.Limit, "limit", nil, "only these `HOSTS`, names separated by commas; !NAME leaves one out")
+	c.Flags().StringSliceVar(&o.Plan.Limit, "limit", nil,
+		"only these `HOSTS`, names separated by commas; !NAME excludes a host")
 	c.Flags().StringSliceVar((*[]string)(&o.Near), "near", nil, "leave out what is on these `SERVERS`, names separated by commas: hosts reach them without internet access")
 	c.Flags().StringVar(&check, "check", "", "verify `FILE` and list what it contains, without making a bundle")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
@@ -88,7 +93,7 @@ func unusableBundle(file string, err error) diag.List {
 type bundleFlag struct{ file string }
 
 func (b *bundleFlag) register(f *pflag.FlagSet) {
-	f.StringVar(&b.file, "bundle", "", "give hosts what they would download from `FILE`, which the command bundle made")
+	f.StringVar(&b.file, "bundle", "", "take the hosts' downloads from `FILE`, created by the bundle command")
 }
 
 // useBundle opens the bundle of a run. Modules come from it too, if they aren't in the cache.

@@ -18,7 +18,7 @@ func (a *app) appCheckMove() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{Use: "check-move -to=PLATFORM", Short: "Shows what it takes to move to another platform",
 		Args: argsBetween(0, 0, "no arguments"),
-		Long: `Tells for every app and job whether it moves as it is, moves with differences, or
+		Long: `Reports for every app and job whether it moves as it is, moves with differences, or
 needs work first. PLATFORM is a kind of platform, which doesn't have to exist yet,
 or the address of a platform's block. It contacts no host.`,
 		Example: `  clusterform app check-move -to=swarm -base-image=debian:12

@@ -125,11 +125,11 @@ func (a *app) remark(text string) { a.err.Println(text) }
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "clusterform",
-		Short: "Makes clusters, their apps and minimal images from HCL files",
-		Long: `clusterform makes clusters and minimal container images from a directory of HCL files.
+		Short: "Manages clusters, their apps and minimal images from HCL files",
+		Long: `clusterform creates clusters and minimal container images from a directory of HCL files.
 It installs, adopts, upgrades and backs up Apache Mesos, Docker Swarm and Kubernetes over
-SSH, runs apps and jobs on them, and moves those from Mesos to the other two. plan reads
-the hosts and shows what would change, and in which order; apply does exactly that.
+SSH, runs apps and jobs on them, and moves these workloads from Mesos to the other two.
+plan reads the hosts and shows what would change, and in which order; apply runs the plan.
 
 CLUSTERFORM_DEBUG=FILE logs each connection, command and request, with its time.`,
 		Example: `  clusterform init -from=production prod            start from an example
@@ -154,7 +154,7 @@ CLUSTERFORM_DEBUG=FILE logs each connection, command and request, with its time.
 		a.help(root, a.err)
 		return exitError
 	})
-	root.Flags().BoolVar(&a.version, "version", false, "same as the command version")
+	root.Flags().BoolVar(&a.version, "version", false, "same as the version command")
 	root.PersistentFlags().StringVar(&a.chdir, "chdir", "", "change to `DIR` first")
 	root.PersistentFlags().BoolVar(&a.noColor, "no-color", false, "disable colours (like the variable NO_COLOR)")
 	for _, g := range []struct {

@@ -11,17 +11,18 @@ import (
 func (a *app) doctorCommand() *cobra.Command {
 	var f hostFlags
 	var shown view.ReportOptions
-	c := &cobra.Command{Use: "doctor [DIR]", Short: "Finds out why the configuration can't work", Args: argsBetween(0, 1, "at most one directory"),
+	c := &cobra.Command{Use: "doctor [DIR]", Short: "Diagnoses problems that keep the configuration from working",
+		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Checks what apply and the platform depend on: the connection from this machine to every
 host (name, port, host key, login, sudo), free space, clocks, package sources, kernels,
 and whether the hosts reach each other on the ports they need. Run it before the first
-apply. Later, it also shows all problems of status. It changes nothing.
+apply. Later, doctor also shows all problems that status reports. It changes nothing.
 
-Each finding comes with its remedy. The exit code is 2 if there is one.`,
+Each finding comes with its remedy. The exit code is 2 if there are findings.`,
 		Example: `  clusterform doctor
   clusterform doctor -json       one object per line: check`}
 	f.register(c.Flags())
-	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and the problems that follow from others")
+	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and problems caused by other problems")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		shown.JSON = f.objects()
 		f.anyway = true

@@ -15,7 +15,7 @@ services, and processes that run with outdated files. It changes nothing.
 
 Exit code 2 means drift. Configuration changes that aren't applied yet don't count
 as drift; plan shows them.`,
-		Example: `  clusterform drift              exit code 0: none, 2: drift, 5: a host was not reached
+		Example: `  clusterform drift              exit code 0: none, 2: drift, 5: a host is unreachable
   clusterform drift -json        one object per line: resource_drift`}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, args []string) int { return a.drift(ctx, f, dirOf(args), true) })

@@ -58,16 +58,16 @@ func (a *app) execCommand() *cobra.Command {
 			return nil
 		},
 		Long: `Runs a command on the hosts of the configuration, with sudo if the configuration uses
-it, and shows each line of output with its host. The command gets no input and no
-shell: for pipes, use sh -c. ^C and -timeout end it.
+it, and shows each line of output with its host. The command gets no input and no shell:
+for pipes, use sh -c. ^C and -timeout stop the command.
 
 Without -rolling, exec takes no lock, drains nothing and doesn't protect a quorum. It
-therefore asks for confirmation unless -limit names the hosts. The exit code is 1 if the
+therefore asks for confirmation unless -limit lists the hosts. The exit code is 1 if the
 command fails on a host.
 
 With -rolling, exec is a rollout like reboot: it drains a host, runs the command, and
 continues when the host is healthy again. ^C waits for a running command. The first
-failure ends the run, and the same command line continues it.`,
+failure ends the run, and the same command line resumes the run.`,
 		Example: `  clusterform exec -limit=m1,m2,m3 -- df -h /var/lib
   clusterform exec -auto-approve -json -- uname -r    on all hosts, one object per line
   clusterform exec -rolling -- systemctl restart docker`}

@@ -14,10 +14,10 @@ func (a *app) appExport() *cobra.Command {
 	var to, base string
 	c := &cobra.Command{Use: "export -to=FORMAT [ADDRESS...]", Short: "Writes apps and jobs as YAML for other tools",
 		Args: argsBetween(0, 1<<20, "addresses of apps or jobs"),
-		Long: `Writes all apps and jobs, or those with these addresses, to standard output.
-FORMAT is kubernetes for its objects, or compose for a stack file of Docker.
-Sensitive values are left out. An app that would lose a setting is an error,
-and the others are still written. It changes nothing, and needs no cluster.`,
+		Long: `Writes all apps and jobs, or those with these addresses, to standard output. FORMAT
+is kubernetes for Kubernetes manifests, or compose for a Docker stack file.
+Sensitive values are left out. An app that would lose a setting is an error, and the
+other apps are still written. export changes nothing, and needs no cluster.`,
 		Example: `  clusterform app export -to=kubernetes > all.yaml
   clusterform app export -to=compose app.web app.api`}
 	f.register(c.Flags())

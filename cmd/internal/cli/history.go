@@ -18,7 +18,7 @@ func (a *app) historyCommand() *cobra.Command {
 which commit, what it changed and how it ended. A run that is "unfinished" is still
 running, or was killed. history reads every host once and changes nothing.
 
-Each host keeps its latest runs, and names at most 12 changes of each.`,
+Each host keeps its latest runs, and records at most 12 changes per run.`,
 		Example: `  clusterform history
   clusterform history -limit=a7 -expand    everything that one host has recorded of its runs
   clusterform history -last=0 -json        all runs, one object per line`}

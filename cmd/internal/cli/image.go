@@ -25,26 +25,26 @@ func (a *app) imageBuild() *cobra.Command {
 	var twice, detailed, load, push bool
 	var tags []string
 	engine := ""
-	c := &cobra.Command{Use: "build [IMAGE...]", Short: "Builds and delivers changed images",
+	c := &cobra.Command{Use: "build [IMAGE...]", Short: "Builds changed images, and pushes or exports them",
 		Args: argsBetween(0, 1<<20, "addresses or names of images"),
-		Long: `Builds all images of the configuration that changed, or only the given ones, and
-delivers them to registries and files. It doesn't rebuild an image from the same
-recipe, files and base images. Uses the configuration of this directory (or of
+		Long: `Builds all images of the configuration that changed, or only the given images, and
+pushes them to registries or exports them to files. It doesn't rebuild an image from the
+same recipe, files and base images. Uses the configuration of this directory (or of
 -chdir).
 
 With -push=false, it builds, tests and scans them, but writes nothing to registries or
-remote caches. With -tag, it pushes them under a further tag: a name such as v1.2 goes
-to each repository of the image, and a whole reference is used as it is.
+remote caches. With -tag, it pushes them under an additional tag: a name such as v1.2
+goes to each repository of the image, and a full reference is used unchanged.
 
-With -check-reproducible, it builds every image twice without a cache and compares
-them. If more than the times of files differs, it shows the first file and exits with 7.
-It delivers nothing.
+With -check-reproducible, it builds every image twice without a cache and compares them.
+If anything but file timestamps differs, it shows the first differing file and exits
+with 7. Nothing is pushed or exported.
 
 With -load, it also loads the images into the local Docker or podman, under their tags
 or as localhost/NAME.
 
-It uses the image's builder, BUILDKIT_HOST, a running buildkitd, one that it starts
-itself, or Docker's; "clusterform image doctor" checks them.`,
+It uses the image's builder, BUILDKIT_HOST, a running buildkitd, a buildkitd that it
+starts itself, or Docker's builder; "clusterform image doctor" checks them.`,
 		Example: `  clusterform image build                      all of them
   clusterform image build web                  image.web and the images it is based on
   clusterform image build -no-cache web        without the cache
@@ -54,13 +54,15 @@ itself, or Docker's; "clusterform image doctor" checks them.`,
 	f.hostFlags.register(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(imageNames) })
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "don't use the build cache")
-	c.Flags().BoolVar(&push, "push", true, "push images and caches to registries")
-	c.Flags().StringArrayVar(&tags, "tag", nil, "also push under `TAG`; repeatable")
-	c.Flags().BoolVar(&twice, "check-reproducible", false, "build twice from nothing and compare, without delivering")
+	c.Flags().BoolVar(&push, "push", true, "don't push images or caches to registries")
+	c.Flags().StringArrayVar(&tags, "tag", nil, "also push under `TAG`; can be repeated")
+	c.Flags().BoolVar(&twice, "check-reproducible", false,
+		"build twice without a cache and compare; push and export nothing")
 	c.Flags().BoolVar(&load, "load", false, "load the images into the local Docker or podman, too")
 	engineFlag(c.Flags(), &engine)
 	c.Flags().BoolVar(&f.expand, "expand", false, "show the operations")
-	c.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit code 2 when something was built, 0 when nothing had to be")
+	c.Flags().BoolVar(&detailed, "detailed-exitcode", false,
+		"exit code 2 when something was built, 0 when all images were up to date")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		if tags != nil && (!push || twice) {
 			return a.fail(problem("Conflicting flags",
@@ -181,9 +183,9 @@ slower too, so the command asks before it deletes such a cache.`,
 func (a *app) imageDoctor() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "doctor", Short: "Checks whether this machine can build images", Args: argsBetween(0, 0, ""),
-		Long: `Looks for a builder as image build does, and shows the answer of each address. It also
-checks what buildkitd needs to run without root: user namespaces, newuidmap, subordinate
-ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
+		Long: `Looks for a builder as image build does, and shows the response from each address. It
+also checks what buildkitd needs to run without root: user namespaces, newuidmap,
+subordinate ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
 		Example: "  clusterform image doctor"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {

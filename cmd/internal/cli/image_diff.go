@@ -15,11 +15,12 @@ func (a *app) imageDiff() *cobra.Command {
 	c := &cobra.Command{Use: "diff [BEFORE] AFTER", Short: "Compares two images, or a block with its original",
 		Args: argsBetween(1, 2, "an image of the configuration, or two images, references or paths"),
 		Long: `Shows the settings, packages and files in which two images differ. Each is an image of
-the configuration, a reference in a registry, or the path of an OCI layout or archive.
-A single block is compared with the image that it shrinks, takes from or begins with.
-Blocks are built if necessary, and aren't delivered.
+the configuration, a reference in a registry, or the path of an OCI layout or archive. A
+single block is compared with the image that it shrinks, takes from or is based on.
+Blocks are built if necessary, but aren't pushed or exported.
 
-For a file that a shrunk image lacks, -path shows why, and the line that brings it back.`,
+For a file that a shrunk image lacks, -path shows why, and the line that restores the
+file.`,
 		Example: `  clusterform image diff shop
   clusterform image diff -path=make shop
   clusterform image diff -json registry.example.com/shop:1 registry.example.com/shop:2`}
@@ -27,8 +28,8 @@ For a file that a shrunk image lacks, -path shows why, and the line that brings 
 	f.hostFlags.register(flags)
 	flags.BoolVar(&files, "files", false, "list every file that differs, instead of the largest directories")
 	flags.StringArrayVar(&pair.Paths, "path", nil,
-		"compare only this `PATH`, pattern or name of a file; may be given several times")
-	flags.StringVar(&pair.Platform, "platform", "", "`PLATFORM` to compare, of images with several")
+		"compare only this `PATH`, pattern or name of a file; can be repeated")
+	flags.StringVar(&pair.Platform, "platform", "", "`PLATFORM` to compare, for multi-platform images")
 	flags.BoolVar(&detailed, "detailed-exitcode", false, "exit code 2 when the images differ")
 	c.ValidArgsFunction = a.imageOrPath
 	c.RunE = a.run(func(ctx context.Context, args []string) int {

@@ -64,19 +64,20 @@ func (a *app) imageSBOM() *cobra.Command {
 		Args: argsBetween(1, 1, "an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
 		Long: `Prints the software bill of materials (SBOM) of an image for vulnerability and licence
 scanners: packages of Debian, Ubuntu, Alpine and related distributions, modules of Go
-programs, jars, and packages of Python, npm, Ruby, .NET, R, PHP, conda and others. It
-warns of programs that belong to none of them, and of packages that it can't read.
+binaries, jars, and packages of Python, npm, Ruby, .NET, R, PHP, conda and others. It
+warns of binaries that belong to no package, and of packages that it can't read.
 
 Pass an image of the configuration (its build on this machine), the path of an OCI
 layout or archive, or a reference in a registry.
 
-To attach this list to pushed images, set sbom = "spdx" or "cyclonedx" in the image
+To attach the SBOM to pushed images, set sbom = "spdx" or "cyclonedx" in the image
 block.`,
 		Example: `  clusterform image sbom web > web.spdx.json
   clusterform image sbom -format=cyclonedx -platform=linux/arm64 registry.example.com/web:1.0`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&format, "format", format, "`FORMAT`: "+strings.Join(sbom.Formats, " or "))
-	c.Flags().StringVar(&platform, "platform", "", "`PLATFORM` of an image for several, such as linux/arm64; default: that of this machine")
+	c.Flags().StringVar(&platform, "platform", "",
+		"`PLATFORM` of a multi-platform image, such as linux/arm64; default: that of this machine")
 	c.ValidArgsFunction = a.imageOrPath
 	_ = c.RegisterFlagCompletionFunc("format", completions(func() []string { return slices.Clone(sbom.Formats) }))
 	c.RunE = a.run(func(ctx context.Context, args []string) int {

@@ -15,10 +15,10 @@ func (a *app) imageOutdated() *cobra.Command {
 		Short: "Lists the packages of an image that have newer versions",
 		Args: argsBetween(1, 1,
 			"an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
-		Long: `Lists the packages of an image for which their archive has a newer version. It runs apt
-in the builder, in the stages that the image took its files from, or else in the image
-itself. It changes no image. Only packages of Debian, Ubuntu and related distributions
-are compared.
+		Long: `Lists the packages of an image for which the package repository has a newer version. It
+runs apt in the builder, in the stages that the image took its files from, or else in
+the image itself. It changes no image. Only packages of Debian, Ubuntu and related
+distributions are compared.
 
 Pass an image of the configuration (its build on this machine, or else its first tag),
 a reference in a registry, or the path of an OCI layout or archive.
@@ -27,9 +27,9 @@ The exit code is 2 if a package is outdated, or if the tag of a base image has m
 		Example: `  clusterform image outdated web
   clusterform image outdated -archive=debian:12 registry.example.com/web:1.0`}
 	f.register(c.Flags())
-	c.Flags().StringVar(&archive, "archive", "", "run apt in this `IMAGE` of a registry instead")
+	c.Flags().StringVar(&archive, "archive", "", "run apt in this `IMAGE` from a registry instead")
 	c.Flags().StringVar(&platform, "platform", "",
-		"`PLATFORM` of an image for several, such as linux/arm64; default: that of this machine")
+		"`PLATFORM` of a multi-platform image, such as linux/arm64; default: that of this machine")
 	c.ValidArgsFunction = a.imageOrPath
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()

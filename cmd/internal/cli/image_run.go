@@ -27,7 +27,8 @@ import (
 )
 
 func engineFlag(fs *pflag.FlagSet, engine *string) {
-	fs.StringVar(engine, "engine", "", "`PROGRAM` that runs containers: docker or podman; default: the first that is installed")
+	fs.StringVar(engine, "engine", "",
+		"container engine `BINARY`: docker or podman; default: the first that is installed")
 }
 
 // load brings images to the container engine of this machine.
@@ -63,9 +64,12 @@ command.`,
 	f.hostFlags.register(c.Flags())
 	c.Flags().SetInterspersed(false)
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "don't use the build cache")
-	c.Flags().StringArrayVar(&env, "env", nil, "`NAME=VALUE` or the NAME of a variable of this environment; may be given several times")
-	c.Flags().StringArrayVar(&publish, "publish", nil, "publish a port as docker run does, such as `8080:80`, instead of the exposed ones; may be given several times")
-	c.Flags().StringArrayVar(&options, "option", nil, "another `OPTION` of docker run or podman run, such as --read-only; may be given several times")
+	c.Flags().StringArrayVar(&env, "env", nil,
+		"`NAME=VALUE` or the NAME of an environment variable to pass through; can be repeated")
+	c.Flags().StringArrayVar(&publish, "publish", nil,
+		"publish a port as docker run does, such as `8080:80`, instead of the exposed ones; can be repeated")
+	c.Flags().StringArrayVar(&options, "option", nil,
+		"another `OPTION` of docker run or podman run, such as --read-only; can be repeated")
 	c.Flags().BoolVar(&detach, "detach", false, "leave the container running, and print how to stop it")
 	engineFlag(c.Flags(), &engine)
 	c.ValidArgsFunction = completions(func() []string { return a.words(imageNames) })

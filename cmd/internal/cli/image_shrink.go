@@ -17,22 +17,24 @@ func (a *app) imageShrink() *cobra.Command {
 		Short: "Makes a small copy of an image, and writes its block",
 		Args:  argsBetween(1, 1, "a reference of a registry, a Dockerfile or its directory, or an image block"),
 		Long: `Writes an image block to NAME.cf.hcl that removes documentation, caches, build tools
-and the like from an image, at every build. Everything else stays. It delivers nothing.
+and the like from an image, at every build. Everything else is kept. Nothing is pushed
+or exported.
 
-Probes are optional. Each -port, -url, -args and -command is one, in a new container
-without network. The files that they use stay, and the block lists large unused
-packages and paths as lines to uncomment. The answers of both images are compared.
+Probes are optional. Each -port, -url, -args and -command is one probe, run in a new
+container without network. The files that the probes use are kept, and the block lists
+large unused packages and paths as lines to uncomment. The responses of both images are
+compared.
 
-The exit code is 7 if a probe fails, or if the answers differ.`,
+The exit code is 7 if a probe fails, or if the responses differ.`,
 		Example: `  clusterform image shrink .
   clusterform image shrink -url=http://localhost:8080/ -url=http://localhost:8080/report .
   clusterform image shrink -port=5432 -env=POSTGRES_PASSWORD=test postgres:17
   clusterform image shrink -args='init /tmp/a' -command='ssh -V' image.git`}
 	flags := c.Flags()
 	f.hostFlags.register(flags)
-	const repeats = "; may be given several times"
+	const repeats = "; can be repeated"
 	flags.IntSliceVar(&request.Ports, "port", nil, "the app must accept a connection on `PORT`"+repeats)
-	flags.StringArrayVar(&request.URLs, "url", nil, "the app must answer `URL`"+repeats)
+	flags.StringArrayVar(&request.URLs, "url", nil, "the app must respond at `URL`"+repeats)
 	flags.StringArrayVar(&request.Args, "args", nil,
 		"run the entrypoint with `ARGUMENTS`, or with the image's own if they are empty"+repeats)
 	flags.StringArrayVar(&request.Commands, "command", nil, "run `COMMAND` instead of the app"+repeats)

@@ -33,9 +33,9 @@ With -from, it first writes one of the shipped examples to an empty directory. I
 the example has variables without a default, it also writes my.auto.cfvars.hcl for
 you to fill in, and a .gitignore that keeps this file out of version control.
 
-If -from names a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
+If -from is a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
 with an image block for each target of the default group, or each build section. It
-names the settings that it can't carry over.`,
+lists the settings that it can't convert.`,
 		Example: `  clusterform init -from=production prod    a new directory with the recommended cluster
   clusterform init -from=compose.yaml       image blocks for its build sections
   clusterform init`}
@@ -44,7 +44,7 @@ names the settings that it can't carry over.`,
 		"; or with the images of a bake or Compose file")
 	var targets []string
 	c.Flags().StringSliceVar(&targets, "target", nil,
-		"convert the target, group or service `NAME` instead of the default ones; may be given several times")
+		"convert the target, group or service `NAME` instead of the default ones; can be repeated")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		dir, gap := dirOf(args), ""
 		converts := bake.Reads(from)

@@ -39,12 +39,13 @@ func (a *app) jobRun() *cobra.Command {
 	var f hostFlags
 	var wait time.Duration
 	c := &cobra.Command{Use: "run NAME", Short: "Starts a run of a job now", Args: argsBetween(1, 1, "the name of a job"),
-		Long: `Starts a run of a job now, whatever its schedule says, and shows it. With -wait the
-command ends when the run does. If the run failed, it fails and shows its last lines.`,
+		Long: `Starts a run of a job now, regardless of its schedule, and shows the run. With -wait,
+the command waits for the run to finish. If the run failed, the command fails and
+shows the last lines of the run's output.`,
 		Example: `  clusterform job run report
   clusterform job run report -wait=30m`}
 	f.register(c.Flags())
-	c.Flags().DurationVar(&wait, "wait", 0, "wait at most `DURATION` for the end of the run")
+	c.Flags().DurationVar(&wait, "wait", 0, "wait at most `DURATION` for the run to finish")
 	bound(c.Flags(), "wait", true)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.JobNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
@@ -76,10 +77,10 @@ func (a *app) jobHistory() *cobra.Command {
 
 func (a *app) jobLogs() *cobra.Command {
 	return a.logs(apps.Jobs, run.JobNames, &cobra.Command{
-		Use: "logs NAME [RUN]", Short: "Shows what a run of a job writes",
+		Use: "logs NAME [RUN]", Short: "Shows the logs of a job run",
 		Args: argsBetween(1, 2, "the name of a job, and at most one run"),
 		Long: `Shows the end of the standard output of the run with this ID. Without an ID, it shows
-the active runs or, if there are none, the one that ended last.`,
+the active runs or, if there are none, the run that ended last.`,
 		Example: `  clusterform job logs report
   clusterform job logs report -failed -stderr`})
 }
@@ -87,10 +88,10 @@ the active runs or, if there are none, the one that ended last.`,
 func (a *app) jobStop() *cobra.Command {
 	var f hostFlags
 	var l lockFlags
-	c := &cobra.Command{Use: "stop NAME [RUN]", Short: "Stops the active runs of a job, or one of them",
+	c := &cobra.Command{Use: "stop NAME [RUN]", Short: "Stops one or all active runs of a job",
 		Args: argsBetween(1, 2, "the name of a job, and at most one run"),
-		Long: `Stops the active runs of a job, or the one with this ID. They count as failed, and
-the schedule stays enabled. Shows a plan and asks first.`,
+		Long: `Stops the active runs of a job, or the run with this ID. Stopped runs count as
+failed, and the schedule stays enabled. Shows a plan and asks first.`,
 		Example: `  clusterform job stop report`}
 	f.register(c.Flags())
 	l.registerDryRun(c.Flags())

@@ -23,7 +23,7 @@ func (a *app) labCommand() *cobra.Command {
 	c := a.parentOf("lab", "Creates throw-away hosts on this machine", `Creates Linux hosts on this machine to try a configuration: each has its own
 address, sshd, service manager and packages. They are systemd-nspawn containers
 or, with -vm, virtual machines, so this needs Linux, systemd and root. lab down
-removes them without a trace.`, a.labUp(), a.labDown(), a.labStatus(), a.labSSH())
+removes the hosts completely.`, a.labUp(), a.labDown(), a.labStatus(), a.labSSH())
 	relay := &cobra.Command{Use: "relay FILE", Hidden: true, Args: argsBetween(1, 1, "a file")}
 	relay.RunE = a.run(func(ctx context.Context, args []string) int {
 		return a.fail(asList(lab.Relay(ctx, args[0]), "Relay failed"))
@@ -66,14 +66,14 @@ configuration in DIR. Run it again to add missing hosts and repair killed ones.`
 	fl := c.Flags()
 	fl.StringVar(&f.name, "name", defaultLab, "`NAME` of the lab: lower-case letters, digits, dashes")
 	fl.StringVar(&f.dir, "dir", "", "keep the lab in `DIR` (default "+lab.DefaultRoot+"/NAME)")
-	fl.StringSliceVar(&f.hosts, "hosts", nil, "`HOSTS` to make: NAME or NAME=ADDRESS, separated by commas")
-	fl.IntVar(&f.masters, "masters", 0, "make `N` hosts m1, m2, ...")
-	fl.IntVar(&f.agents, "agents", 0, "make `N` hosts a1, a2, ...")
+	fl.StringSliceVar(&f.hosts, "hosts", nil, "`HOSTS` to create: NAME or NAME=ADDRESS, separated by commas")
+	fl.IntVar(&f.masters, "masters", 0, "create `N` hosts m1, m2, ...")
+	fl.IntVar(&f.agents, "agents", 0, "create `N` hosts a1, a2, ...")
 	fl.StringVar(&f.network, "network", "", "use the IPv4 `PREFIX`, such as 10.77.0.0/16 (default: the first free one)")
 	fl.StringVar(&f.memory, "memory", "", "limit the memory of each host to `SIZE`, such as 512MB")
-	fl.DurationVar(&f.delay, "delay", 0, "hold every packet back for `DURATION` in each direction, such as 50ms")
+	fl.DurationVar(&f.delay, "delay", 0, "delay every packet by `DURATION` in each direction, such as 50ms")
 	fl.StringVar(&f.suite, "suite", "", "the `CODENAME` of the hosts' distribution, such as bookworm (default: this machine's)")
-	fl.StringSliceVar(&f.packages, "packages", nil, "`PACKAGES` to have on all hosts from the start, separated by commas")
+	fl.StringSliceVar(&f.packages, "packages", nil, "`PACKAGES` to preinstall on all hosts, separated by commas")
 	fl.BoolVar(&f.containers, "containers", false, "let all hosts run Docker (default: those on which DIR installs it)")
 	fl.BoolVar(&f.kubernetes, "kubernetes", false,
 		"let all hosts run Kubernetes (default: those on which DIR installs it)")
@@ -185,7 +185,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 func (a *app) labDown() *cobra.Command {
 	var name string
 	var o lab.DownOptions
-	c := &cobra.Command{Use: "down", Short: "Removes the hosts without a trace", Args: argsBetween(0, 0, ""),
+	c := &cobra.Command{Use: "down", Short: "Removes the lab's hosts completely", Args: argsBetween(0, 0, ""),
 		Long: `Removes the hosts of a lab: processes, mounts, namespaces, bridge, firewall rules
 and files, including leftovers of an interrupted lab up.`,
 		Example: `  clusterform lab down
@@ -223,8 +223,8 @@ func (a *app) labSSH() *cobra.Command {
 	var name string
 	c := &cobra.Command{Use: "ssh HOST [COMMAND...]", Short: "Logs in to a host, or runs a command there",
 		Args: argsBetween(1, 1<<20, "the name of a host"),
-		Long: "Logs in to a host of a lab with ssh, or runs a command there and ends with its exit\ncode. " +
-			"Write flags before the host.",
+		Long: "Logs in to a host of a lab with ssh, or runs a command there and exits with the\n" +
+			"command's exit code. Write flags before the host.",
 		Example: "  clusterform lab ssh m1\n  clusterform lab ssh m1 systemctl --failed"}
 	c.ValidArgsFunction = completions(func() []string { return labHosts(name) })
 	c.Flags().SetInterspersed(false)

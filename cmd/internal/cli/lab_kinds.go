@@ -26,7 +26,7 @@ func (f *vmFlags) register(fl *pflag.FlagSet) {
 	fl.BoolVar(&f.vm, "vm", false, "make all hosts virtual machines with their own kernel; with -vm=false, none "+
 		"(default: only agents that need other cgroups than this machine has)")
 	f.given = fl.Lookup("vm")
-	fl.StringVar(&f.image, "vm-image", "", "virtual machines from the cloud image `FILE` of a distribution")
+	fl.StringVar(&f.image, "vm-image", "", "create virtual machines from the cloud image `FILE` of a distribution")
 }
 
 // of makes a lab have these hosts.

@@ -42,7 +42,7 @@ type loadFlags struct {
 
 func (l *loadFlags) register(f *pflag.FlagSet) {
 	// Both go into one list, since their order counts.
-	f.Func("var", "set a variable: `NAME=VALUE`; may be given several times", func(text string) error {
+	f.Func("var", "set a variable: `NAME=VALUE`; can be repeated", func(text string) error {
 		name, value, ok := strings.Cut(text, "=")
 		if name = strings.TrimSpace(name); !ok || name == "" {
 			return errors.New("a variable is set as NAME=VALUE")
@@ -50,7 +50,8 @@ func (l *loadFlags) register(f *pflag.FlagSet) {
 		l.vars = append(l.vars, eval.Var{Name: name, Value: value})
 		return nil
 	})
-	f.Func("var-file", "read variables from `FILE` in HCL, JSON or YAML; of -var and -var-file the last one wins", func(file string) error {
+	const fileUsage = "read variables from `FILE` in HCL, JSON or YAML; the last -var or -var-file wins"
+	f.Func("var-file", fileUsage, func(file string) error {
 		l.vars = append(l.vars, eval.Var{File: file})
 		return nil
 	})

@@ -10,8 +10,9 @@ import (
 )
 
 func (a *app) lockCommand() *cobra.Command {
-	return a.parentOf("lock", "Shows and breaks the locks of hosts", `apply and destroy lock every host they change. A lock ends with its connection and
-has a heartbeat, so you rarely need to break one.`, a.lockStatus(), a.inDirectory(a.lockBreak()))
+	return a.parentOf("lock", "Shows and breaks the locks of hosts",
+		`apply and destroy lock every host they change. A lock has a heartbeat and is released
+when its connection closes, so you rarely need to break a lock.`, a.lockStatus(), a.inDirectory(a.lockBreak()))
 }
 
 func (a *app) lockStatus() *cobra.Command {

@@ -26,7 +26,7 @@ func (f *logFlags) register(set *pflag.FlagSet) {
 	f.hostFlags.register(set)
 	registerLimit(set, &f.Limit)
 	set.BoolVar(&f.follow, "follow", false, "keep showing new output, until ^C")
-	set.BoolVar(&f.Failed, "failed", false, "the task that failed last, instead of those that run")
+	set.BoolVar(&f.Failed, "failed", false, "show the last failed task instead of the running tasks")
 }
 
 // request completes the request from the flags.
@@ -51,12 +51,12 @@ func (a *app) logsCommand() *cobra.Command {
 	var f logFlags
 	c := &cobra.Command{Use: "logs NAME [DIR]", Short: "Shows the logs of an app, a job, a host or a daemon",
 		Args: argsBetween(1, 2, "the name of an app, a job, a host or a daemon, and at most one directory"),
-		Long: `Shows both streams of the tasks of an app or a job, declared or not. For a host, or several
-separated by commas, it shows the declared daemons; for a daemon, all its hosts. The
-lines are merged by time, and the secrets of the configuration are hidden.
+		Long: `Shows stdout and stderr of the tasks of an app or a job, declared or not. For a host, or
+several separated by commas, it shows the declared daemons; for a daemon, all its hosts.
+The lines are merged by time, and the secrets of the configuration are hidden.
 
-The lines of a task have the times that the task wrote into them, in UTC unless they
-name a zone.`,
+Task output is ordered by the timestamps that the task wrote, read as UTC unless they
+include a time zone.`,
 		Example: `  clusterform logs web -follow
   clusterform logs web -failed               the task that failed last
   clusterform logs a1 -daemon=docker
@@ -105,7 +105,7 @@ func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Com
 	var f logFlags
 	f.Block, f.Stream, f.reads = block, apps.Stdout, true
 	f.register(c.Flags())
-	c.Flags().BoolVar(&f.stderr, "stderr", false, "the standard error instead")
+	c.Flags().BoolVar(&f.stderr, "stderr", false, "show standard error instead of standard output")
 	c.Flags().IntVar(&f.Bytes, "bytes", 4096, "begin at most `N` bytes before the end")
 	c.ValidArgsFunction = completions(func() []string { return a.words(names) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {

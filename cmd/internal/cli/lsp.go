@@ -19,8 +19,8 @@ import (
 func (a *app) lspCommand() *cobra.Command {
 	c := &cobra.Command{Use: "lsp", Short: "Runs a language server: errors, completion and help in editors", Args: argsBetween(0, 0, "no arguments"),
 		Long: `Speaks the Language Server Protocol on standard input and output, for any editor that
-starts language servers: mistakes as you type, completion, explanations, definitions
-and formatting. It writes no file and contacts no host. docs/operate/editors.md shows the
+starts language servers: diagnostics as you type, completion, hover help, definitions and
+formatting. It writes no file and contacts no host. docs/operate/editors.md shows the
 settings of common editors.`,
 		Example: `  clusterform lsp`}
 	c.Flags().Bool("stdio", false, "accepted for editors that add it: the server always uses standard input and output")

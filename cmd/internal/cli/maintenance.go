@@ -27,7 +27,7 @@ func (f *maintenanceFlags) register(set *pflag.FlagSet) {
 	f.registerDryRun(set)
 	set.BoolVar(&f.expand, "expand", false, "show every step with its operations")
 	set.Func("allow", "accept a `DANGER` for this run, or with DANGER:ADDRESS for one resource: "+
-		"kills (end tasks that can't be moved), "+
+		"kills (kill tasks that can't be moved), "+
 		"data-loss (move a task away from its data) or in-use (break what depends on the host)", f.accept)
 }
 
@@ -53,16 +53,16 @@ func (a *app) patchCommand() *cobra.Command {
 	r := maintenance.Request{Operation: maintenance.Patch, Reboot: maintenance.Needed}
 	c := &cobra.Command{Use: "patch [DIR]", Short: "Upgrades the packages of the hosts, as a rollout",
 		Args: argsBetween(0, 1, "at most one directory"),
-		Long: `Updates the package lists, and shows the pending upgrades. Then it takes each host that
-has any through a rollout: drain, upgrade, reboot if needed or else restart the declared
-services, wait until the host is healthy. Packages whose version the configuration
-declares stay as they are, and so do packages on hold.` + continues,
+		Long: `Updates the package lists, and shows the pending upgrades. Then patch takes each host
+with pending upgrades through a rollout: drain, upgrade, reboot if needed or else
+restart the declared services, wait until the host is healthy. Packages whose version
+the configuration declares stay as they are, and so do packages on hold.` + continues,
 		Example: `  clusterform patch -dry-run                 show what is pending
   clusterform patch -limit=a1                try one host first
   clusterform patch -reboot=never -auto-approve`}
 	f.registerRolling(c.Flags())
 	registerBootTimeout(c.Flags(), &r)
-	c.Flags().BoolVar(&f.Refresh, "refresh", true, "use the package lists that the hosts have")
+	c.Flags().BoolVar(&f.Refresh, "refresh", true, "don't update the hosts' package lists")
 	c.Flags().Func("reboot", "the `RULE` for reboots: needed (the default), always or never", func(text string) error {
 		all := []maintenance.When{maintenance.Needed, maintenance.Always, maintenance.Never}
 		if r.Reboot = maintenance.When(text); !slices.Contains(all, r.Reboot) {
@@ -84,7 +84,7 @@ func (a *app) rebootCommand() *cobra.Command {
 declared services, wait until the host is healthy.` + continues + `
 
 With -daemon, only that service restarts, in the order and with the checks of an apply.
-No edit of the configuration is applied, and apply -rollback still undoes the last one.`,
+No configuration change is applied, and apply -rollback still rolls back the last change.`,
 		Example: `  clusterform reboot -if-needed       hosts with a new kernel, or with /run/reboot-required
   clusterform reboot -limit=a1,a2
   clusterform reboot -daemon=mesos-master -limit=m2`}
@@ -115,9 +115,9 @@ func (a *app) drainCommand() *cobra.Command {
 	var f maintenanceFlags
 	c := &cobra.Command{Use: "drain HOST [DIR]", Short: "Takes a host out of service",
 		Args: argsBetween(1, 2, "the name of one host, and at most one directory"),
-		Long: `Moves the tasks of a host to others, and records who did it, when and why. Its daemons
-keep running. Until undrain, plans leave the host as it is and count it as down, and
-status shows the reason.`,
+		Long: `Moves the tasks of a host to other hosts, and records who drained it, when and why.
+The host's daemons keep running. Until undrain, plans leave the host as it is and
+count it as down, and status shows the reason.`,
 		Example: `  clusterform drain a3 -reason='replacing a disk, OPS-412'`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&f.Reason, "reason", "", "the `TEXT` that status shows; required")
@@ -138,7 +138,7 @@ func (a *app) undrainCommand() *cobra.Command {
 	c := &cobra.Command{Use: "undrain HOST [DIR]", Short: "Returns a drained host to service",
 		Args: argsBetween(1, 2, "the name of one host, and at most one directory"),
 		Long: `Starts the daemons of a drained host, waits until they are healthy, and lets it take
-tasks again. Changes that the host has missed come with the next apply.`,
+tasks again. The next apply makes the changes that the host has missed.`,
 		Example: `  clusterform undrain a3`}
 	f.register(c.Flags())
 	c.ValidArgsFunction = completions(func() []string { return a.words(hostNames) })

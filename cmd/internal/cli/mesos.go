@@ -25,8 +25,8 @@ func (a *app) mesosLogLevel() *cobra.Command {
 	level, duration, service := -1, "15mins", ""
 	c := &cobra.Command{Use: "log-level [HOST...]", Short: "Shows or raises the log level of the daemons", Args: argsBetween(0, 1<<20, "names of hosts"),
 		Long: `Shows the log level of the running masters and agents, or raises it for a while with
--level. Each daemon returns to its previous level when the time is over or when it
-restarts. No file changes: for a permanent change, set logging_level in the
+-level. Each daemon returns to its previous level when the duration expires or when
+it restarts. No file changes: for a permanent change, set logging_level in the
 configuration.`,
 		Example: `  clusterform mesos log-level                               the current levels
   clusterform mesos log-level -level=2 -duration=15mins m1   more detail on one host
@@ -35,7 +35,7 @@ configuration.`,
 	f.register(c.Flags())
 	registerLimit(c.Flags(), &limit)
 	c.Flags().IntVar(&level, "level", -1, fmt.Sprintf("level to raise to, `0..%d`", mesos.MaxLogLevel))
-	c.Flags().StringVar(&duration, "duration", duration, "how long, such as 90s or 15mins")
+	c.Flags().StringVar(&duration, "duration", duration, "keep the raised level for `DURATION`, such as 90s or 15mins")
 	c.Flags().StringVar(&service, "service", "", "only the daemons of this `NAME`: mesos-master or mesos-slave")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		set := c.Flags().Changed("level")

@@ -30,8 +30,9 @@ Sensitive outputs are only shown by name, with -raw or -json.`,
   curl "$(clusterform output -raw leader)/state"`}
 	c.ValidArgsFunction = completions(func() []string { return a.words(outputNames) })
 	f.register(c.Flags())
-	c.Flags().Lookup("json").Usage = "as one JSON object: by name sensitive, type and value; with NAME only the value, also a sensitive one"
-	c.Flags().BoolVar(&raw, "raw", false, "a string, number or boolean as it is, without quotes and without a newline")
+	c.Flags().Lookup("json").Usage = "as one JSON object: sensitive, type and value of each output; " +
+		"with NAME only the value, even if sensitive"
+	c.Flags().BoolVar(&raw, "raw", false, "print a string, number or boolean without quotes or a newline")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		return a.output(ctx, f, argument(args, 0), raw)
 	})

@@ -30,9 +30,9 @@ change: every difference with its reason, the risk, and the rollout step by step
 with the members that are down. It changes nothing.
 
 A plan that would lose a quorum, or take down more members of a group than allowed,
-is rejected (exit code 7), with the step named.
+is rejected (exit code 7), and the error reports the step.
 
-With -rollback, it shows how the last rollout would be undone: see apply.
+With -rollback, it shows the rollback of the last rollout: see apply.
 
 With -imaginary, it connects to no host, and plans for new Debian 12 hosts with
 cgroups v1. Secrets need no values. Use it to see what a configuration would install.`,
@@ -43,7 +43,7 @@ cgroups v1. Secrets need no values. Use it to see what a configuration would ins
   clusterform plan -imaginary               for new hosts that don't exist
   clusterform plan -limit=m1,m2             two hosts
   clusterform plan -limit='!a7'             all but one
-  clusterform plan -rollback                show how the last rollout would be undone
+  clusterform plan -rollback                show the rollback of the last rollout
   clusterform plan -target=mesos.prod       one block and what it needs
   clusterform plan -detailed-exitcode       exit code 2 when something would change`}
 	f.register(c.Flags())

@@ -27,9 +27,9 @@ func (a *app) appRewrite() *cobra.Command {
 	c := &cobra.Command{Use: "rewrite [ADDRESS...]", Short: "Rewrites moved apps and jobs without their old platform",
 		Args: argsBetween(0, 1<<20, "addresses of apps or jobs"),
 		Long: `Replaces blocks such as marathon { … } in apps and jobs that run on another platform
-now with the arguments that they stand for. Comments stay, and values that look like
-secrets become variables. It checks that nothing would run differently, and contacts
-no host.`,
+now with the equivalent attributes. Comments are kept, and values that look like
+secrets become variables. rewrite checks that nothing would run differently, and
+contacts no host.`,
 		Example: "  clusterform app rewrite\n  clusterform app rewrite app.web"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, args []string) int {

@@ -48,9 +48,10 @@ func (h *hostFlags) register(f *pflag.FlagSet) {
 	f.BoolVar(&h.json, "json", false, "one JSON object per line")
 	f.IntVar(&h.parallelism, "parallelism", 64, "work on at most `N` hosts at a time")
 	f.DurationVar(&h.timeout, "timeout", 0, "stop the run after `DURATION`, such as 90s, 10m or 1h30m")
-	f.DurationVar(&h.keep, "keep-connections", 0, "leave connections to hosts open for the next commands, until they are unused for `DURATION`, such as 10m")
+	f.DurationVar(&h.keep, "keep-connections", 0,
+		"keep connections to hosts open for later commands, until idle for `DURATION`, such as 10m")
 	f.DurationVar(&h.readTimeout, "read-timeout", 0,
-		"wait `DURATION` for a host's facts, and for each command that reads some, instead of 2m and 30s")
+		"wait `DURATION` for a host's facts (default 2m), and for each command that reads facts (default 30s)")
 	bound(f, "read-timeout", true)
 	bound(f, "parallelism", false)
 	bound(f, "timeout", true)
@@ -80,8 +81,8 @@ func (p *planFlags) register(f *pflag.FlagSet) {
 }
 
 func registerTarget(f *pflag.FlagSet, targets *[]string) {
-	f.StringArrayVar(targets, "target", nil, "only the block, instance or resource with this `ADDRESS`, and what it "+
-		"needs; !ADDRESS leaves one out, and what needs it; can be repeated")
+	f.StringArrayVar(targets, "target", nil, "only the block, instance or resource with this `ADDRESS`, and its "+
+		"dependencies; !ADDRESS excludes a target and its dependents; can be repeated")
 }
 
 func registerUnreachable(f *pflag.FlagSet, allow *bool) {
@@ -89,7 +90,7 @@ func registerUnreachable(f *pflag.FlagSet, allow *bool) {
 }
 
 func registerLimit(f *pflag.FlagSet, limit *[]string) {
-	f.StringSliceVar(limit, "limit", nil, "only these `HOSTS`, names separated by commas; !NAME leaves one out")
+	f.StringSliceVar(limit, "limit", nil, "only these `HOSTS`, names separated by commas; !NAME excludes a host")
 }
 
 // accept adds dangers, as -allow names them.
@@ -112,15 +113,15 @@ func (p *planFlags) accept(text string) error {
 // registerChange adds the flags of the commands that plan a change of what runs.
 func (p *planFlags) registerChange(f *pflag.FlagSet) {
 	p.registerAllow(f)
-	f.BoolVar(&p.rollback, "rollback", false, "undo the last rollout: files, package versions and service states")
+	f.BoolVar(&p.rollback, "rollback", false, "roll back the last rollout: files, package versions and service states")
 	registerForce(f, &p.force)
 }
 
 func (p *planFlags) registerAllow(f *pflag.FlagSet) {
 	f.Func("allow", "accept a `DANGER` for this run, or with DANGER:ADDRESS for one block or resource: "+
-		"kills (end tasks that can't be moved), "+
-		"in-use (stop or remove something that has users), "+
-		"data-loss (delete data, or go on without it), "+
+		"kills (kill tasks that can't be moved), "+
+		"in-use (stop or remove something that is in use), "+
+		"data-loss (delete data, or continue without it), "+
 		"access (open, close or expose an address), "+
 		"drops (drop a setting that the configuration lacks), "+
 		"takeover (change what another tool or configuration made), "+
@@ -129,7 +130,7 @@ func (p *planFlags) registerAllow(f *pflag.FlagSet) {
 }
 
 func registerForce(f *pflag.FlagSet, force *bool) {
-	f.BoolVar(force, "force", false, "cancel other deployments that lock an app, instead of waiting for their end")
+	f.BoolVar(force, "force", false, "cancel other deployments that lock an app, instead of waiting for them to finish")
 }
 
 // alone rejects flags that conflict with -rollback.
@@ -156,7 +157,7 @@ type lockFlags struct {
 func (l *lockFlags) register(f *pflag.FlagSet) {
 	f.DurationVar(&l.lockTimeout, "lock-timeout", 0, "wait up to `DURATION` for locks of other runs, such as 30s or 5m")
 	bound(f, "lock-timeout", true)
-	f.BoolVar(&l.autoApprove, "auto-approve", false, "change without asking")
+	f.BoolVar(&l.autoApprove, "auto-approve", false, "skip the confirmation prompt")
 }
 
 // registerDryRun is register for the commands whose plan the command plan can't show.

@@ -95,12 +95,12 @@ func (a *app) schemaCommand() *cobra.Command {
 		Args:  argsBetween(0, 1, "at most one name, such as mesos.agents"),
 		Long: `Lists the blocks of the language, or explains the block or attribute NAME.
 
-With -json, it writes an object with NAME, or else with every block: its
-attributes with type, default and explanation, its nested blocks, and what other blocks
-can refer to. A default is a value, or says where it comes from. A name of an earlier
-release has same_as. The flags of masters and agents follow, with the versions of Mesos
-that have them. With -json-lines, schema writes a JSON Schema of the lines that plan,
-apply, destroy, drift and show write with -json. New versions only add to both.`,
+With -json, it writes an object with NAME, or else with every block: its attributes
+with type, default and explanation, its nested blocks, and what other blocks can refer
+to. A default is a value, or says where it comes from. A name from an earlier release
+has the field same_as. The flags of masters and agents follow, with the versions of
+Mesos that have them. With -json-lines, schema writes a JSON Schema of the lines that
+plan, apply, destroy, drift and show write with -json. New versions only add to both.`,
 		Example: `  clusterform schema mesos.agents
   clusterform schema app.health.interval
   clusterform schema -json | jq '.blocks.file.attributes'

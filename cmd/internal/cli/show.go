@@ -29,8 +29,8 @@ for stale plans.
 
 With -build-recipe it shows, for each package_source with a source block of the
 configuration, the commands that build it by hand on a distribution, with its
-archive, digest, arguments of configure and jobs. This is the only
-way to build on macOS. It contacts no host.`,
+archive, digest, configure arguments and make jobs. This is the only way to build on
+macOS. It contacts no host.`,
 		Example: `  clusterform plan -out=tonight.plan && clusterform show tonight.plan
   clusterform show -html=plan.html tonight.plan
   clusterform show -build-recipe=macos

@@ -19,18 +19,18 @@ func (a *app) statusCommand() *cobra.Command {
 	var watch time.Duration
 	var name, metrics string
 	var shown view.ReportOptions
-	c := &cobra.Command{Use: "status [NAME] [DIR]", Short: "Shows how the platform, an app, a job or a host is doing",
+	c := &cobra.Command{Use: "status [NAME] [DIR]", Short: "Shows the health of the platform, an app, a job or a host",
 		Args: argsBetween(0, 2, "at most one name and one directory"),
-		Long: `Shows a verdict, then each problem with its cause and its remedy, then tables of
+		Long: `Shows the overall health, then each problem with its cause and its remedy, then tables of
 hosts, daemons, agents and apps. It changes nothing.
 
-NAME is an app, a job or a host, declared or not. An app gets its tasks with their use of
-memory and CPUs, its deployment, its last ended tasks and its versions. A host gets its
-daemons, its tasks and its last changes. If a directory with a configuration has the same
-name, write app.NAME, job.NAME or host.NAME.
+NAME is an app, a job or a host, declared or not. For an app, status shows its tasks with
+their memory and CPU usage, its deployment, its last ended tasks and its versions. For a
+host, status shows its daemons, its tasks and its last changes. If a directory with a
+configuration has the same name, write app.NAME, job.NAME or host.NAME.
 
 The exit code is 2 if there is a problem. Notes, such as those about undeclared apps,
-don't change it.`,
+don't affect the exit code.`,
 		Example: `  clusterform status
   clusterform status web
   clusterform status a1 -watch=10s
@@ -40,11 +40,11 @@ don't change it.`,
 	f.register(c.Flags())
 	registerLimit(c.Flags(), &limit)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.Subjects) })
-	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and the problems that follow from others")
-	c.Flags().DurationVar(&watch, "watch", 0, "show it again every `DURATION`, until ^C")
+	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and problems caused by other problems")
+	c.Flags().DurationVar(&watch, "watch", 0, "refresh the status every `DURATION`, until ^C")
 	bound(c.Flags(), "watch", true)
 	c.Flags().StringVar(&metrics, "prometheus", "",
-		"also write metrics in the text format of Prometheus to `FILE`; - prints only them")
+		"also write metrics in Prometheus text format to `FILE`; - prints only the metrics")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		shown.JSON = f.objects()
 		if shown.JSON && metrics == "-" {

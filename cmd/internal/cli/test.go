@@ -40,12 +40,13 @@ end: this needs Linux and root, as lab up does. Files whose runs only plan need 
 hosts and run anywhere.
 
 With -from, it rehearses a change instead, on isolated hosts. It applies the other
-version, and then this one while a client asks every app. It checks that the plan
-announced each failed request, that status is clean and that a second plan is empty,
-and tries the rollback. If both versions declare the same, it ends at once.
+version, and then the current version while a client sends requests to every app. It
+checks that the plan announced each failed request, that status is clean and that a
+second plan is empty, and tries the rollback. If both versions declare the same
+resources, the test ends immediately.
 
-The runs of a file build on each other: after one that fails, the rest is skipped.
-The exit code is 1 if a test fails.`,
+The runs of a file build on each other: after a failed run, the remaining runs are
+skipped. The exit code is 1 if a test fails.`,
 		Example: `  clusterform test -from=main                  what happens if this is merged?
   clusterform test
   clusterform test -filter=web                 web.cftest.hcl
@@ -63,7 +64,8 @@ The exit code is 1 if a test fails.`,
 	c.Flags().BoolVar(&f.keep, "keep", false, "leave the hosts, and show how to log in and how to remove them")
 	c.Flags().StringVar(&f.junit, "junit-xml", "", "also write the results to `FILE` as JUnit XML")
 	c.Flags().StringVar(&f.markdown, "markdown", "", "also write the results to `FILE` as Markdown, for a pull request")
-	c.Flags().StringArrayVar(&f.filter, "filter", nil, "only the test file with this `NAME`, or the run and those before it; can be repeated")
+	c.Flags().StringArrayVar(&f.filter, "filter", nil,
+		"only the test file with this `NAME`, or this run and the runs before it; can be repeated")
 	c.Flags().BoolVar(&f.again, "again", false,
 		"on the hosts of -keep, check the conditions of the last run again, and continue")
 	f.registerRehearsal(c.Flags())
@@ -90,8 +92,9 @@ func (f *testFlags) registerRehearsal(fl *pflag.FlagSet) {
 	fl.StringSliceVar(&r.Reach, "reach", nil,
 		"with -from: let the hosts connect to `ADDRESS`: HOST, HOST:PORT or a network; can be repeated")
 	fl.StringSliceVar(&r.Omit, "omit", nil,
-		"with -from: leave out the `BLOCK`, and those that depend on it; can be repeated")
-	fl.BoolVar(&f.unchanged, "unchanged", false, "with -from: also rehearse if both versions declare the same")
+		"with -from: exclude `BLOCK` and its dependents; can be repeated")
+	fl.BoolVar(&f.unchanged, "unchanged", false,
+		"with -from: also rehearse if both versions declare the same resources")
 	fl.IntVar(&r.MaxAgents, "max-agents", 3, "with -from: shrink a larger group of agents to `N` hosts; 0 keeps all")
 }
 

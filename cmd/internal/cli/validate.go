@@ -15,10 +15,11 @@ func (a *app) validateCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{Use: "validate [DIR]", Short: "Checks a configuration without contacting hosts",
 		Args: argsBetween(0, 1, "at most one directory"),
-		Long: `Evaluates a configuration and reports all errors with their place in the source. It
+		Long: `Evaluates a configuration and reports all errors with their source locations. It
 contacts no host, resolves no name, decrypts nothing and runs no program of a from
-block. Variables need no value: what depends on a missing one is checked as far as
-possible. Once there are no errors, it checks the *.cftest.hcl files too.`,
+block. Variables need no value: expressions that depend on an unset variable are
+checked as far as possible. Once there are no errors, it checks the *.cftest.hcl
+files too.`,
 		Example: `  clusterform validate
   clusterform validate -json     for editors and pipelines`}
 	f.register(c.Flags())
