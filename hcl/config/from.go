@@ -26,7 +26,7 @@ type From struct {
 	Labels      providers.Attr[providers.StringList] `cf:"labels" doc:"variables of the inventory that become the labels of its hosts"`
 	Version     providers.Attr[int]                  `cf:"version" doc:"version of the secret in Vault; default: the latest"`
 	Program     providers.Attr[string]               `cf:"program" doc:"the program to run instead of the usual one"`
-	Environment providers.Attr[map[string]string]    `cf:"env" was:"environment" doc:"further environment variables of the program"`
+	Environment providers.Attr[map[string]string]    `cf:"env" was:"environment" doc:"additional environment variables of the program"`
 	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long the program may run; default: 2m"`
 
 	// Sensitive is that of the variable. The evaluation sets it, because an encrypted variables file also decides it.

@@ -25,12 +25,12 @@ import (
 func Provider(mover Mover, all ...Kind) providers.Provider {
 	blocks := expander{all, mover}
 	apps, jobs := Kinds(all).Of(Apps), Kinds(all).Of(Jobs)
-	app := define(apps, Apps, "A program that keeps running on a platform", blocks.expandApp).
+	app := define(apps, Apps, "A long-running application on a platform", blocks.expandApp).
 		Exporting(map[string]string{
-			URLsAttribute: "URLs of its running tasks, on their first port; in outputs only",
-			routes:        "its routes, for the module discovery",
+			URLsAttribute: "URLs of the app's running tasks, on their first port; in outputs only",
+			routes:        "the app's routes, for the discovery module",
 		})
-	job := define(jobs, Jobs, "A program that a platform runs to its end, now or by a schedule", blocks.expandJob)
+	job := define(jobs, Jobs, "A task that a platform runs to completion, on demand or on a schedule", blocks.expandJob)
 	return providers.Provider{
 		Name:    "app",
 		Blocks:  []providers.Block{app, proxyKind(), job},

@@ -12,19 +12,19 @@ import (
 // JobSpec is what every platform understands of a job.
 type JobSpec struct {
 	Task
-	Platform    providers.Attr[providers.Ref] `cf:"platform,required" doc:"platform that runs it, such as metronome.main"`
+	Platform    providers.Attr[providers.Ref] `cf:"platform,required" doc:"platform that runs the job, such as metronome.main"`
 	Name        providers.Attr[string]        `cf:"name" doc:"name on the platform, with dots between its parts; default: the label"`
-	Description providers.Attr[string]        `cf:"description" doc:"text that the platform shows"`
-	Volumes     []JobVolume                   `cf:"volume,block" doc:"a directory of the agent, by its path in the container"`
-	Schedule    *Schedule                     `cf:"schedule,block" doc:"when it runs; without it, only clusterform job run and others start it"`
+	Description providers.Attr[string]        `cf:"description" doc:"description that the platform shows"`
+	Volumes     []JobVolume                   `cf:"volume,block" doc:"mounts a directory of the agent; the label is the path in the container"`
+	Schedule    *Schedule                     `cf:"schedule,block" doc:"cron schedule; without a schedule, the job runs only on demand, such as with clusterform job run"`
 }
 
 // JobVolume is a directory of the host in the task of a job.
 type JobVolume struct {
 	Path     string                 `cf:",label"`
 	Range    diag.Range             `cf:",range"`
-	Host     providers.Attr[string] `cf:"host,required" doc:"directory of the agent"`
-	ReadOnly providers.Attr[bool]   `cf:"read_only" doc:"the task can't write to it"`
+	Host     providers.Attr[string] `cf:"host,required" doc:"directory on the agent"`
+	ReadOnly providers.Attr[bool]   `cf:"read_only" doc:"mount the volume read-only"`
 }
 
 // AsVolume returns the same mount for an app.
@@ -35,11 +35,11 @@ func (v JobVolume) AsVolume() Volume {
 // Schedule says when a job runs.
 type Schedule struct {
 	Range      diag.Range                         `cf:",range"`
-	Cron       providers.Attr[string]             `cf:"cron,required" doc:"minute, hour, day of month, month and day of week, such as \"0 2 * * *\"; with both kinds of days, both must match"`
+	Cron       providers.Attr[string]             `cf:"cron,required" doc:"minute, hour, day of month, month and day of week, such as \"0 2 * * *\"; if day of month and day of week are both set, both must match"`
 	Timezone   providers.Attr[string]             `cf:"timezone" doc:"IANA time zone, such as Europe/Berlin; default: UTC"`
-	Deadline   providers.Attr[providers.Duration] `cf:"starting_deadline" doc:"time in which a run must find an agent; otherwise it fails; default: 15m"`
-	Concurrent providers.Attr[bool]               `cf:"concurrent" doc:"a run starts even if the previous one is still active; default: true"`
-	Enabled    providers.Attr[bool]               `cf:"enabled" doc:"false keeps the schedule without following it"`
+	Deadline   providers.Attr[providers.Duration] `cf:"starting_deadline" doc:"time in which a run must find an agent; otherwise the run fails; default: 15m"`
+	Concurrent providers.Attr[bool]               `cf:"concurrent" doc:"start a run even if the previous run is still active; default: true"`
+	Enabled    providers.Attr[bool]               `cf:"enabled" doc:"false suspends the schedule"`
 }
 
 func (ks expander) expandJob(in *providers.Instance, s *JobSpec) (providers.Expansion, diag.List) {

@@ -35,12 +35,12 @@ type Mover interface {
 type Move struct {
 	Range     diag.Range                           `cf:",range"`
 	To        providers.Attr[providers.Ref]        `cf:"to,required" doc:"the second platform, such as swarm.main"`
-	Traffic   providers.Attr[Percentage]           `cf:"traffic" doc:"share of the requests that proxies send there; default: 0%"`
-	Without   providers.Attr[providers.StringList] `cf:"without" doc:"settings of the first platform's block that the app can do without there, such as fetch"`
-	Name      providers.Attr[string]               `cf:"name" doc:"name there; default: that of the app"`
-	Instances providers.Attr[int]                  `cf:"instances" doc:"number of tasks there; default: that of the app"`
+	Traffic   providers.Attr[Percentage]           `cf:"traffic" doc:"percentage of requests that proxies send to the second platform; default: 0%"`
+	Without   providers.Attr[providers.StringList] `cf:"without" doc:"settings of the first platform's block that the app doesn't need on the second platform, such as fetch"`
+	Name      providers.Attr[string]               `cf:"name" doc:"name on the second platform; default: that of the app"`
+	Instances providers.Attr[int]                  `cf:"instances" doc:"number of tasks on the second platform; default: that of the app"`
 	Program
-	Volumes []Volume `cf:"volume,block" doc:"a directory of the tasks there"`
+	Volumes []Volume `cf:"volume,block" doc:"a volume of the tasks on the second platform"`
 
 	body providers.Body
 }

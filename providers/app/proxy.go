@@ -17,7 +17,7 @@ import (
 
 // proxyBlock tells which routes a proxy serves. Other blocks install and configure the proxy.
 type proxyBlock struct {
-	Routes providers.Attr[routeList] `cf:"routes" doc:"routes that it serves on fixed ports of the agents; if missing, it follows the platform and serves all routes"`
+	Routes providers.Attr[routeList] `cf:"routes" doc:"routes that the proxy serves on fixed ports of the agents; if unset, the proxy follows the platform and serves all routes"`
 }
 
 // routeList is a list in the form of the attribute routes of apps.
@@ -62,8 +62,8 @@ func (proxy) Diff(plan.Input) plan.Change { return plan.NoChange() }
 func (proxy) Claim() plan.Claim           { return plan.Claim{} }
 
 func proxyKind() providers.Block {
-	const doc = "The routes of a proxy that other blocks set up, so that clashes are refused; " +
-		"the module discovery declares it"
+	const doc = "The routes of a proxy that other blocks set up, so that conflicts are rejected; " +
+		"declared by the discovery module"
 	return providers.Define("external_proxy", doc, true, expandProxy)
 }
 

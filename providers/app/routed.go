@@ -18,37 +18,37 @@ import (
 // Route is where a proxy offers a port.
 type Route struct {
 	Range        diag.Range                           `cf:",range"`
-	Host         providers.Attr[string]               `cf:"host" doc:"host name, such as web.example.com, or *.example.com for the names with one more label that no route has"`
+	Host         providers.Attr[string]               `cf:"host" doc:"host name, such as web.example.com, or *.example.com for direct subdomains that no other route matches"`
 	Path         providers.Attr[string]               `cf:"path" doc:"path that requests must start with; default: all"`
-	Listen       providers.Attr[int]                  `cf:"listen" doc:"a port of its own on the proxy; without host, the proxy passes TCP connections on"`
+	Listen       providers.Attr[int]                  `cf:"listen" doc:"dedicated port on the proxy; without host, the proxy forwards TCP connections"`
 	RedirectFrom providers.Attr[providers.StringList] `cf:"redirect_from" doc:"host names whose requests are redirected to host"`
 	HTTPSOnly    providers.Attr[bool]                 `cf:"https_only" doc:"redirect HTTP to HTTPS"`
 	Sticky       providers.Attr[bool]                 `cf:"sticky" doc:"keep each client on one task: by a cookie, or for TCP by its address"`
-	Weight       providers.Attr[int]                  `cf:"weight" doc:"lets several apps have the same route: each gets traffic in proportion to its weight"`
-	Group        providers.Attr[string]               `cf:"group" doc:"only proxies with this group serve it; default: all"`
+	Weight       providers.Attr[int]                  `cf:"weight" doc:"lets several apps share a route: each app gets traffic in proportion to its weight"`
+	Group        providers.Attr[string]               `cf:"group" doc:"only proxies with this group serve the route; default: all"`
 
-	Aliases     providers.Attr[providers.StringList] `cf:"aliases" doc:"further host names that are served like host"`
-	StripPrefix providers.Attr[string]               `cf:"strip_prefix" doc:"removed from the start of paths before the app gets them"`
+	Aliases     providers.Attr[providers.StringList] `cf:"aliases" doc:"additional host names that are served like host"`
+	StripPrefix providers.Attr[string]               `cf:"strip_prefix" doc:"prefix to remove from request paths before forwarding"`
 	HSTS        providers.Attr[bool]                 `cf:"hsts" doc:"tell browsers to use only HTTPS for six months"`
-	Networks    providers.Attr[providers.StringList] `cf:"networks" doc:"IP addresses and networks of the clients that may use it; default: all"`
-	OpenPort    providers.Attr[bool]                 `cf:"listen_without_login" doc:"ask for no login on the port in listen, as on a service port of marathon-lb"`
-	Repeat      providers.Attr[bool]                 `cf:"repeat" doc:"send a GET, HEAD or OPTIONS that a task ends without an answer to up to five other tasks; default: true"`
-	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a task may be silent during a request or on a connection; default: the proxy's timeout for requests, and 1h for TCP and WebSockets"`
+	Networks    providers.Attr[providers.StringList] `cf:"networks" doc:"IP addresses and networks of the clients that may use the route; default: all"`
+	OpenPort    providers.Attr[bool]                 `cf:"listen_without_login" doc:"don't require basic auth on the listen port, as on a service port of marathon-lb"`
+	Repeat      providers.Attr[bool]                 `cf:"repeat" doc:"retry a GET, HEAD or OPTIONS request on up to five other tasks if a task closes the connection without a response; default: true"`
+	Timeout     providers.Attr[providers.Duration]   `cf:"timeout" doc:"idle timeout for a task during a request or on a connection; default: the proxy's timeout for requests, and 1h for TCP and WebSockets"`
 	TaskTLS     *TaskTLS                             `cf:"task_tls,block" doc:"connect to the tasks with TLS, and verify their certificates"`
-	Login       *Login                               `cf:"login,block" doc:"basic authentication for its hosts and path, also where other routes serve longer paths"`
+	Login       *Login                               `cf:"login,block" doc:"basic auth for the route's hosts and path, also where other routes serve longer paths"`
 }
 
 // Login is the user who may use a route.
 type Login struct {
 	User  providers.Attr[string]      `cf:"user,required" doc:"name of the user"`
 	Hash  providers.Attr[secret.Text] `cf:"password_hash,required" doc:"hash of the password, as openssl passwd -6 prints it"`
-	Realm providers.Attr[string]      `cf:"realm" doc:"name that browsers show; default: the host"`
+	Realm providers.Attr[string]      `cf:"realm" doc:"realm that browsers show; default: the host"`
 }
 
 // TaskTLS says which certificates the tasks of a route have.
 type TaskTLS struct {
-	CA   providers.Attr[string] `cf:"ca,required" doc:"PEM text of the authorities that sign them"`
-	Name providers.Attr[string] `cf:"server_name,required" doc:"host name that they are for"`
+	CA   providers.Attr[string] `cf:"ca,required" doc:"CA certificates (PEM) that sign the tasks' certificates"`
+	Name providers.Attr[string] `cf:"server_name,required" doc:"host name in the tasks' certificates"`
 }
 
 func (t *TaskTLS) check() (ds diag.List) {

@@ -18,17 +18,17 @@ import (
 // that a platform can point at what it would refuse.
 type Spec struct {
 	Program
-	Platform  providers.Attr[providers.Ref]      `cf:"platform,required" doc:"platform that runs it, such as marathon.main"`
+	Platform  providers.Attr[providers.Ref]      `cf:"platform,required" doc:"platform that runs the app, such as marathon.main"`
 	Name      providers.Attr[string]             `cf:"name" doc:"name on the platform, with slashes between groups; default: the label"`
-	DNSName   providers.Attr[string]             `cf:"dns_name" doc:"what a proxy's name server makes its name from, such as an earlier name; \"\" for none; default: name"`
-	Instances providers.Attr[int]                `cf:"instances" doc:"number of tasks; if missing, a new app gets one, and later scaling by others stays"`
-	After     providers.Attr[providers.Refs]     `cf:"after" doc:"apps that must be healthy before this one is deployed"`
-	Timeout   providers.Attr[providers.Duration] `cf:"timeout" doc:"time for a deployment to become healthy, after which the previous version is restored; default: 10m"`
-	Volumes   []Volume                           `cf:"volume,block" doc:"a directory that outlives a task, or that its containers share, by its path in the task"`
+	DNSName   providers.Attr[string]             `cf:"dns_name" doc:"name from which a proxy's DNS server derives the app's DNS names, such as the app's previous name; \"\" for none; default: name"`
+	Instances providers.Attr[int]                `cf:"instances" doc:"number of tasks; if unset, a new app starts with one task, and apply doesn't undo later scaling"`
+	After     providers.Attr[providers.Refs]     `cf:"after" doc:"apps that must be healthy before this app is deployed"`
+	Timeout   providers.Attr[providers.Duration] `cf:"timeout" doc:"time for a deployment to become healthy, after which the app is rolled back; default: 10m"`
+	Volumes   []Volume                           `cf:"volume,block" doc:"a directory that outlives a task, or that the task's containers share; the label is the path in the task"`
 	// Containers replace the app's own Program, except for its variables and labels.
-	Containers []Container `cf:"container,block" doc:"one of several programs that start, move and end together, on one host and in one network"`
+	Containers []Container `cf:"container,block" doc:"a container of a pod: the containers start, move and stop together, on one host and in one network"`
 
-	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops a task before its successor starts: in updates, on another platform, and under another name; default: true"`
+	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops a task before its replacement starts: in updates, moves to another platform and renames; default: true"`
 	Move    *Move                `cf:"move,block" doc:"a second platform that also runs the app, with a share of its traffic"`
 
 	TestInstance providers.Attr[bool] `cf:"test_instance" doc:"on Marathon: a rollout may start one more instance, without routes, to test the first changed agent; default: false"`
@@ -37,7 +37,7 @@ type Spec struct {
 // Program is a task that serves.
 type Program struct {
 	Task
-	Ports  []Port  `cf:"port,block" doc:"a port that it serves, by name"`
+	Ports  []Port  `cf:"port,block" doc:"a named port that the tasks listen on"`
 	Health *Health `cf:"health,block" doc:"health check of the tasks"`
 }
 
@@ -66,12 +66,12 @@ func (s *Spec) programs() []*Program {
 // Task says what runs, for apps and for jobs.
 type Task struct {
 	Image   providers.Attr[Image]               `cf:"image,reads" reaches:"image" doc:"image to run: an image block (its digest is used), or a name such as \"nginx:1.27\""`
-	Pin     providers.Attr[bool]                `cf:"pin" doc:"run the digest that the tag of image has when the plan is made, so that all tasks run the same, and a tag that moves is a change"`
-	Command providers.Attr[Command]             `cf:"command" doc:"command line for a shell, or a list of a program and its arguments"`
+	Pin     providers.Attr[bool]                `cf:"pin" doc:"resolve the image tag to a digest at plan time, so that all tasks run the same image and a moved tag shows as a change"`
+	Command providers.Attr[Command]             `cf:"command" doc:"shell command line, or a list of an executable and its arguments"`
 	CPUs    providers.Attr[float64]             `cf:"cpus" doc:"CPUs of each task"`
 	Memory  providers.Attr[providers.Size]      `cf:"memory" doc:"memory of each task"`
 	Disk    providers.Attr[providers.Size]      `cf:"disk" doc:"disk space of each task"`
-	Env     providers.Attr[providers.StringMap] `cf:"env" doc:"environment variables; sensitive values never appear in plans, but in the platform's API"`
+	Env     providers.Attr[providers.StringMap] `cf:"env" doc:"environment variables; sensitive values never appear in plans, but are visible in the platform's API"`
 	Labels  providers.Attr[map[string]string]   `cf:"labels" doc:"labels on the platform"`
 }
 
@@ -79,25 +79,25 @@ type Task struct {
 type Port struct {
 	Name      string                 `cf:",label"`
 	Range     diag.Range             `cf:",range"`
-	Container providers.Attr[int]    `cf:"container" doc:"port in the container; if missing, the task must listen on the port in the variable PORT_NAME, in a container block ENDPOINT_NAME"`
-	Host      providers.Attr[int]    `cf:"host" doc:"fixed port on the host; default: any free one"`
+	Container providers.Attr[int]    `cf:"container" doc:"port in the container; if unset, the task must listen on the port in the environment variable PORT_NAME (ENDPOINT_NAME in a container block)"`
+	Host      providers.Attr[int]    `cf:"host" doc:"fixed port on the host; default: any free port"`
 	Protocol  providers.Attr[string] `cf:"protocol" doc:"tcp (default) or udp"`
-	Routes    []Route                `cf:"route,block" doc:"addresses under which a proxy serves it"`
+	Routes    []Route                `cf:"route,block" doc:"addresses at which a proxy serves the port"`
 
 	VIPs    providers.Attr[providers.StringList] `cf:"vips" doc:"named VIPs of DC/OS that a proxy with a dns block serves, such as \"shopdb:5432\""`
-	Service providers.Attr[int]                  `cf:"service_port" doc:"its service port from Marathon, which a proxy with a dns block and its group keeps"`
+	Service providers.Attr[int]                  `cf:"service_port" doc:"the Marathon service port, which a proxy with a dns block and a matching group continues to serve"`
 }
 
 // Health is a health check.
 type Health struct {
 	Range    diag.Range                         `cf:",range"`
-	HTTP     providers.Attr[string]             `cf:"http" doc:"path that must answer with a status from 200 to 399"`
+	HTTP     providers.Attr[string]             `cf:"http" doc:"path that must respond with a status from 200 to 399"`
 	Command  providers.Attr[string]             `cf:"command" doc:"command line that must succeed in the task; without http and command, the port must accept connections"`
-	Port     providers.Attr[string]             `cf:"port" doc:"name of the port, or a number in the task; default: the first one"`
-	TLS      providers.Attr[bool]               `cf:"tls" doc:"ask for http by HTTPS, without verifying the certificate"`
+	Port     providers.Attr[string]             `cf:"port" doc:"port name, or a port number in the task; default: the first port"`
+	TLS      providers.Attr[bool]               `cf:"tls" doc:"use HTTPS for the http check, without verifying the certificate"`
 	Interval providers.Attr[providers.Duration] `cf:"interval" doc:"time between two checks"`
-	Timeout  providers.Attr[providers.Duration] `cf:"timeout" doc:"time that a check may take"`
-	Grace    providers.Attr[providers.Duration] `cf:"grace" doc:"time after the start during which failures are ignored"`
+	Timeout  providers.Attr[providers.Duration] `cf:"timeout" doc:"timeout of each check"`
+	Grace    providers.Attr[providers.Duration] `cf:"grace" doc:"grace period after a task starts, during which failures are ignored"`
 	Failures providers.Attr[int]                `cf:"failures" doc:"consecutive failures after which a task is replaced"`
 }
 
@@ -114,12 +114,12 @@ func (h *Health) Number(ports []Port) int {
 type Volume struct {
 	Path     string                         `cf:",label"`
 	Range    diag.Range                     `cf:",range"`
-	Host     providers.Attr[string]         `cf:"host" doc:"directory of the host"`
-	Size     providers.Attr[providers.Size] `cf:"size" doc:"size of a persistent volume, instead of a directory of the host"`
-	Aliases  providers.Attr[[]string]       `cf:"aliases" doc:"further absolute paths of a persistent volume in the task"`
-	Data     providers.Attr[string]         `cf:"data" doc:"what becomes of its files when the app moves: copy, shared if all hosts see the same ones, or disposable"`
-	Node     providers.Attr[string]         `cf:"node" doc:"name of the host that has the files and the only task; Marathon ignores it"`
-	ReadOnly providers.Attr[bool]           `cf:"read_only" doc:"the task can't write to it"`
+	Host     providers.Attr[string]         `cf:"host" doc:"directory on the host"`
+	Size     providers.Attr[providers.Size] `cf:"size" doc:"size of a persistent volume, instead of a host directory"`
+	Aliases  providers.Attr[[]string]       `cf:"aliases" doc:"additional absolute paths of a persistent volume in the task"`
+	Data     providers.Attr[string]         `cf:"data" doc:"how to handle the volume's data when the app moves: copy, shared if all hosts see the same files, or disposable"`
+	Node     providers.Attr[string]         `cf:"node" doc:"name of the host that holds the data and runs the only task; ignored on Marathon"`
+	ReadOnly providers.Attr[bool]           `cf:"read_only" doc:"mount the volume read-only"`
 }
 
 // SecretEnv are the environment variables whose values are sensitive. b is what is written in the

@@ -31,7 +31,7 @@ func Provider() providers.Provider {
 // Kind is Chronos as a kind of platform.
 func Kind() app.Kind {
 	return app.Kind{
-		Runs: app.Jobs, Block: blockName, Schema: &jobBlock{}, Doc: "the definition of a job of Chronos",
+		Runs: app.Jobs, Block: blockName, Schema: &jobBlock{}, Doc: "a Chronos job definition",
 		Recognise: jobs, Split: split, Describe: describe, Without: without,
 		Of: func(handle any) app.Platform {
 			if p, ok := handle.(*Platform); ok {
@@ -49,14 +49,14 @@ func Kind() app.Kind {
 }
 
 type block struct {
-	URL      providers.Attr[string]          `cf:"url,required" reaches:"existing" doc:"root of its API: http://HOST:4400/v1/scheduler, and before version 3 without /v1"`
-	Via      providers.Attr[providers.Hosts] `cf:"via,required" doc:"hosts that reach it, tried in order"`
-	Username providers.Attr[string]          `cf:"username" doc:"user of its flag http_credentials"`
+	URL      providers.Attr[string]          `cf:"url,required" reaches:"existing" doc:"base URL of the Chronos API: http://HOST:4400/v1/scheduler, and before version 3 without /v1"`
+	Via      providers.Attr[providers.Hosts] `cf:"via,required" doc:"hosts that can reach Chronos, tried in order"`
+	Username providers.Attr[string]          `cf:"username" doc:"basic auth user, as in Chronos' http_credentials flag"`
 	Password providers.Attr[secret.Text]     `cf:"password" doc:"password of that user"`
 }
 
 type jobBlock struct {
-	JSON providers.Attr[string] `cf:"json,required" doc:"the job as Chronos has it, such as file(\"job.json\")"`
+	JSON providers.Attr[string] `cf:"json,required" doc:"the job definition in Chronos' JSON format, such as file(\"job.json\")"`
 }
 
 // Platform is a Chronos.

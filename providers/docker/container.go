@@ -21,14 +21,14 @@ import (
 )
 
 type containerBlock struct {
-	Engine      providers.Attr[providers.Ref]        `cf:"engine,required" doc:"the docker block whose engine runs it"`
+	Engine      providers.Attr[providers.Ref]        `cf:"engine,required" doc:"the docker block whose engine runs the container"`
 	Name        providers.Attr[string]               `cf:"name" doc:"name of the service and of the container; default: container- and the block's label"`
 	Image       providers.Attr[string]               `cf:"image,required" reaches:"image" doc:"image with a tag other than latest, or a digest"`
 	Command     providers.Attr[[]string]             `cf:"command" doc:"arguments for the image's entrypoint; default: those of the image"`
 	Ports       providers.Attr[providers.StringList] `cf:"ports" doc:"published ports, such as 8080:80 or 127.0.0.1:53:53/udp"`
-	Volumes     providers.Attr[providers.StringList] `cf:"volumes" doc:"paths of the host or named volumes, with their paths in the container, such as /etc/app:/config:ro or data:/data"`
-	Environment providers.Attr[providers.StringMap]  `cf:"env" was:"environment" doc:"variables of one line each; they are in a file that only root may read, never on a command line"`
-	Options     providers.Attr[providers.StringList] `cf:"options" doc:"further arguments of docker run, such as --memory=512m"`
+	Volumes     providers.Attr[providers.StringList] `cf:"volumes" doc:"host paths or named volumes, with their paths in the container, such as /etc/app:/config:ro or data:/data"`
+	Environment providers.Attr[providers.StringMap]  `cf:"env" was:"environment" doc:"single-line environment variables; stored in a file that only root can read, never on a command line"`
+	Options     providers.Attr[providers.StringList] `cf:"options" doc:"additional arguments of docker run, such as --memory=512m"`
 	RestartOn   providers.Attr[providers.Refs]       `cf:"restart_on" doc:"restart when these blocks or paths change"`
 	Health      *daemon.HealthBlock                  `cf:"health,block" doc:"a check that the container must pass after it starts; a command runs on the host"`
 	Rollout     *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`

@@ -16,13 +16,13 @@ import (
 
 // Settings is the schema of an engine. The docker block has it, and so has that of Mesos agents.
 type Settings struct {
-	External providers.Attr[bool]                 `cf:"external" doc:"something else installs and configures the engine"`
+	External providers.Attr[bool]                 `cf:"external" doc:"another tool installs and configures the engine"`
 	Package  providers.Attr[string]               `cf:"package" doc:"name of the package; default: docker.io, as in Debian and Ubuntu"`
 	Version  providers.Attr[string]               `cf:"version" doc:"version of the package, exact or as constraints"`
 	Service  providers.Attr[string]               `cf:"service" doc:"name of the service; default: docker"`
 	Socket   providers.Attr[string]               `cf:"socket" doc:"socket of the engine; default: /var/run/docker.sock"`
 	Daemon   providers.Attr[cty.Value]            `cf:"daemon" reaches:"plain:insecure-registries" doc:"the content of /etc/docker/daemon.json, as an object"`
-	Listen   providers.Attr[providers.StringList] `cf:"listen" doc:"further addresses, such as tcp://0.0.0.0:2376 (systemd)"`
+	Listen   providers.Attr[providers.StringList] `cf:"listen" doc:"additional listen addresses, such as tcp://0.0.0.0:2376 (systemd)"`
 	Options  providers.Attr[providers.StringList] `cf:"options" doc:"options of dockerd that daemon.json doesn't support (systemd)"`
 }
 

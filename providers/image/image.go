@@ -16,14 +16,15 @@ func Provider() providers.Provider {
 		Name:   "image",
 		Settle: settle,
 		Blocks: []providers.Block{
-			providers.Define("image", "An image for containers, built in stages by BuildKit", false, expand).Exporting(map[string]string{
+			providers.Define("image", "A container image, built in stages by BuildKit",
+				false, expand).Exporting(map[string]string{
 				"name":   "the label",
-				"tag":    "the first of its tags, null without any",
+				"tag":    "the image's first tag; null if there are no tags",
 				"format": "format of the manifest",
 				"digest": "digest of the built image",
 				"ref":    "reference with the digest, to run the image",
 			}),
-			providers.Define("builder", "A BuildKit that builds images", false, expandBuilder),
+			providers.Define("builder", "A BuildKit daemon that builds images", false, expandBuilder),
 		},
 	}
 }

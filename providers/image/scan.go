@@ -14,9 +14,9 @@ import (
 
 type scanBlock struct {
 	Range   diag.Range                         `cf:",range"`
-	Command providers.Attr[Command]            `cf:"command,required" doc:"a command line for the shell, or a program with its arguments as a list; it gets the SBOM as its input, and its path in $SBOM"`
-	Format  providers.Attr[string]             `cf:"format" doc:"of the SBOM: cyclonedx (default) or spdx"`
-	Timeout providers.Attr[providers.Duration] `cf:"timeout" doc:"how long it may take for each platform; default: 10m"`
+	Command providers.Attr[Command]            `cf:"command,required" doc:"shell command line, or a list of an executable and its arguments; the command gets the SBOM on standard input, and the SBOM's path in $SBOM"`
+	Format  providers.Attr[string]             `cf:"format" doc:"SBOM format: cyclonedx (default) or spdx"`
+	Timeout providers.Attr[providers.Duration] `cf:"timeout" doc:"timeout of the scan for each platform; default: 10m"`
 }
 
 func (x *expander) scanners() {

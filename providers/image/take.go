@@ -10,8 +10,8 @@ import (
 type takeBlock struct {
 	Range    diag.Range                           `cf:",range"`
 	From     providers.Attr[Origin]               `cf:"from,required" doc:"a stage, an image with a tag or a digest, or another image block"`
-	Programs providers.Attr[providers.StringList] `cf:"programs" doc:"names in the PATH of that stage, or absolute paths"`
-	Paths    providers.Attr[providers.StringList] `cf:"paths" doc:"absolute paths or patterns of files and directories; they keep their place"`
+	Programs providers.Attr[providers.StringList] `cf:"programs" doc:"binaries to copy: names in the PATH of the source stage, or absolute paths"`
+	Paths    providers.Attr[providers.StringList] `cf:"paths" doc:"absolute paths or patterns of files and directories; copied to the same paths"`
 	Packages providers.Attr[providers.StringList] `cf:"packages" doc:"installed packages of dpkg or apk, or of conda as conda/NAME, without documentation and translations"`
 	With     providers.Attr[providers.StringList] `cf:"with" doc:"extras: config, certificates, timezones, user, tmp, locale, charsets, links, bytecode"`
 	Exclude  providers.Attr[providers.StringList] `cf:"exclude" doc:"absolute paths or patterns to leave out, with the libraries that only they need"`
@@ -28,11 +28,11 @@ func (x *expander) take(b *takeBlock) images.Step {
 
 type shrinkBlock struct {
 	Range    diag.Range                           `cf:",range"`
-	From     providers.Attr[Origin]               `cf:"from,required" doc:"the original: a stage, an image with a tag or a digest, or another image block"`
-	Without  providers.Attr[providers.StringList] `cf:"without" doc:"kinds of files that go; default: documentation, caches, headers, static-libraries, build-tools, package-manager, unneeded-packages, credentials"`
-	Remove   providers.Attr[providers.StringList] `cf:"remove" doc:"further packages, and absolute paths or patterns; a package stays while something needs it"`
-	Keep     providers.Attr[providers.StringList] `cf:"keep" doc:"packages, and absolute paths or patterns, that stay in any case, with the packages that they depend on"`
-	Bytecode providers.Attr[bool]                 `cf:"bytecode" doc:"compile the modules of Python, for a faster start and a larger image"`
+	From     providers.Attr[Origin]               `cf:"from,required" doc:"the original image: a stage, an image with a tag or a digest, or another image block"`
+	Without  providers.Attr[providers.StringList] `cf:"without" doc:"categories of files to remove; default: documentation, caches, headers, static-libraries, build-tools, package-manager, unneeded-packages, credentials"`
+	Remove   providers.Attr[providers.StringList] `cf:"remove" doc:"additional packages, and absolute paths or patterns, to remove; a package is kept if something depends on it"`
+	Keep     providers.Attr[providers.StringList] `cf:"keep" doc:"packages, and absolute paths or patterns, to always keep, with the packages that they depend on"`
+	Bytecode providers.Attr[bool]                 `cf:"bytecode" doc:"compile Python modules to bytecode, for a faster start and a larger image"`
 }
 
 // shrink makes a stage begin with what is left of an original.

@@ -14,16 +14,16 @@ import (
 
 type testBlock struct {
 	Range    diag.Range                           `cf:",range"`
-	Command  providers.Attr[Command]              `cf:"command" doc:"program that starts instead of the app, after the templates are rendered: a list, or a command line for the image's /bin/sh, which stops at the first error"`
+	Command  providers.Attr[Command]              `cf:"command" doc:"command to run instead of the app, after the templates are rendered: a list, or a command line for the image's /bin/sh, which stops at the first error"`
 	Args     providers.Attr[providers.StringList] `cf:"args" doc:"arguments of the entrypoint, instead of the image's command"`
 	Env      providers.Attr[map[string]string]    `cf:"env" doc:"environment variables, in addition to those of the image"`
-	Port     providers.Attr[int]                  `cf:"port" doc:"TCP port that must accept a connection; without port and url, the program must exit with status 0"`
-	URL      providers.Attr[string]               `cf:"url" reaches:"nothing" doc:"must answer with a status from 200 to 399, such as http://localhost:8080/health; the container gets the request, whatever the host's name"`
-	Contains providers.Attr[string]               `cf:"contains" doc:"text that must be in the answer to url, or else in the output of the program"`
+	Port     providers.Attr[int]                  `cf:"port" doc:"TCP port that must accept a connection; without port and url, the command must exit with status 0"`
+	URL      providers.Attr[string]               `cf:"url" reaches:"nothing" doc:"URL that must respond with a status from 200 to 399, such as http://localhost:8080/health; the request goes to the container, regardless of the host name"`
+	Contains providers.Attr[string]               `cf:"contains" doc:"text that must be in the response from url, or else in the output of the command"`
 	User     providers.Attr[string]               `cf:"user" doc:"user or user:group; default: that of the image"`
 	ReadOnly providers.Attr[bool]                 `cf:"read_only" doc:"make the root file system read-only"`
 	Tmpfs    providers.Attr[providers.StringList] `cf:"tmpfs" doc:"directories in memory, which stay writable with read_only"`
-	Timeout  providers.Attr[providers.Duration]   `cf:"timeout" doc:"time for the program to answer or to end; default: 1m"`
+	Timeout  providers.Attr[providers.Duration]   `cf:"timeout" doc:"time for the command to respond or exit; default: 1m"`
 }
 
 func (x *expander) tests() {

@@ -62,9 +62,9 @@ func (cs *Clusters) settle(all []*plan.Resource) diag.List {
 type block struct {
 	Kubeconfig providers.Attr[string]          `cf:"kubeconfig" doc:"path of the kubeconfig file; default: the files in KUBECONFIG, or ~/.kube/config"`
 	Context    providers.Attr[string]          `cf:"context" reaches:"existing" doc:"context of an existing cluster in the kubeconfig; there is no default, because the current context may be another cluster"`
-	Namespace  providers.Attr[string]          `cf:"namespace" doc:"existing namespace for the ledger, the lock, and objects that name none; default: default"`
+	Namespace  providers.Attr[string]          `cf:"namespace" doc:"existing namespace for the ledger, the lock, and objects without a namespace; default: default"`
 	Via        providers.Attr[providers.Hosts] `cf:"via" doc:"hosts whose SSH server forwards the connections to the API server, tried in order; default: connect directly"`
-	NodePorts  providers.Attr[bool]            `cf:"node_ports" doc:"proxies can't reach the addresses of pods, so apps with routes get node ports"`
+	NodePorts  providers.Attr[bool]            `cf:"node_ports" doc:"give apps with routes node ports; set this if proxies can't reach pod IPs"`
 	BaseImage  providers.Attr[string]          `cf:"base_image,reads" reaches:"registry" doc:"image for the apps and jobs that have none, such as \"debian:12\""`
 	FetchImage providers.Attr[string]          `cf:"fetch_image,reads" reaches:"registry" doc:"default for fetch_image of apps and jobs"`
 	Forward    providers.Attr[bool]            `cf:"forward_names" doc:"false keeps a proxy with a dns block from adding its zones to CoreDNS; default: true"`

@@ -26,9 +26,9 @@ import (
 type manifestBlock struct {
 	Cluster   providers.Attr[providers.Ref]        `cf:"cluster,required" doc:"cluster that gets the objects, such as kubernetes.main"`
 	Content   providers.Attr[providers.Text]       `cf:"content,required" doc:"one or more objects in YAML or JSON, such as file(\"web.yaml\"); if it is sensitive, plans show no values"`
-	Namespace providers.Attr[string]               `cf:"namespace" doc:"namespace of objects that name none; default: that of the cluster's block"`
+	Namespace providers.Attr[string]               `cf:"namespace" doc:"namespace of objects that specify no namespace; default: that of the cluster's block"`
 	Wait      providers.Attr[bool]                 `cf:"wait" doc:"wait until Deployments, StatefulSets and DaemonSets are rolled out, Jobs are complete, and Pods are ready or have succeeded; default: true"`
-	Timeout   providers.Attr[providers.Duration]   `cf:"timeout" doc:"time for each object; default: 10m"`
+	Timeout   providers.Attr[providers.Duration]   `cf:"timeout" doc:"timeout for each object; default: 10m"`
 	Ignore    providers.Attr[providers.StringList] `cf:"ignore_fields" doc:"fields that others manage once an object exists, by their paths in a plan, such as \"spec.replicas\" or \"data.ca.crt\""`
 }
 

@@ -175,14 +175,14 @@ func removeArchive(c plan.Orphan) plan.Spec {
 }
 
 type archiveBlock struct {
-	File      providers.Attr[string] `cf:"file" doc:"an archive of the workstation"`
+	File      providers.Attr[string] `cf:"file" doc:"an archive on the workstation"`
 	URL       providers.Attr[string] `cf:"url" reaches:"url" doc:"an archive that the host downloads"`
-	SHA256    providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
-	Path      providers.Attr[string] `cf:"path,required" doc:"directory it is unpacked into"`
+	SHA256    providers.Attr[string] `cf:"sha256" doc:"SHA-256 checksum; required with url; with file, verified if set"`
+	Path      providers.Attr[string] `cf:"path,required" doc:"directory to extract the archive into"`
 	Strip     providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop"`
 	Owner     providers.Attr[string] `cf:"owner" doc:"owner of all files; default: root"`
-	Group     providers.Attr[string] `cf:"group" doc:"group all of it belongs to"`
-	Exclusive providers.Attr[bool]   `cf:"exclusive" doc:"the directory holds nothing else: another archive replaces it as a whole, and it is removed with the block"`
+	Group     providers.Attr[string] `cf:"group" doc:"group of all files"`
+	Exclusive providers.Attr[bool]   `cf:"exclusive" doc:"the directory holds nothing else: a new archive replaces the whole directory, and removing the block deletes the directory"`
 }
 
 func expandArchive(in *providers.Instance, b *archiveBlock) (providers.Expansion, diag.List) {

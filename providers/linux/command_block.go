@@ -19,13 +19,13 @@ type commandBlock struct {
 	Creates      providers.Attr[string]             `cf:"creates" doc:"don't run if this path exists"`
 	Unless       providers.Attr[string]             `cf:"unless" doc:"don't run if this command succeeds"`
 	OnlyIf       providers.Attr[string]             `cf:"onlyif" doc:"don't run if this command fails"`
-	CheckTimeout providers.Attr[providers.Duration] `cf:"check_timeout" doc:"how long unless and onlyif may take each; default: 30s. If one takes longer, the command doesn't run"`
-	RunOn        providers.Attr[providers.Refs]     `cf:"run_on" doc:"run only when these blocks change. After an interrupted run it may run twice"`
+	CheckTimeout providers.Attr[providers.Duration] `cf:"check_timeout" doc:"timeout for each of the unless and onlyif commands; default: 30s. If either times out, the command doesn't run"`
+	RunOn        providers.Attr[providers.Refs]     `cf:"run_on" doc:"run only when these blocks change. After an interrupted run, the command may run twice"`
 	Triggers     providers.Attr[map[string]string]  `cf:"triggers" doc:"run again when these values change"`
-	Stdin        providers.Attr[secret.Text]        `cf:"stdin" doc:"standard input; may be secret. Changing it doesn't run the command again: change triggers too"`
+	Stdin        providers.Attr[secret.Text]        `cf:"stdin" doc:"standard input; may be secret. Changing stdin doesn't rerun the command: also change triggers"`
 	Dir          providers.Attr[string]             `cf:"workdir" was:"dir" doc:"working directory"`
 	Env          providers.Attr[map[string]string]  `cf:"env" doc:"environment variables"`
-	Timeout      providers.Attr[providers.Duration] `cf:"timeout" doc:"how long it may take; default: 10m"`
+	Timeout      providers.Attr[providers.Duration] `cf:"timeout" doc:"timeout of the command; default: 10m"`
 	Label        providers.Attr[string]             `cf:"label" doc:"name in plans and progress"`
 	Risk         providers.Attr[string]             `cf:"risk" doc:"safe (default), reload, restart or irreversible"`
 }

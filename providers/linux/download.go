@@ -92,7 +92,7 @@ func (s Download) Diff(in plan.Input) plan.Change {
 }
 
 type downloadBlock struct {
-	URL     providers.Attr[string]         `cf:"url,required" reaches:"url" doc:"URL that the host downloads it from"`
+	URL     providers.Attr[string]         `cf:"url,required" reaches:"url" doc:"URL that the host downloads the file from"`
 	Path    providers.Attr[string]         `cf:"path,required" doc:"path on the host"`
 	SHA256  providers.Attr[string]         `cf:"sha256,required" doc:"digest of the file"`
 	Mode    providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: \"0644\""`

@@ -424,7 +424,7 @@ type fileBlock struct {
 	Content   providers.Attr[providers.Text] `cf:"content" doc:"the content; use templatefile() for templates"`
 	Base64    providers.Attr[providers.Text] `cf:"content_base64" doc:"binary content, in base64"`
 	Source    providers.Attr[string]         `cf:"source" doc:"a file on the workstation with the content"`
-	Mode      providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; \"0644\", or \"0600\" when it is sensitive"`
+	Mode      providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; \"0644\", or \"0600\" for sensitive content"`
 	Owner     providers.Attr[string]         `cf:"owner" doc:"owner; default: root"`
 	Group     providers.Attr[string]         `cf:"group" doc:"group"`
 	Sensitive providers.Attr[bool]           `cf:"sensitive" doc:"never show the content"`

@@ -77,9 +77,9 @@ func removeGroup(c plan.Orphan) plan.Spec {
 
 type groupBlock struct {
 	Name   providers.Attr[string] `cf:"name" doc:"name; default: the block's label"`
-	GID    providers.Attr[int]    `cf:"gid" doc:"number; default: chosen by the host"`
+	GID    providers.Attr[int]    `cf:"gid" doc:"numeric ID; default: chosen by the host"`
 	System providers.Attr[bool]   `cf:"system" doc:"a system group"`
-	Absent providers.Attr[bool]   `cf:"absent" doc:"it must not exist"`
+	Absent providers.Attr[bool]   `cf:"absent" doc:"the group must not exist"`
 }
 
 func expandGroup(in *providers.Instance, b *groupBlock) (providers.Expansion, diag.List) {

@@ -29,7 +29,9 @@ func kinds() []kind {
 		{providers.Define("download", "A file that the host downloads itself", true, expandDownload), nil},
 		{providers.Define("archive", "An archive, unpacked into a directory", true, expandArchive), removeArchive},
 		{providers.Define("command", "A command, run when its effect is missing", true, expandCommand), nil},
-		{providers.Define("probe", "A URL that must answer: plans say when it doesn't, and apply waits for it after changes", true, expandProbe), nil},
+		{providers.Define("probe",
+			"A URL that must respond: plans report a failure, and apply waits for a response after changes",
+			true, expandProbe), nil},
 		{providers.Define("sysctl", "A kernel parameter", true, expandSysctl), removeSysctl},
 	}
 }

@@ -15,14 +15,14 @@ type packageBlock struct {
 	Name       providers.Attr[string]               `cf:"name" doc:"name of the package; default: the block's label"`
 	Names      providers.Attr[providers.StringList] `cf:"names" doc:"several packages with the same settings"`
 	Version    providers.Attr[string]               `cf:"version" doc:"an exact version, or constraints such as \"~> 1.2\""`
-	Hold       providers.Attr[bool]                 `cf:"hold" doc:"prevent the package manager from changing it"`
+	Hold       providers.Attr[bool]                 `cf:"hold" doc:"hold the package, so that the package manager doesn't change it"`
 	File       providers.Attr[string]               `cf:"file" doc:"a .deb or .rpm file on the workstation; another build replaces an installed one of the same version"`
 	URL        providers.Attr[string]               `cf:"url" reaches:"url" doc:"a .deb or .rpm that the host downloads"`
-	SHA256     providers.Attr[string]               `cf:"sha256" doc:"digest; needed with url, checked with file"`
-	Absent     providers.Attr[bool]                 `cf:"absent" doc:"it must not be installed"`
-	Purge      providers.Attr[bool]                 `cf:"purge" doc:"also remove its configuration; default: true"`
-	NoStart    providers.Attr[bool]                 `cf:"no_start" doc:"prevent its scripts from starting services"`
-	Repository providers.Attr[providers.Refs]       `cf:"repository" doc:"the repository block that provides it"`
+	SHA256     providers.Attr[string]               `cf:"sha256" doc:"SHA-256 checksum; required with url; with file, verified if set"`
+	Absent     providers.Attr[bool]                 `cf:"absent" doc:"the package must not be installed"`
+	Purge      providers.Attr[bool]                 `cf:"purge" doc:"also remove the package's configuration files; default: true"`
+	NoStart    providers.Attr[bool]                 `cf:"no_start" doc:"prevent the package's scripts from starting services"`
+	Repository providers.Attr[providers.Refs]       `cf:"repository" doc:"the repository block that provides the package"`
 }
 
 func expandPackage(in *providers.Instance, b *packageBlock) (providers.Expansion, diag.List) {

@@ -15,10 +15,10 @@ import (
 )
 
 type probeBlock struct {
-	URL     providers.Attr[string]             `cf:"url,required" reaches:"server" doc:"URL that must answer, as seen from the host"`
-	Host    providers.Attr[string]             `cf:"host" doc:"name of the site, where a proxy at the URL serves several; default: that of the URL"`
+	URL     providers.Attr[string]             `cf:"url,required" reaches:"server" doc:"URL that must respond, as seen from the host"`
+	Host    providers.Attr[string]             `cf:"host" doc:"virtual host name, if a proxy at the URL serves several sites; default: that of the URL"`
 	Status  providers.Attr[[]int]              `cf:"status" doc:"accepted status codes; default: 200 to 399"`
-	WaitOn  providers.Attr[providers.Refs]     `cf:"wait_on" doc:"blocks after whose changes apply waits for the answer"`
+	WaitOn  providers.Attr[providers.Refs]     `cf:"wait_on" doc:"blocks after whose changes apply waits for the response"`
 	Timeout providers.Attr[providers.Duration] `cf:"timeout" doc:"how long apply waits; default: 1m"`
 }
 

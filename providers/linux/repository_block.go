@@ -33,7 +33,7 @@ type yumBlock struct {
 	BaseURL  providers.Attr[string]            `cf:"baseurl,required" reaches:"tree" doc:"address of the repository"`
 	GPGKey   providers.Attr[string]            `cf:"gpgkey" reaches:"url" doc:"address of the signing key"`
 	GPGCheck providers.Attr[bool]              `cf:"gpgcheck" doc:"check signatures; default: true"`
-	Options  providers.Attr[map[string]string] `cf:"options" doc:"further lines of the repository's section"`
+	Options  providers.Attr[map[string]string] `cf:"options" doc:"additional lines of the repository's section"`
 }
 
 func expandRepository(in *providers.Instance, b *repositoryBlock) (providers.Expansion, diag.List) {

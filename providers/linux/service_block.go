@@ -11,13 +11,13 @@ import (
 // ServiceBlock is the schema of the service block, without what package daemon adds to it.
 type ServiceBlock struct {
 	Name    providers.Attr[string]             `cf:"name" doc:"name of the unit or job, or an alias; default: the block's label"`
-	Enabled providers.Attr[bool]               `cf:"enabled" doc:"start it at boot; default: true"`
-	Running providers.Attr[bool]               `cf:"running" doc:"run it; default: true"`
-	Masked  providers.Attr[bool]               `cf:"masked" doc:"prevent anything from starting it"`
+	Enabled providers.Attr[bool]               `cf:"enabled" doc:"start the service at boot; default: true"`
+	Running providers.Attr[bool]               `cf:"running" doc:"keep the service running; default: true"`
+	Masked  providers.Attr[bool]               `cf:"masked" doc:"mask the service, so that nothing can start it"`
 	Restart providers.Attr[providers.Refs]     `cf:"restart_on" doc:"restart when these blocks or paths change, or its unit file and drop-ins"`
 	Reload  providers.Attr[providers.Refs]     `cf:"reload_on" doc:"reload when these blocks or paths change"`
-	Settle  providers.Attr[providers.Duration] `cf:"settle" doc:"how long it must keep running after a start; default: 2s"`
-	DropIns []dropInBlock                      `cf:"drop_in,block" doc:"a drop-in file for its unit"`
+	Settle  providers.Attr[providers.Duration] `cf:"settle" doc:"how long the service must keep running after a start; default: 2s"`
+	DropIns []dropInBlock                      `cf:"drop_in,block" doc:"a drop-in file for the service's unit"`
 }
 
 type dropInBlock struct {

@@ -109,7 +109,7 @@ func sysctlFile(c plan.Orphan) plan.Orphan {
 
 type sysctlBlock struct {
 	Name  providers.Attr[string] `cf:"name,required" doc:"such as net.core.somaxconn"`
-	Value providers.Attr[string] `cf:"value,required" doc:"its value, now and after a reboot"`
+	Value providers.Attr[string] `cf:"value,required" doc:"value of the parameter, applied now and at boot"`
 }
 
 func expandSysctl(in *providers.Instance, b *sysctlBlock) (providers.Expansion, diag.List) {

@@ -179,16 +179,16 @@ func removeUser(c plan.Orphan) plan.Spec {
 
 type userBlock struct {
 	Name       providers.Attr[string]               `cf:"name" doc:"login name; default: the block's label"`
-	UID        providers.Attr[int]                  `cf:"uid" doc:"number; default: chosen by the host"`
+	UID        providers.Attr[int]                  `cf:"uid" doc:"numeric ID; default: chosen by the host"`
 	Group      providers.Attr[string]               `cf:"group" doc:"primary group"`
-	Groups     providers.Attr[providers.StringList] `cf:"groups" doc:"additional groups; the user also stays in those that aren't listed"`
+	Groups     providers.Attr[providers.StringList] `cf:"groups" doc:"additional groups; the user also stays in groups that aren't listed"`
 	Comment    providers.Attr[string]               `cf:"comment" doc:"comment"`
 	Home       providers.Attr[string]               `cf:"home" doc:"home directory"`
 	Shell      providers.Attr[string]               `cf:"shell" doc:"login shell"`
 	System     providers.Attr[bool]                 `cf:"system" doc:"a system user"`
 	MakeHome   providers.Attr[bool]                 `cf:"make_home" doc:"create the home directory of a new user"`
 	RemoveHome providers.Attr[bool]                 `cf:"remove_home" doc:"also remove the home directory when the block is removed"`
-	Absent     providers.Attr[bool]                 `cf:"absent" doc:"it must not exist"`
+	Absent     providers.Attr[bool]                 `cf:"absent" doc:"the user must not exist"`
 }
 
 func expandUser(in *providers.Instance, b *userBlock) (providers.Expansion, diag.List) {

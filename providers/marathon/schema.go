@@ -16,10 +16,10 @@ func Provider() providers.Provider {
 // Block is the schema of marathon.
 type Block struct {
 	framework.Block
-	FormerRole   providers.Attr[string] `cf:"former_role" doc:"the role until now, as consent to changing it: all apps outside of groups get it in one deployment, which replaces their tasks"`
+	FormerRole   providers.Attr[string] `cf:"former_role" doc:"the previous role; set it to confirm a change of role: all apps outside of groups get the new role in one deployment, which replaces their tasks"`
 	LoggingLevel providers.Attr[string] `cf:"logging_level" sets:"logging_level" doc:"off, error, warn, info, debug, trace or all"`
 
-	Auth *authBlock `cf:"login,block" feeds:"http_credentials" was:"basic_auth" doc:"user and password that the API asks for"`
+	Auth *authBlock `cf:"login,block" feeds:"http_credentials" was:"basic_auth" doc:"basic auth credentials that the API requires"`
 }
 
 type authBlock struct {

@@ -26,7 +26,7 @@ func Provider() providers.Provider {
 		Name: "mesos",
 		Blocks: []providers.Block{providers.Define("mesos", "A Mesos cluster: masters and agents", false, expand).Exporting(map[string]string{
 			"name":       "the label",
-			"cluster":    "name that the web pages show",
+			"cluster":    "cluster name in the web UI",
 			"version":    "version of Mesos",
 			"zk":         "address at which frameworks find the leading master: zk://…; null for a standalone master",
 			"masters":    "URLs of the masters",

@@ -22,7 +22,9 @@ import (
 
 // Provider returns the provider of the metronome block.
 func Provider() providers.Provider {
-	block := providers.Define("metronome", "Metronome, the framework that runs jobs on Mesos, now or by a schedule", false, expand).Exporting(framework.Exports).Recognised(software.Recognise(nil))
+	block := providers.Define("metronome",
+		"Metronome, the framework that runs jobs on Mesos, on demand or on a schedule",
+		false, expand).Exporting(framework.Exports).Recognised(software.Recognise(nil))
 	return providers.Provider{Name: "metronome", Blocks: []providers.Block{block}, Orphans: software.Orphans(),
 		Settle: software.Settle}
 }
@@ -42,7 +44,7 @@ func Kind() app.Kind {
 			app.Means(`run\.(cpus|env\..*)`, "$1", nil),
 		},
 		Runs: app.Jobs, Block: "metronome", Schema: &nativeBlock{}, Recognise: recognise, Left: abandoned,
-		Doc: "other settings of a run, under Metronome's names", Split: split, Describe: describe,
+		Doc: "other settings of a run, with Metronome's field names", Split: split, Describe: describe,
 		Without: without,
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*Handle); ok {

@@ -20,14 +20,14 @@ import (
 
 type dnsBlock struct {
 	Range     diag.Range                           `cf:",range"`
-	Networks  providers.Attr[providers.StringList] `cf:"networks,required" doc:"IP addresses and networks of the hosts, containers and pods that may ask it, and use VIPs"`
-	Resolvers providers.Attr[providers.StringList] `cf:"resolvers,required" doc:"name servers for all other domains, as IP or IP:PORT; with [], such questions are refused"`
-	Fallback  providers.Attr[providers.StringList] `cf:"fallback" doc:"name servers for the names in its zones that it doesn't know, such as a Mesos-DNS for other frameworks"`
-	Domain    providers.Attr[string]               `cf:"domain" doc:"as in the settings of Mesos-DNS; default: mesos"`
+	Networks  providers.Attr[providers.StringList] `cf:"networks,required" doc:"IP addresses and networks of the hosts, containers and pods that may send DNS queries and use VIPs"`
+	Resolvers providers.Attr[providers.StringList] `cf:"resolvers,required" doc:"name servers for all other domains, as IP or IP:PORT; with [], such queries are rejected"`
+	Fallback  providers.Attr[providers.StringList] `cf:"fallback" doc:"name servers for unknown names in the proxy's zones, such as a Mesos-DNS for other frameworks"`
+	Domain    providers.Attr[string]               `cf:"domain" doc:"DNS domain, as in Mesos-DNS; default: mesos"`
 	Framework providers.Attr[string]               `cf:"framework" doc:"the part of names between the app and the domain; default: marathon"`
-	TTL       providers.Attr[providers.Duration]   `cf:"ttl" doc:"how long clients may keep an answer, and a move waits for them; default: 5s"`
+	TTL       providers.Attr[providers.Duration]   `cf:"ttl" doc:"how long clients may cache an answer; a move waits this long; default: 5s"`
 	Addresses providers.Attr[providers.StringList] `cf:"addresses" doc:"IP addresses at which tasks reach the proxy's hosts; default: those of the host blocks"`
-	Records   []recordBlock                        `cf:"record,block" doc:"a name with fixed addresses; it replaces that of an app"`
+	Records   []recordBlock                        `cf:"record,block" doc:"a static DNS record; overrides an app's record of the same name"`
 }
 
 type recordBlock struct {

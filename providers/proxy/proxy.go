@@ -34,7 +34,7 @@ import (
 
 // Provider returns the provider of proxies that follow platforms of these kinds.
 func Provider(kinds ...app.Kind) providers.Provider {
-	const doc = "HAProxy with a follower that sends the requests for routes to the ready tasks of their apps"
+	const doc = "HAProxy, which routes requests to the ready tasks of apps, and a follower that tracks the tasks"
 	block := providers.Define("proxy", doc, true,
 		func(in *providers.Instance, b *Block) (providers.Expansion, diag.List) { return b.expand(in, kinds) })
 	return providers.Provider{Name: "proxy", Blocks: []providers.Block{block}, Settle: settle, Effects: effectsOn}
@@ -42,42 +42,42 @@ func Provider(kinds ...app.Kind) providers.Provider {
 
 // Block is the schema of proxy.
 type Block struct {
-	Platforms     providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps it serves, such as [marathon.main]"`
-	Groups        providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps that have one in the label HAPROXY_GROUP of marathon-lb; \"*\" means all apps"`
+	Platforms     providers.Attr[providers.Refs]       `cf:"platforms,required" doc:"platforms whose apps the proxy serves, such as [marathon.main]"`
+	Groups        providers.Attr[providers.StringList] `cf:"groups" doc:"also serve routes with one of these groups, and apps with one of these groups in marathon-lb's HAPROXY_GROUP label; \"*\" means all apps"`
 	Strict        providers.Attr[bool]                 `cf:"strict" doc:"serve a port with labels for marathon-lb only if HAPROXY_n_ENABLED is true, like its --strict-mode"`
 	HTTPSByHost   providers.Attr[bool]                 `cf:"https_by_host" doc:"HAPROXY_n_BIND_OPTIONS closes its virtual hosts for all apps; set it if marathon-lb ran with --group-https-by-vhost"`
 	IgnoreLabels  providers.Attr[providers.StringList] `cf:"ignore_labels" doc:"unsupported labels of marathon-lb or Traefik that don't restrict access, so that their ports get routes; * matches any text"`
 	Address       providers.Attr[string]               `cf:"address" doc:"IP address to listen on; default: 0.0.0.0. \"::\" includes IPv6"`
 	Port          providers.Attr[int]                  `cf:"port" doc:"port for HTTP; default: 80"`
-	HealthPort    providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check answers, for a load balancer in front"`
-	HealthDelay   providers.Attr[providers.Duration]   `cf:"health_delay" doc:"how long the load balancer in front needs to notice a change of the health check; default: 10s"`
-	Timeout       providers.Attr[providers.Duration]   `cf:"timeout" doc:"how long a client or a task may be silent during a request; default: 1m"`
+	HealthPort    providers.Attr[int]                  `cf:"health_port" doc:"port on which /_haproxy_health_check responds, for an upstream load balancer"`
+	HealthDelay   providers.Attr[providers.Duration]   `cf:"health_delay" doc:"how long the upstream load balancer needs to notice a change of the health check; default: 10s"`
+	Timeout       providers.Attr[providers.Duration]   `cf:"timeout" doc:"idle timeout for clients and tasks during a request; default: 1m"`
 	DrainTimeout  providers.Attr[providers.Duration]   `cf:"drain_timeout" doc:"how long apply waits for the connections to an app that leaves a route; default: 30s"`
 	Source        providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of HAProxy; default: the hosts' own repositories"`
 	Version       providers.Attr[string]               `cf:"version" doc:"version of the package haproxy; default: \">= 2.6\""`
-	MetricsPort   providers.Attr[int]                  `cf:"metrics_port" doc:"port on which /metrics answers, for Prometheus; may be the same as health_port"`
+	MetricsPort   providers.Attr[int]                  `cf:"metrics_port" doc:"port on which /metrics responds, for Prometheus; may be the same as health_port"`
 	AccessLog     providers.Attr[bool]                 `cf:"access_log" doc:"log requests to /var/log/clusterform-proxy/access.log instead of the journal; a change restarts HAProxy"`
-	Trusted       providers.Attr[providers.StringList] `cf:"trusted_balancers" doc:"IP addresses and networks of the load balancers in front, whose X-Forwarded headers name the client"`
-	ProxyProtocol providers.Attr[bool]                 `cf:"proxy_protocol" doc:"the trusted balancers name the client by the PROXY protocol, and not by headers"`
-	Lines         *linesBlock                          `cf:"haproxy,block" doc:"your own lines for HAProxy's configuration; they follow those of clusterform"`
-	Logins        []loginBlock                         `cf:"login,block" doc:"the user as which the follower reads a Marathon, instead of the one in its own login block"`
+	Trusted       providers.Attr[providers.StringList] `cf:"trusted_balancers" doc:"IP addresses and networks of the upstream load balancers, whose X-Forwarded headers identify the client"`
+	ProxyProtocol providers.Attr[bool]                 `cf:"proxy_protocol" doc:"the trusted load balancers pass the client address with the PROXY protocol instead of headers"`
+	Lines         *linesBlock                          `cf:"haproxy,block" doc:"your own lines for HAProxy's configuration; appended to clusterform's lines"`
+	Logins        []loginBlock                         `cf:"login,block" doc:"credentials with which the follower reads a Marathon API, instead of the credentials in that Marathon's login block"`
 	HTTPS         *httpsBlock                          `cf:"tls,block" was:"https" doc:"serve all routes with a host over HTTPS, too"`
-	DNS           *dnsBlock                            `cf:"dns,block" doc:"answer the names of Mesos-DNS and DC/OS for the apps of all its platforms"`
+	DNS           *dnsBlock                            `cf:"dns,block" doc:"serve Mesos-DNS and DC/OS names for the apps of all the proxy's platforms"`
 	Rollout       *rolling.Block                       `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
 }
 
 type httpsBlock struct {
 	Range        diag.Range                          `cf:",range"`
 	Port         providers.Attr[int]                 `cf:"port" doc:"default: 443"`
-	Certificates providers.Attr[providers.StringMap] `cf:"certificates" doc:"PEM texts by any name, each with a certificate, its chain and its private key. The first by name is for hosts that none covers"`
+	Certificates providers.Attr[providers.StringMap] `cf:"certificates" doc:"PEM texts by any name, each with a certificate, its chain and its private key. The first by name is the fallback for host names that no certificate covers"`
 	Authority    providers.Attr[providers.Ref]       `cf:"signed_by" was:"authority" doc:"a certificate block with is_ca, which signs a certificate for the hosts of all route blocks"`
 }
 
 type linesBlock struct {
-	Global   providers.Attr[string] `cf:"global" doc:"lines for the section global"`
-	Defaults providers.Attr[string] `cf:"defaults" doc:"lines for the section defaults"`
-	Frontend providers.Attr[string] `cf:"frontend" doc:"lines for each front end that serves HTTP"`
-	Backend  providers.Attr[string] `cf:"backend" doc:"lines for the back end of each route for HTTP"`
+	Global   providers.Attr[string] `cf:"global" doc:"lines for the global section"`
+	Defaults providers.Attr[string] `cf:"defaults" doc:"lines for the defaults section"`
+	Frontend providers.Attr[string] `cf:"frontend" doc:"lines for each frontend that serves HTTP"`
+	Backend  providers.Attr[string] `cf:"backend" doc:"lines for the backend of each HTTP route"`
 }
 
 type loginBlock struct {

@@ -17,9 +17,9 @@ type buildBlock struct {
 	fileBlock
 	Builders      providers.Attr[providers.Hosts]      `cf:"builders,required" doc:"hosts that build, one for each kind of target host"`
 	Configure     providers.Attr[providers.StringList] `cf:"configure" doc:"arguments of configure, such as --enable-ssl --enable-libevent"`
-	Script        providers.Attr[string]               `cf:"script" doc:"commands that build a program without configure and make, such as Metronome: they run in the directory of the source, and put what belongs in prefix into the directory $OUT"`
+	Script        providers.Attr[string]               `cf:"script" doc:"commands that build software without configure and make, such as Metronome: they run in the source directory, and install the contents of prefix into $OUT"`
 	Prefix        providers.Attr[string]               `cf:"prefix" doc:"installation prefix; default: /opt/mesos"`
-	Jobs          providers.Attr[int]                  `cf:"jobs" doc:"jobs of make; default: the builder's processors"`
+	Jobs          providers.Attr[int]                  `cf:"jobs" doc:"parallel make jobs; default: the builder's processors"`
 	Check         providers.Attr[bool]                 `cf:"check" doc:"run make check before the installation"`
 	BuildPackages providers.Attr[providers.StringList] `cf:"build_packages" doc:"packages for the build; default: those known for the builder's distribution"`
 	RunPackages   providers.Attr[providers.StringList] `cf:"run_packages" doc:"packages at run time; default: those known for the host's distribution"`

@@ -12,9 +12,9 @@ import (
 
 type containerBlock struct {
 	Range      diag.Range                           `cf:",range"`
-	Image      providers.Attr[string]               `cf:"image,required" reaches:"image" doc:"image with a tag or a digest. For Marathon or Metronome, it must have Java and libmesos, and start the program as its ENTRYPOINT. For Mesos, it must have mesos-master and mesos-agent in its PATH. With the containerizer docker, executors also run in it, so it needs the program docker and no ENTRYPOINT"`
+	Image      providers.Attr[string]               `cf:"image,required" reaches:"image" doc:"image with a tag or a digest. For Marathon or Metronome, it must have Java and libmesos, and start the framework as its ENTRYPOINT. For Mesos, it must have mesos-master and mesos-agent in its PATH. With the Docker containerizer, executors also run in the image, so it needs the docker binary and no ENTRYPOINT"`
 	Privileged providers.Attr[bool]                 `cf:"privileged" doc:"agents run in privileged containers; default: true. Tasks in Docker containers also work with false; persistent volumes then need --cap-add=SYS_ADMIN in options"`
-	Options    providers.Attr[providers.StringList] `cf:"options" doc:"further arguments of docker run, such as --volume /data:/data; the containers of executors do not get them"`
+	Options    providers.Attr[providers.StringList] `cf:"options" doc:"additional arguments of docker run, such as --volume /data:/data; the containers of executors do not get them"`
 }
 
 var imageName = lazy.Compile(`^[a-z0-9][a-zA-Z0-9._:/@-]*$`)

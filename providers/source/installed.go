@@ -12,7 +12,7 @@ import (
 )
 
 type installedBlock struct {
-	Prefix providers.Attr[string] `cf:"prefix,required" doc:"directory that they were installed to, such as /usr/local"`
+	Prefix providers.Attr[string] `cf:"prefix,required" doc:"installation prefix of the binaries, such as /usr/local"`
 }
 
 // Program is what a system starts from the prefix of its source.

@@ -151,7 +151,7 @@ type Block struct {
 	Archive   *archiveBlock          `cf:"archive,block" doc:"a binary archive, unpacked below a prefix"`
 	Build     *buildBlock            `cf:"source,block" doc:"a source archive, built once on a host of each kind and copied to the others"`
 	Container *containerBlock        `cf:"container,block" doc:"an image in which Docker runs the daemons"`
-	Installed *installedBlock        `cf:"installed,block" doc:"programs that are on the hosts already, from their image or by hand: clusterform starts them, and never changes them"`
+	Installed *installedBlock        `cf:"installed,block" doc:"binaries that are already installed on the hosts, from a machine image or by hand: clusterform starts the binaries, and never changes them"`
 }
 
 type aptBlock struct {
@@ -163,7 +163,7 @@ type aptBlock struct {
 	KeyURL     providers.Attr[string]               `cf:"key_url" reaches:"url" doc:"URL that the hosts download the signing key from"`
 	KeySHA256  providers.Attr[string]               `cf:"key_sha256" doc:"digest of the key at key_url"`
 	Trusted    providers.Attr[bool]                 `cf:"trusted" doc:"accept the repository without a signature"`
-	Pin        providers.Attr[int]                  `cf:"pin" doc:"priority of all its packages as in apt_preferences: above 990 it wins over newer versions elsewhere, above 1000 also over installed ones; default: 500 for those that blocks take from it, and 100 for the others"`
+	Pin        providers.Attr[int]                  `cf:"pin" doc:"pin priority of the repository's packages, as in apt_preferences: above 990 they override newer versions elsewhere, above 1000 also installed versions; default: 500 for packages that blocks install from the repository, and 100 for the others"`
 }
 
 type yumBlock struct {
@@ -177,13 +177,13 @@ type yumBlock struct {
 type fileBlock struct {
 	Range  diag.Range             `cf:",range"`
 	File   providers.Attr[string] `cf:"file" doc:"a file on the workstation"`
-	URL    providers.Attr[string] `cf:"url" reaches:"url" doc:"URL that the hosts download it from"`
-	SHA256 providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
+	URL    providers.Attr[string] `cf:"url" reaches:"url" doc:"URL that the hosts download the file from"`
+	SHA256 providers.Attr[string] `cf:"sha256" doc:"SHA-256 checksum; required with url; with file, verified if set"`
 }
 
 type archiveBlock struct {
 	fileBlock
-	Prefix providers.Attr[string] `cf:"prefix" doc:"directory to unpack it to; default: /opt/mesos"`
+	Prefix providers.Attr[string] `cf:"prefix" doc:"directory to extract the archive into; default: /opt/mesos"`
 	Strip  providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop: 1 for a release, which has its files in one directory"`
 }
 

@@ -34,12 +34,12 @@ type block struct {
 	Managers  providers.Attr[providers.Hosts]      `cf:"managers,required" doc:"the hosts that manage the swarm: one, three or five. They also run tasks, unless they are drained"`
 	Workers   providers.Attr[providers.Hosts]      `cf:"workers" doc:"the hosts that only run tasks"`
 	Drained   providers.Attr[providers.Hosts]      `cf:"drained" doc:"managers and workers that must not run tasks"`
-	Labels    providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels that others set stay"`
+	Labels    providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels set by other tools are kept"`
 	Addresses providers.Attr[map[string]string]    `cf:"addresses" doc:"IP addresses that nodes advertise, by host; default: the host's address"`
 	Pool      providers.Attr[providers.StringList] `cf:"address_pool" doc:"ranges from which overlay networks get their subnets; fixed when the swarm is created; default: 10.0.0.0/8"`
 	Subnet    providers.Attr[int]                  `cf:"subnet_size" doc:"prefix length of these subnets; fixed when the swarm is created; default: 24"`
-	Autolock  providers.Attr[bool]                 `cf:"autolock" doc:"encrypt the managers' keys, so that a restarted manager needs the unlock key; default: as the swarm has it"`
-	UnlockKey providers.Attr[secret.Text]          `cf:"unlock_key" doc:"what docker swarm unlock-key prints; needed only if no other manager can tell it"`
+	Autolock  providers.Attr[bool]                 `cf:"autolock" doc:"encrypt the managers' keys, so that a restarted manager needs the unlock key; default: the swarm's current setting"`
+	UnlockKey providers.Attr[secret.Text]          `cf:"unlock_key" doc:"output of docker swarm unlock-key; needed only if no other manager can provide the key"`
 	Force     providers.Attr[bool]                 `cf:"force_new_cluster" doc:"if the quorum is lost, make the one host in managers the only manager. This is irreversible"`
 	BaseImage providers.Attr[string]               `cf:"base_image,reads" reaches:"registry" doc:"image for the apps that have none, such as \"debian:12\""`
 
@@ -63,8 +63,8 @@ type networkBlock struct {
 	Range      diag.Range             `cf:",range"`
 	Subnet     providers.Attr[string] `cf:"subnet" doc:"such as 10.20.0.0/24; default: one from address_pool"`
 	Encrypted  providers.Attr[bool]   `cf:"encrypted" doc:"encrypt the traffic between nodes with IPsec"`
-	Attachable providers.Attr[bool]   `cf:"attachable" doc:"containers of docker run may join it"`
-	Internal   providers.Attr[bool]   `cf:"internal" doc:"it has no route to the outside"`
+	Attachable providers.Attr[bool]   `cf:"attachable" doc:"standalone containers (docker run) may join the network"`
+	Internal   providers.Attr[bool]   `cf:"internal" doc:"the network has no external connectivity"`
 }
 
 type secretBlock struct {
@@ -80,14 +80,14 @@ type configBlock struct {
 }
 
 type relayBlock struct {
-	Port  providers.Attr[int]         `cf:"port" doc:"its TCP port; default: 2378"`
+	Port  providers.Attr[int]         `cf:"port" doc:"TCP port of the relay; default: 2378"`
 	Token providers.Attr[secret.Text] `cf:"token" doc:"secret that proxies must send; default: proxies are admitted by their addresses"`
 }
 
 type rolloutBlock struct {
 	rolling.Block
 	DrainTimeout providers.Attr[providers.Duration] `cf:"drain_timeout" doc:"how long the tasks of a node may take to run elsewhere; default: 10m"`
-	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"stop services whose tasks can't run on any other node, instead of refusing the plan"`
+	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"stop services whose tasks can't run on any other node, instead of rejecting the plan"`
 }
 
 // rules are the settings of a block that its resources share.

@@ -20,7 +20,7 @@ func Provider() providers.Provider {
 	return providers.Provider{
 		Name: "tls", Sequences: rotations,
 		Blocks: []providers.Block{
-			providers.Define("certificate", "A certificate with its private key, made on the host", true, expand),
+			providers.Define("certificate", "A certificate with its private key, generated on the host", true, expand),
 		},
 		Orphans: map[string]func(plan.Orphan) plan.Spec{
 			"certificate": removeCertificate,
@@ -30,37 +30,37 @@ func Provider() providers.Provider {
 
 type certificateBlock struct {
 	Path         providers.Attr[string]               `cf:"path,required" doc:"path of the certificate on the host (PEM)"`
-	KeyPath      providers.Attr[string]               `cf:"key_path,required" doc:"path of its private key on the host (PEM)"`
-	ChainPath    providers.Attr[string]               `cf:"chain_path" doc:"path of the certificate followed by its authority's"`
-	CAPath       providers.Attr[string]               `cf:"ca_path" doc:"path of the certificates of its authority and of those above, for clients"`
+	KeyPath      providers.Attr[string]               `cf:"key_path,required" doc:"path of the private key on the host (PEM)"`
+	ChainPath    providers.Attr[string]               `cf:"chain_path" doc:"path of the certificate followed by the CA certificate"`
+	CAPath       providers.Attr[string]               `cf:"ca_path" doc:"path of the CA chain (the issuing CA and its parent CAs), for clients"`
 	CommonName   providers.Attr[string]               `cf:"common_name" doc:"default: the host's name"`
 	Organization providers.Attr[string]               `cf:"organization" doc:"organization in the subject"`
 	DNSNames     providers.Attr[providers.StringList] `cf:"dns_names" doc:"DNS names; default, if ip_addresses is also missing: the host's own names and addresses"`
 	IPAddresses  providers.Attr[providers.StringList] `cf:"ip_addresses" doc:"IP addresses"`
 	KeyType      providers.Attr[string]               `cf:"key_type" doc:"ecdsa-p256 (default), ecdsa-p384, rsa-2048, rsa-3072, rsa-4096, ed25519"`
-	Validity     providers.Attr[providers.Duration]   `cf:"validity" doc:"how long it is valid; default: 365 days"`
-	RenewBefore  providers.Attr[providers.Duration]   `cf:"renew_before" doc:"how long before its end it is renewed; default: 30 days"`
-	IsCA         providers.Attr[bool]                 `cf:"is_ca" doc:"allow it to sign certificates"`
+	Validity     providers.Attr[providers.Duration]   `cf:"validity" doc:"validity period; default: 365 days"`
+	RenewBefore  providers.Attr[providers.Duration]   `cf:"renew_before" doc:"how long before expiry the certificate is renewed; default: 30 days"`
+	IsCA         providers.Attr[bool]                 `cf:"is_ca" doc:"make the certificate a CA, which can sign certificates"`
 	Mode         providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the certificate; default: \"0644\""`
 	KeyMode      providers.Attr[providers.Mode]       `cf:"key_mode" doc:"permission bits of key and keystore; default: \"0600\""`
 	Owner        providers.Attr[string]               `cf:"owner" doc:"owner of the files; default: root"`
 	Group        providers.Attr[string]               `cf:"group" doc:"group the files belong to"`
-	Parents      providers.Attr[bool]                 `cf:"parents" doc:"make missing directories"`
-	SignedBy     providers.Attr[providers.Ref]        `cf:"signed_by" doc:"a certificate block with is_ca on one host, which signs it"`
-	CA           *caBlock                             `cf:"ca,block" doc:"an external authority that signs it; without one, and without signed_by, it is self-signed"`
+	Parents      providers.Attr[bool]                 `cf:"parents" doc:"create missing parent directories"`
+	SignedBy     providers.Attr[providers.Ref]        `cf:"signed_by" doc:"a certificate block with is_ca on one host, which signs this certificate"`
+	CA           *caBlock                             `cf:"ca,block" doc:"an external CA that signs the certificate; without ca and signed_by, the certificate is self-signed"`
 	Keystore     *keystoreBlock                       `cf:"keystore,block" doc:"a Java keystore with key and certificate"`
 }
 
 type caBlock struct {
 	Range       diag.Range                  `cf:",range"`
-	Certificate providers.Attr[string]      `cf:"certificate,required" doc:"the authority's certificate (PEM)"`
-	Key         providers.Attr[secret.Text] `cf:"key,required" doc:"the authority's private key (PEM)"`
+	Certificate providers.Attr[string]      `cf:"certificate,required" doc:"the CA certificate (PEM)"`
+	Key         providers.Attr[secret.Text] `cf:"key,required" doc:"the CA's private key (PEM)"`
 }
 
 type keystoreBlock struct {
 	Range    diag.Range                  `cf:",range"`
 	Path     providers.Attr[string]      `cf:"path,required" doc:"path on the host"`
-	Password providers.Attr[secret.Text] `cf:"password,required" doc:"at least six characters; changing it makes a new keystore and key"`
+	Password providers.Attr[secret.Text] `cf:"password,required" doc:"at least six characters; changing the password creates a new keystore and key"`
 	Format   providers.Attr[string]      `cf:"format" doc:"pkcs12 (default), pkcs12-legacy, jks"`
 	Alias    providers.Attr[string]      `cf:"alias" doc:"name of the entry in a jks; default: the block's label"`
 }

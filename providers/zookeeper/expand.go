@@ -36,7 +36,7 @@ func Provider() providers.Provider {
 // Block is the schema of zookeeper.
 type Block struct {
 	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"the hosts of the ensemble: one, three or five"`
-	IDs       providers.Attr[map[string]string] `cf:"ids" doc:"numbers of servers, 1 to 255, by host; default: the last part of the IPv4 address"`
+	IDs       providers.Attr[map[string]string] `cf:"ids" doc:"server IDs (myid), 1 to 255, by host; default: the last octet of the IPv4 address"`
 	Addresses providers.Attr[map[string]string] `cf:"addresses" doc:"addresses that servers and clients use, by host; default: the host's address"`
 
 	Source  providers.Attr[providers.Ref] `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
@@ -45,28 +45,28 @@ type Block struct {
 	Version providers.Attr[string]        `cf:"version" doc:"version of the package, exact or as constraints"`
 	Service providers.Attr[string]        `cf:"service" doc:"unit (a systemd unit written by clusterform) or package (the package's own service)"`
 
-	Installed *installedBlock `cf:"installed,block" doc:"servers that are installed without a known package, such as from an archive: clusterform manages their zoo.cfg, data and restarts, and leaves their programs and Java options alone"`
+	Installed *installedBlock `cf:"installed,block" doc:"servers that are installed without a known package, such as from an archive: clusterform manages their zoo.cfg, data and restarts, and doesn't change their binaries or JVM options"`
 
 	// zoo.cfg has the keys in this order. Another order would restart all servers.
-	TickTime       providers.Attr[providers.Duration]   `cf:"tick_time" sets:"tickTime" in:"ms" usual:"2000" doc:"base unit of time; default: 2s"`
+	TickTime       providers.Attr[providers.Duration]   `cf:"tick_time" sets:"tickTime" in:"ms" usual:"2000" doc:"length of a tick; default: 2s"`
 	InitLimit      providers.Attr[int]                  `cf:"init_limit" sets:"initLimit" usual:"10" doc:"ticks that a follower may take for its first sync; default: 10"`
 	SyncLimit      providers.Attr[int]                  `cf:"sync_limit" sets:"syncLimit" usual:"5" doc:"ticks that a follower may lag behind; default: 5"`
 	DataDir        providers.Attr[string]               `cf:"data_dir" sets:"dataDir" usual:"/var/lib/zookeeper" doc:"directory of snapshots and myid; default: /var/lib/zookeeper"`
 	DataLogDir     providers.Attr[string]               `cf:"data_log_dir" sets:"dataLogDir" doc:"directory of the transaction log, if separate"`
 	ClientPort     providers.Attr[int]                  `cf:"client_port" sets:"clientPort" usual:"2181" doc:"port for clients; default: 2181"`
-	PeerPort       providers.Attr[int]                  `cf:"peer_port" feeds:"peer_port" doc:"port of the leader for followers; default: 2888"`
+	PeerPort       providers.Attr[int]                  `cf:"peer_port" feeds:"peer_port" doc:"port on which followers connect to the leader; default: 2888"`
 	ElectionPort   providers.Attr[int]                  `cf:"election_port" feeds:"election_port" doc:"port for elections; default: 3888"`
 	MaxConnections providers.Attr[int]                  `cf:"max_client_connections" sets:"maxClientCnxns" usual:"60" doc:"connections per client address, 0 for no limit; default: 60"`
 	Heap           providers.Attr[providers.Size]       `cf:"heap" doc:"Java heap; default: 512MB"`
 	Words          providers.Attr[providers.StringList] `cf:"four_letter_words" feeds:"4lw.commands.whitelist" doc:"allowed four-letter words"`
 	PurgeRetain    providers.Attr[int]                  `cf:"autopurge_retain" sets:"autopurge.snapRetainCount" usual:"3" doc:"snapshots to keep, at least 3"`
-	PurgeInterval  providers.Attr[int]                  `cf:"autopurge_interval" sets:"autopurge.purgeInterval" usual:"1" doc:"hours between clean-ups, 0 for never; default: 1"`
-	Config         providers.Attr[providers.StringMap]  `cf:"config" doc:"other keys of zoo.cfg; with a password or a sensitive value among them the file has mode 0600, and plans don't show it"`
+	PurgeInterval  providers.Attr[int]                  `cf:"autopurge_interval" sets:"autopurge.purgeInterval" usual:"1" doc:"hours between purges of old snapshots, 0 for never; default: 1"`
+	Config         providers.Attr[providers.StringMap]  `cf:"config" doc:"other keys of zoo.cfg; if they include a password or a sensitive value, the file has mode 0600 and plans don't show its content"`
 	StartTimeout   providers.Attr[providers.Duration]   `cf:"start_timeout" doc:"how long a server may take to start serving; default: 90s"`
 
-	JavaOptions providers.Attr[providers.TextList]  `cf:"java_options" doc:"further options of the Java virtual machine, such as -Djute.maxbuffer=8388608"`
-	ConfigLines providers.Attr[providers.TextList]  `cf:"config_lines" doc:"further lines of zoo.cfg, with keys that config doesn't accept"`
-	Environment providers.Attr[providers.StringMap] `cf:"env" was:"environment" doc:"variables for the server and its start script"`
+	JavaOptions providers.Attr[providers.TextList]  `cf:"java_options" doc:"additional JVM options, such as -Djute.maxbuffer=8388608"`
+	ConfigLines providers.Attr[providers.TextList]  `cf:"config_lines" doc:"additional lines of zoo.cfg, with keys that config doesn't accept"`
+	Environment providers.Attr[providers.StringMap] `cf:"env" was:"environment" doc:"environment variables of the server and its start script"`
 	ShellLines  providers.Attr[providers.TextList]  `cf:"shell_lines" doc:"lines that the start script runs before the server, such as ulimit -n 65536"`
 }
 
@@ -296,7 +296,8 @@ func (e *ensemble) check(b *Block) diag.List {
 	}
 	if n := len(e.servers); n > 0 && n%2 == 0 {
 		ds = append(ds, diag.Warnf(b.Hosts.At, "Even number of ZooKeeper servers",
-			"%d servers need a quorum of %d, so they tolerate the loss of %d, no more than %d servers do. Use an odd number.", n, rolling.Quorum(n), n-rolling.Quorum(n), n-1)...)
+			"%d servers need a quorum of %d and tolerate %s, the same as %s. Use an odd number.",
+			n, rolling.Quorum(n), providers.Count(n-rolling.Quorum(n), "failure"), providers.Count(n-1, "server"))...)
 	}
 	if e.extra["reconfigEnabled"] == "true" && len(e.servers) > 1 {
 		// QuorumPeerConfig.backupOldConfig and editStaticConfig

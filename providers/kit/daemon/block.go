@@ -16,7 +16,7 @@ func Provider() providers.Provider {
 
 type serviceBlock struct {
 	linux.ServiceBlock
-	Health  *HealthBlock   `cf:"health,block" doc:"a check that the service must pass after it starts or reloads. With health or rollout, hosts change in batches, and a host that fails is restored"`
+	Health  *HealthBlock   `cf:"health,block" doc:"a check that the service must pass after it starts or reloads. With health or rollout, hosts change in batches, and a host that fails is rolled back"`
 	Rollout *rolling.Block `cf:"rollout,block" doc:"how many hosts change at a time, and in which order"`
 }
 

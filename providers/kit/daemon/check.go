@@ -35,10 +35,10 @@ type Check struct {
 // HealthBlock is the schema of a health block.
 type HealthBlock struct {
 	Range   diag.Range                         `cf:",range"`
-	HTTP    providers.Attr[string]             `cf:"http" doc:"URL that must answer, as seen from the host"`
+	HTTP    providers.Attr[string]             `cf:"http" doc:"URL that must respond, as seen from the host"`
 	Status  providers.Attr[[]int]              `cf:"status" doc:"accepted status codes of http; default: 200 to 399"`
 	TCP     providers.Attr[string]             `cf:"tcp" doc:"host:port that must accept connections, as seen from the host"`
-	Command providers.Attr[string]             `cf:"command" doc:"shell command that must exit with 0. Every plan runs it, so it must not change anything"`
+	Command providers.Attr[string]             `cf:"command" doc:"shell command that must exit with 0. Every plan runs the command, so it must not change anything"`
 	Timeout providers.Attr[providers.Duration] `cf:"timeout" doc:"how long apply waits after a start or reload; default: 1m"`
 }
 

@@ -15,16 +15,16 @@ import (
 // Block is the schema of a rollout block, for members that work independently of each other.
 type Block struct {
 	Range          diag.Range                           `cf:",range"`
-	MaxUnavailable providers.Attr[string]               `cf:"max_unavailable" doc:"hosts that may be unavailable at a time, a number or a share such as 10%; default: 10%, or the largest of batches; at least one"`
-	Canary         providers.Attr[int]                  `cf:"canary" doc:"hosts that are changed first"`
-	Batches        providers.Attr[providers.StringList] `cf:"batches" doc:"sizes of successive batches, such as [1, \"30%\", \"100%\"]: numbers, or shares of the hosts that change; the last one repeats, and max_unavailable is never exceeded"`
-	OrderBy        providers.Attr[string]               `cf:"order_by" doc:"label of the hosts, such as rack: a batch has only hosts with the same value, and one value is completed before the next"`
+	MaxUnavailable providers.Attr[string]               `cf:"max_unavailable" doc:"hosts that may be unavailable at a time, a number or a percentage such as 10%; default: 10%, or the largest of batches; at least one"`
+	Canary         providers.Attr[int]                  `cf:"canary" doc:"number of hosts that change first"`
+	Batches        providers.Attr[providers.StringList] `cf:"batches" doc:"sizes of successive batches, such as [1, \"30%\", \"100%\"]: numbers, or percentages of the hosts that change; the last size repeats, and max_unavailable is never exceeded"`
+	OrderBy        providers.Attr[string]               `cf:"order_by" doc:"host label to order by, such as rack: all hosts of a batch have the same value, and the rollout finishes one value before the next"`
 	Pause          providers.Attr[providers.Duration]   `cf:"pause" doc:"time between two batches, to see whether the changed hosts stay healthy; default: none"`
-	MaxFailures    providers.Attr[int]                  `cf:"max_failures" doc:"hosts that may fail in one run before the rollout stops; unreachable hosts count. By default the first failure stops the rollout; with 0, an unreachable host does too"`
+	MaxFailures    providers.Attr[int]                  `cf:"max_failures" doc:"number of hosts that may fail in one run before the rollout stops, including unreachable hosts. By default the first failure stops the rollout; with 0, an unreachable host also stops the rollout"`
 
-	Before         providers.Attr[string]             `cf:"before" doc:"shell command that runs on each host before it is drained or restarted, with CLUSTERFORM_HOST and CLUSTERFORM_GROUP; its failure fails the host"`
-	After          providers.Attr[string]             `cf:"after" doc:"shell command that runs on each host after its turn, also after a failure; CLUSTERFORM_OUTCOME is succeeded, failed or interrupted"`
-	CommandTimeout providers.Attr[providers.Duration] `cf:"command_timeout" doc:"how long before and after may each take; default: 5m"`
+	Before         providers.Attr[string]             `cf:"before" doc:"shell command that runs on each host before the drain or restart, with CLUSTERFORM_HOST and CLUSTERFORM_GROUP set; if the command fails, the host counts as failed"`
+	After          providers.Attr[string]             `cf:"after" doc:"shell command that runs on each host after its rollout step, also after a failure; CLUSTERFORM_OUTCOME is succeeded, failed or interrupted"`
+	CommandTimeout providers.Attr[providers.Duration] `cf:"command_timeout" doc:"timeout for each of the before and after commands; default: 5m"`
 }
 
 // Policy limits how many members are unavailable at a time, and sets their order.

@@ -41,17 +41,17 @@ type Block struct {
 	Workers         providers.Attr[providers.Hosts]      `cf:"workers" doc:"the hosts that run pods, which may include control planes; default: the control planes"`
 	Version         providers.Attr[string]               `cf:"version" doc:"version to install, such as \"1.34.3\""`
 	Source          providers.Attr[providers.Ref]        `cf:"source" doc:"package_source with the repository of kubeadm, kubelet and kubectl; default: the hosts' own repositories"`
-	Programs        providers.Attr[string]               `cf:"programs" doc:"directory on the workstation with the programs kubeadm, kubelet and kubectl, instead of packages; for Debian and Ubuntu"`
+	Programs        providers.Attr[string]               `cf:"programs" doc:"directory on the workstation with the kubeadm, kubelet and kubectl binaries, instead of packages; for Debian and Ubuntu"`
 	ImageRepository providers.Attr[string]               `cf:"image_repository" reaches:"registry" doc:"registry with the images of Kubernetes; default: registry.k8s.io"`
-	Endpoint        providers.Attr[string]               `cf:"endpoint" doc:"host:port of your load balancer for the API servers; fixed when the cluster is created; default: each node runs its own"`
-	Network         providers.Attr[string]               `cf:"network" doc:"bridge (default) for nodes in one network, or none if a manifest installs another; fixed when the cluster is created"`
-	MTU             providers.Attr[int]                  `cf:"mtu" doc:"largest packet of new pods on the bridge, in bytes; default: 1500"`
-	PodSubnet       providers.Attr[string]               `cf:"pod_subnet" doc:"addresses of pods; fixed when the cluster is created; default: 10.244.0.0/16"`
-	ServiceSubnet   providers.Attr[string]               `cf:"service_subnet" doc:"addresses of Services; fixed when the cluster is created; default: 10.96.0.0/12"`
+	Endpoint        providers.Attr[string]               `cf:"endpoint" doc:"host:port of your load balancer for the API servers; fixed when the cluster is created; default: each node runs its own load balancer"`
+	Network         providers.Attr[string]               `cf:"network" doc:"bridge (default) for nodes in one network, or none if a manifest installs another network plugin; fixed when the cluster is created"`
+	MTU             providers.Attr[int]                  `cf:"mtu" doc:"MTU of new pods on the bridge, in bytes; default: 1500"`
+	PodSubnet       providers.Attr[string]               `cf:"pod_subnet" doc:"CIDR range of pods; fixed when the cluster is created; default: 10.244.0.0/16"`
+	ServiceSubnet   providers.Attr[string]               `cf:"service_subnet" doc:"CIDR range of Services; fixed when the cluster is created; default: 10.96.0.0/12"`
 	Addresses       providers.Attr[map[string]string]    `cf:"addresses" doc:"IPv4 addresses of nodes, by host; default: the host's address"`
-	Labels          providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels that others set stay"`
+	Labels          providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels set by other tools are kept"`
 
-	Kubeadm    *kubeadmBlock    `cf:"kubeadm,block" doc:"other settings, under the names of kubeadm's configuration"`
+	Kubeadm    *kubeadmBlock    `cf:"kubeadm,block" doc:"other settings, with the field names of kubeadm's configuration"`
 	Containerd *containerdBlock `cf:"containerd,block" doc:"the container runtime of the nodes"`
 	Rollout    *rolloutBlock    `cf:"rollout,block" doc:"how many workers change at a time, and how nodes are drained. Control planes always change one by one"`
 }
@@ -60,7 +60,7 @@ type kubeadmBlock struct {
 	Cluster providers.Attr[cty.Value]            `cf:"cluster" doc:"fields of ClusterConfiguration, such as { apiServer = { certSANs = [\"k8s.example.com\"] } }"`
 	Kubelet providers.Attr[cty.Value]            `cf:"kubelet" doc:"fields of KubeletConfiguration, such as { maxPods = 200 }"`
 	Proxy   providers.Attr[cty.Value]            `cf:"kube_proxy" doc:"fields of KubeProxyConfiguration; fixed when the cluster is created"`
-	Ignore  providers.Attr[providers.StringList] `cf:"ignore_preflight" doc:"checks of kubeadm that only warn, such as \"NumCPU\""`
+	Ignore  providers.Attr[providers.StringList] `cf:"ignore_preflight" doc:"kubeadm preflight checks to treat as warnings, such as \"NumCPU\""`
 }
 
 type containerdBlock struct {
@@ -68,14 +68,14 @@ type containerdBlock struct {
 	Version  providers.Attr[string]               `cf:"version" doc:"version of the package"`
 	Source   providers.Attr[providers.Ref]        `cf:"source" doc:"package_source of the package; default: the hosts' own repositories"`
 	Insecure providers.Attr[providers.StringList] `cf:"insecure_registries" reaches:"plain" doc:"registries without TLS, as host:port"`
-	CRI      providers.Attr[cty.Value]            `cf:"cri" doc:"texts, numbers and booleans of its plugin io.containerd.grpc.v1.cri, such as { max_concurrent_downloads = 6 }"`
-	Tables   providers.Attr[string]               `cf:"tables" doc:"further tables of its config.toml in version 2, such as other runtimes"`
+	CRI      providers.Attr[cty.Value]            `cf:"cri" doc:"string, number and boolean settings of the plugin io.containerd.grpc.v1.cri, such as { max_concurrent_downloads = 6 }"`
+	Tables   providers.Attr[string]               `cf:"tables" doc:"additional tables of containerd's config.toml (version 2), such as other runtimes"`
 }
 
 type rolloutBlock struct {
 	rolling.Block
 	DrainTimeout providers.Attr[providers.Duration] `cf:"drain_timeout" doc:"how long the pods of a node may take to run elsewhere; default: 10m"`
-	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"stop pods that can't move, instead of refusing the plan"`
+	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"stop pods that can't move, instead of rejecting the plan"`
 }
 
 // Cluster is a declared cluster.

@@ -27,7 +27,7 @@ const blockName = "kubernetes"
 // Kinds returns Kubernetes as a kind of platform for apps, and as one for jobs.
 func Kinds(clusters *kubernetes.Clusters) []app.Kind {
 	apps := app.Kind{Runs: app.Apps, Block: blockName, Schema: &Block{}, Takes: takes, Usual: usual, Check: check,
-		Doc:       "settings of Kubernetes that other platforms don't have",
+		Doc:       "Kubernetes-specific settings",
 		Export:    app.Export{Format: blockName, Write: export},
 		OwnRoutes: "ingress",
 		Terms:     terms,

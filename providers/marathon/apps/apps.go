@@ -95,7 +95,7 @@ func (m *Marathons) Kind() app.Kind {
 		Terms: terms,
 		Runs:  app.Apps, Block: "marathon", Schema: &Block{}, Recognise: recognise, Split: split,
 		Describe: describe, Mentions: mentions, Without: without,
-		Doc: "settings of Marathon that other platforms don't have, under Marathon's names",
+		Doc: "Marathon-specific settings, with Marathon's field names",
 		Of: func(handle any) app.Platform {
 			if h, ok := handle.(*marathon.Handle); ok {
 				return m.on(h)

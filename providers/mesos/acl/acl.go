@@ -24,14 +24,14 @@ import (
 type Block struct {
 	Action     string                 `cf:",label"`
 	Range      diag.Range             `cf:",range"`
-	Principals providers.Attr[Entity] `cf:"principals,required" doc:"who: a list of principals, \"ANY\" or \"NONE\""`
+	Principals providers.Attr[Entity] `cf:"principals,required" doc:"subjects of the rule: a list of principals, \"ANY\" or \"NONE\""`
 
 	Roles               providers.Attr[Entity] `cf:"roles" doc:"roles, \"ANY\" or \"NONE\""`
 	Users               providers.Attr[Entity] `cf:"users" doc:"users of the operating system, \"ANY\" or \"NONE\""`
 	Agents              providers.Attr[Entity] `cf:"agents" doc:"\"ANY\" or \"NONE\""`
 	FrameworkPrincipals providers.Attr[Entity] `cf:"framework_principals" doc:"principals of frameworks, \"ANY\" or \"NONE\""`
-	ReserverPrincipals  providers.Attr[Entity] `cf:"reserver_principals" doc:"principals that reserved, \"ANY\" or \"NONE\""`
-	CreatorPrincipals   providers.Attr[Entity] `cf:"creator_principals" doc:"principals that created, \"ANY\" or \"NONE\""`
+	ReserverPrincipals  providers.Attr[Entity] `cf:"reserver_principals" doc:"principals that made the reservations, \"ANY\" or \"NONE\""`
+	CreatorPrincipals   providers.Attr[Entity] `cf:"creator_principals" doc:"principals that created the volumes, \"ANY\" or \"NONE\""`
 	QuotaPrincipals     providers.Attr[Entity] `cf:"quota_principals" doc:"principals that set the quota, \"ANY\" or \"NONE\""`
 	Paths               providers.Attr[Entity] `cf:"paths" doc:"paths of endpoints, \"ANY\" or \"NONE\""`
 	Machines            providers.Attr[Entity] `cf:"machines" doc:"\"ANY\" or \"NONE\""`

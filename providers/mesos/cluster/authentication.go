@@ -31,7 +31,7 @@ type authenticationBlock struct {
 	HTTPCredentials    providers.Attr[providers.StringList] `cf:"http_credentials" feeds:"http_credentials" doc:"principals that agents accept over HTTP; default: the operator"`
 	Operator           providers.Attr[string]               `cf:"operator" doc:"principal of the credential block that clusterform uses to query the daemons"`
 	Authenticators     providers.Attr[string]               `cf:"authenticators" feeds:"authenticators" doc:"authenticators of masters; default: crammd5"`
-	Authenticatee      providers.Attr[string]               `cf:"authenticatee" feeds:"authenticatee" doc:"the counterpart on agents; default: crammd5"`
+	Authenticatee      providers.Attr[string]               `cf:"authenticatee" feeds:"authenticatee" doc:"authenticatee module of agents; default: crammd5"`
 	HTTPAuthenticators providers.Attr[string]               `cf:"http_authenticators" feeds:"http_authenticators" doc:"HTTP authenticators of masters and agents; default: basic"`
 }
 

@@ -25,18 +25,18 @@ type cniBlock struct {
 	Name       string                    `cf:",label"`
 	Range      diag.Range                `cf:",range"`
 	Config     providers.Attr[cty.Value] `cf:"config" doc:"the network's configuration, as an object"`
-	ConfigFile providers.Attr[string]    `cf:"config_file" doc:"a JSON file of the workstation that is its configuration"`
+	ConfigFile providers.Attr[string]    `cf:"config_file" doc:"JSON file on the workstation with the network's configuration"`
 }
 
 // cniPluginsBlock brings the programs of CNI.
 type cniPluginsBlock struct {
 	Range   diag.Range             `cf:",range"`
-	Package providers.Attr[string] `cf:"package" doc:"a package that has them, such as containernetworking-plugins"`
+	Package providers.Attr[string] `cf:"package" doc:"package with the plugins, such as containernetworking-plugins"`
 	Version providers.Attr[string] `cf:"version" doc:"version of the package, exact or as constraints"`
-	URL     providers.Attr[string] `cf:"url" reaches:"url" doc:"an archive of them that the hosts fetch themselves"`
-	SHA256  providers.Attr[string] `cf:"sha256" doc:"digest; needed with url, checked with file"`
-	File    providers.Attr[string] `cf:"file" doc:"an archive of them on the workstation"`
-	Dir     providers.Attr[string] `cf:"dir" feeds:"network_cni_plugins_dir" doc:"directory of the plugins; default: /usr/lib/cni for a package, /opt/cni/bin for an archive. Set only dir if another tool installs them"`
+	URL     providers.Attr[string] `cf:"url" reaches:"url" doc:"URL of an archive of the plugins, which the hosts download"`
+	SHA256  providers.Attr[string] `cf:"sha256" doc:"SHA-256 checksum; required with url; with file, verified if set"`
+	File    providers.Attr[string] `cf:"file" doc:"archive of the plugins on the workstation"`
+	Dir     providers.Attr[string] `cf:"dir" feeds:"network_cni_plugins_dir" doc:"directory of the plugins; default: /usr/lib/cni for a package, /opt/cni/bin for an archive. Set only dir if another tool installs the plugins"`
 }
 
 const cniConfigDir = "/etc/mesos/cni"

@@ -21,7 +21,7 @@ type dockerBlock struct {
 	docker.Settings
 	Range   diag.Range                    `cf:",range"`
 	Shared  providers.Attr[providers.Ref] `cf:"engine" doc:"a docker block that declares the engine, instead of the settings here"`
-	Program providers.Attr[string]        `cf:"program" feeds:"docker" doc:"the client that agents call; default: docker"`
+	Program providers.Attr[string]        `cf:"program" feeds:"docker" doc:"Docker client binary that agents call; default: docker"`
 }
 
 const (

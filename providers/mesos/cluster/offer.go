@@ -20,8 +20,8 @@ type diskBlock struct {
 	Path  string                         `cf:",label"`
 	Range diag.Range                     `cf:",range"`
 	Kind  providers.Attr[string]         `cf:"kind" doc:"mount (default): its own file system, used by one volume as a whole; path: a directory that several volumes share"`
-	Size  providers.Attr[providers.Size] `cf:"size,required" doc:"how much of it is offered"`
-	Role  providers.Attr[string]         `cf:"role" doc:"role whose frameworks get it; default: all"`
+	Size  providers.Attr[providers.Size] `cf:"size,required" doc:"disk space to offer"`
+	Role  providers.Attr[string]         `cf:"role" doc:"role that the disk is reserved for; default: all"`
 }
 
 // setAside splits the key of a declared resource, such as cpus(web), into its name and the role

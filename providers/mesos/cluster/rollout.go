@@ -19,12 +19,12 @@ import (
 
 type rolloutBlock struct {
 	rolling.Block
-	Drain        providers.Attr[string]             `cf:"drain" doc:"always: drain every agent before it restarts, or ask its frameworks to move their tasks where it can't be drained; needed: only agents that wouldn't recover their tasks; default: these, and since Mesos 1.9 all whose tasks can move without downtime"`
-	Task         providers.Attr[cty.Value]          `cf:"task" doc:"the command of the task that tests every changed agent, which must exit with 0; false for no tests; default: a task that does nothing"`
+	Drain        providers.Attr[string]             `cf:"drain" doc:"which agents to drain before a restart. always: every agent; if an agent can't be drained, its frameworks are asked to move their tasks. needed: only agents that wouldn't recover their tasks; default: as with needed, and since Mesos 1.9 also agents whose tasks can move without downtime"`
+	Task         providers.Attr[cty.Value]          `cf:"task" doc:"command of the test task that runs on every changed agent and must exit with 0; false disables the test; default: a task that does nothing"`
 	AllowKills   providers.Attr[bool]               `cf:"allow_kills" doc:"allow changes that kill tasks which can't be moved first; otherwise such a plan is rejected unless -allow=kills is given"`
-	DrainTimeout providers.Attr[providers.Duration] `cf:"drain_timeout" doc:"how long drained tasks may take to end, and to serve again; default: 10m"`
+	DrainTimeout providers.Attr[providers.Duration] `cf:"drain_timeout" doc:"how long drained tasks may take to stop, and to serve again; default: 10m"`
 
-	Tasks providers.Attr[map[string]string] `cf:"max_unavailable_tasks" doc:"tasks that may be unavailable at a time, by id of an app or name of a framework: a number or a share; rollouts don't wait for those with 100%; default: what the app's upgrade strategy allows, and at least one"`
+	Tasks providers.Attr[map[string]string] `cf:"max_unavailable_tasks" doc:"tasks that may be unavailable at a time, by app ID or framework name: a number or a percentage; rollouts don't wait for apps or frameworks with 100%; default: what the app's upgrade strategy allows, and at least one"`
 }
 
 // Rollout says in which order agents change, and what happens to their tasks.

@@ -20,8 +20,8 @@ import (
 // quotaBlock is the quota of a role.
 type quotaBlock struct {
 	Range      diag.Range                        `cf:",range"`
-	Guarantees providers.Attr[map[string]string] `cf:"guarantees" doc:"what is guaranteed to the role: cpus, mem, disk and others"`
-	Limits     providers.Attr[map[string]string] `cf:"limits" doc:"the most that the role gets, since Mesos 1.9. Before that, the guarantees are also the limits, and this stays so after an upgrade unless limits are declared; {} for none"`
+	Guarantees providers.Attr[map[string]string] `cf:"guarantees" doc:"resources guaranteed to the role: cpus, mem, disk and others"`
+	Limits     providers.Attr[map[string]string] `cf:"limits" doc:"resource limits of the role, since Mesos 1.9. Older versions use the guarantees as limits, and an upgrade keeps these limits unless you declare limits; {} for no limits"`
 	Force      providers.Attr[bool]              `cf:"force" doc:"allow guarantees that exceed the resources of all agents"`
 }
 

@@ -21,11 +21,11 @@ import (
 type reservationBlock struct {
 	Name      string                            `cf:",label"`
 	Range     diag.Range                        `cf:",range"`
-	Role      providers.Attr[string]            `cf:"role,required" doc:"role whose frameworks get them"`
-	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"hosts of agents; each reserves all of it"`
+	Role      providers.Attr[string]            `cf:"role,required" doc:"role that the resources are reserved for"`
+	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"agent hosts; each agent reserves the full amount"`
 	Resources providers.Attr[map[string]string] `cf:"resources,required" doc:"cpus, mem, disk, ports and others, on each of the agents"`
-	Principal providers.Attr[string]            `cf:"principal" doc:"principal that reserves; default: the one that it was made with; for a new one the operator, if the masters require authentication"`
-	Labels    providers.Attr[map[string]string] `cf:"labels" doc:"labels that frameworks see"`
+	Principal providers.Attr[string]            `cf:"principal" doc:"principal of the reservation; default: the principal that made the reservation; for a new reservation the operator, if the masters require authentication"`
+	Labels    providers.Attr[map[string]string] `cf:"labels" doc:"reservation labels, visible to frameworks"`
 	Volumes   []volumeBlock                     `cf:"volume,block" doc:"a persistent volume on the reserved disk of each agent"`
 }
 
@@ -34,7 +34,7 @@ type volumeBlock struct {
 	Range     diag.Range                     `cf:",range"`
 	Size      providers.Attr[providers.Size] `cf:"size,required" doc:"part of the reserved disk; existing volumes can be resized since Mesos 1.6.0"`
 	Path      providers.Attr[string]         `cf:"path,required" doc:"path in the sandbox of a task"`
-	OnRemoval providers.Attr[string]         `cf:"on_removal" doc:"when it is no longer declared: refuse (default), destroy with its data, or keep"`
+	OnRemoval providers.Attr[string]         `cf:"on_removal" doc:"policy when the volume is no longer declared: refuse (default) rejects the plan, destroy deletes the volume and its data, keep leaves the volume"`
 }
 
 // reservation is a dynamic reservation on one agent, with the volumes on it. Everything with the

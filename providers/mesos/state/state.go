@@ -27,7 +27,7 @@ import (
 // of a master's host says which ones it owns.
 type Parts struct {
 	Roles        []roleBlock        `cf:"role,block" doc:"the weight and the quota of a role"`
-	Reservations []reservationBlock `cf:"reservation,block" doc:"resources of running agents that are reserved for a role"`
+	Reservations []reservationBlock `cf:"reservation,block" doc:"a dynamic reservation of agent resources for a role"`
 }
 
 // Cluster is what must be known of the cluster that the blocks stand in.

@@ -18,7 +18,7 @@ import (
 type roleBlock struct {
 	Role   string                  `cf:",label"`
 	Range  diag.Range              `cf:",range"`
-	Weight providers.Attr[float64] `cf:"weight" doc:"share of the role when resources are scarce; roles without a weight have 1, also after the block was removed"`
+	Weight providers.Attr[float64] `cf:"weight" doc:"share of the role when resources are scarce; the weight is 1 if unset, also after you remove the block"`
 	Quota  *quotaBlock             `cf:"quota,block" doc:"guarantees and limits of the role"`
 }
 

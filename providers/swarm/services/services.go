@@ -40,7 +40,7 @@ func (m *Swarms) Kind() app.Kind {
 	return app.Kind{
 		Takes: takes, Runs: app.Apps, Block: "swarm", Schema: &Block{}, Recognise: recognise, Left: m.left,
 		Export: compose, Usual: usual, Check: check, Without: without, Terms: terms,
-		Doc: "settings of Docker Swarm that other platforms don't have",
+		Doc: "Swarm-specific settings",
 		Lacks: "Swarm has no schedules, and starts a job again whenever its definition changes. " +
 			"Without such a platform, start the job from a systemd timer on a host.",
 		Of: func(handle any) app.Platform {
