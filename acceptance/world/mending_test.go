@@ -188,13 +188,6 @@ func spreadTasks(c *cluster) {
 	c.must(0, apply)
 	c.least = map[string]int{"/api": 4}
 	c.must(0, "status", "app api: all its 5 tasks run on a1", "app restart -spread api")
-	apps := c.more
-	c.more += strings.Replace(app("big", "1", 2, `marathon { constraints = [["hostname", "UNLIKE", "`+
-		c.At.Addresses["a1"]+`"]] }`), "0.1", "0.95", 1)
-	c.must(0, apply)
-	c.must(1, "app restart -auto-approve -spread api", "three tasks must move, but the other agents have room for 0")
-	c.more = apps
-	c.must(0, apply)
 	c.must(0, "app restart -auto-approve -spread api", "replaces three tasks; at least 4 of 5 keep serving")
 	for host, tasks := range c.state().tasks {
 		if n := strings.Count(tasks, "api."); n < 1 || n > 2 {

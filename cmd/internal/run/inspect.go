@@ -21,14 +21,14 @@ import (
 
 // Inspect is Status for one app, job or host, with its parts and its past. A limit selects the hosts of tasks.
 func (s *Session) Inspect(ctx context.Context, name string, limit ...string) ([]plan.Report, diag.List) {
+	selects, ds := s.selected(limit)
+	if ds != nil {
+		return nil, ds
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lost {
 		s.reconnect()
-	}
-	selects, ds := s.selected(limit)
-	if ds.HasErrors() {
-		return nil, ds
 	}
 	var list []plan.Report
 	if r := s.findWorkload(ctx, "", name); r != nil {

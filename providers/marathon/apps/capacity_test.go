@@ -3,6 +3,7 @@ package apps
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -263,5 +264,21 @@ func TestHealthCheckNeedsCurl(t *testing.T) {
 	got := curlOfAgents{"/web", declared}.Effects(q, "m1")
 	if len(got) != 1 || !strings.HasSuffix(got[0].Detail, "such as b1") {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestRoomOfASpread(t *testing.T) {
+	def := object{"id": "/a", "cpus": 0.5, "mem": 64.0}
+	now := shown{Instances: 4, Tasks: slices.Repeat([]task{{SlaveID: "crowded"}}, 4)}
+	for used, want := range map[float64]int{0: 2, 1.25: 1, 1.75: 0} {
+		s := spread{shape: shapeOf(def, "*"), share: 2}
+		for _, id := range []string{"crowded", "other"} {
+			g := agent{ID: id, Resources: object{"cpus": 2.0, "mem": 1024.0}}
+			g.Unreserved, g.Used.CPUs = g.Resources, used
+			s.targets = append(s.targets, g)
+		}
+		if got := s.room(now); got != want {
+			t.Errorf("with %g CPUs in use, there is room for %d tasks, want %d", used, got, want)
+		}
 	}
 }

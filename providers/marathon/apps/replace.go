@@ -123,7 +123,9 @@ func (a App) crowded(f plan.Facts, now shown) (crowded, movable bool) {
 	if slices.ContainsFunc(now.Tasks, apart) || len(a.listedAgents(f)) < 2 {
 		return false, false
 	}
-	return true, !a.keepsData(now.def) && len(a.spreadOver(f, now).targets) > 1 && a.Mesos.DeactivatesAgents()
+	s := a.spreadOver(f, now)
+	fits := len(s.targets) > 1 && s.room(now) >= len(s.excess(now))
+	return true, fits && !a.keepsData(now.def) && a.Mesos.DeactivatesAgents()
 }
 
 // keepsData reports whether a task that moves would leave data behind.

@@ -88,7 +88,11 @@ func (a App) succeeds(others []Agent) bool {
 func (a App) hasSuccessor() bool { return len(a.Tasks)-len(a.with(Failing)) > a.Wanted }
 
 // Spare returns how many more tasks fit beside those that an agent runs, but no more than enough.
-func (s Shape) Spare(g Agent, enough int) int { return s.Room(unused([]Agent{g}), enough).Tasks }
+func (s Shape) Spare(g Agent, enough int) int {
+	enough = s.Room([]Agent{g}, enough).Tasks
+	s.Role = AnyRole // masters list the use of all roles together
+	return s.Room(unused([]Agent{g}), enough).Tasks
+}
 
 // unused returns the agents that take tasks, with the resources that they have left.
 func unused(agents []Agent) (out []Agent) {
