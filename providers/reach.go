@@ -34,10 +34,10 @@ const (
 
 // InRehearsal says what a rehearsal does with each kind, for the reference; "" if nothing.
 var InRehearsal = map[ReachKind]string{
-	ReachesURL:           "the hosts may download it",
-	ReachesTree:          "the hosts may download everything below it",
-	ReachesImage:         "the hosts may pull the image",
-	ReachesRegistry:      "the hosts may pull from it",
+	ReachesURL:           "the test hosts are allowed to download from this URL",
+	ReachesTree:          "the test hosts are allowed to download from this URL and below it",
+	ReachesImage:         "the test hosts are allowed to pull the image",
+	ReachesRegistry:      "the test hosts are allowed to pull from the registry",
 	ReachesPlain:         "images from its insecure registries are also read without TLS",
 	ReachesTag:           "the image goes to a registry of the test",
 	ReachesServer:        "the block is left out unless this names one of the hosts",

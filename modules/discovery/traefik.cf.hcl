@@ -14,7 +14,7 @@ variable "marathon_login" {
 }
 
 variable "marathon_ca" {
-  description = "PEM text of the authority that signed Marathon's certificate, if the hosts don't trust it; for traefik"
+  description = "PEM text of the CA that signed Marathon's certificate, if the hosts don't trust it; for traefik"
   type        = string
   default     = ""
 }

@@ -48,7 +48,7 @@ variable "agent_port" {
 }
 
 variable "ca" {
-  description = "PEM text of the authority of the daemons' certificates, where they use TLS"
+  description = "PEM text of the CA of the daemons' certificates, where they use TLS"
   type        = string
   default     = ""
 }

@@ -108,7 +108,7 @@ type cacheMount struct {
 	Range   diag.Range                     `cf:",range"`
 	ID      providers.Attr[string]         `cf:"id" doc:"caches with the same id are shared; default: the path"`
 	Sharing providers.Attr[string]         `cf:"sharing" doc:"how concurrent builds use the cache: shared (default), private or locked"`
-	From    providers.Attr[Origin]         `cf:"from" doc:"source of the cache's initial contents"`
+	From    providers.Attr[Origin]         `cf:"from" doc:"stage or image whose files fill a new cache"`
 	Source  providers.Attr[string]         `cf:"source" doc:"directory in from"`
 	Mode    providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits of the new cache"`
 	UID     providers.Attr[int]            `cf:"uid" doc:"owner of the new cache"`

@@ -183,7 +183,7 @@ slower too, so the command asks before it deletes such a cache.`,
 func (a *app) imageDoctor() *cobra.Command {
 	var f hostFlags
 	c := &cobra.Command{Use: "doctor", Short: "Checks whether this machine can build images", Args: argsBetween(0, 0, ""),
-		Long: `Looks for a builder as image build does, and shows the response from each address. It
+		Long: `Tries each address where image build looks for a builder, and shows what answered. It
 also checks what buildkitd needs to run without root: user namespaces, newuidmap,
 subordinate ids, cgroups and access to sockets. The exit code is 1 if no builder works.`,
 		Example: "  clusterform image doctor"}
