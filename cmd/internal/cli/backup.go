@@ -72,8 +72,8 @@ func (a *app) backupVerify() *cobra.Command {
 	c := &cobra.Command{Use: "verify FILE", Short: "Checks that a backup can be opened and is complete",
 		Args: argsBetween(1, 1, "the file of a backup"),
 		Long: `Decrypts a backup in memory, checks the digest of everything in it, and lists its
-content. It reads the logs and snapshots as their servers would: checksums, gaps and the
-last transaction. It needs no configuration and contacts no host.`,
+content. It checks the transaction logs and snapshots for bad checksums and gaps, and
+reads the last transaction. It needs no configuration and contacts no host.`,
 		Example: `  clusterform backup verify -identity=key.txt prod.backup
   clusterform backup verify -passphrase-file=pass -json prod.backup`}
 	keys.registerIdentities(c.Flags())

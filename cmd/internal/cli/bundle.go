@@ -46,7 +46,8 @@ kept. An interrupted run can be resumed.`,
 	registerTarget(c.Flags(), &o.Plan.Targets)
 	c.Flags().StringSliceVar(&o.Plan.Limit, "limit", nil,
 		"only these `HOSTS`, names separated by commas; !NAME excludes a host")
-	c.Flags().StringSliceVar((*[]string)(&o.Near), "near", nil, "leave out what is on these `SERVERS`, names separated by commas: hosts reach them without internet access")
+	c.Flags().StringSliceVar((*[]string)(&o.Near), "near", nil,
+		"don't bundle downloads from these `SERVERS` (comma-separated), which hosts reach without the internet")
 	c.Flags().StringVar(&check, "check", "", "verify `FILE` and list what it contains, without making a bundle")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		if check != "" {

@@ -35,9 +35,8 @@ func (a *app) testCommand() *cobra.Command {
 	c := &cobra.Command{Use: "test [DIR]", Short: "Runs the tests of a configuration on throw-away hosts",
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Runs the *.cftest.hcl files beside a configuration, one after the other. Each file gets
-new lab hosts with the names of the configuration's hosts, which are removed in the
-end: this needs Linux and root, as lab up does. Files whose runs only plan need no
-hosts and run anywhere.
+temporary lab hosts, named like the configuration's hosts. Creating them needs Linux and
+root, as lab up does. Files whose runs only plan need no hosts and run anywhere.
 
 With -from, it rehearses a change instead, on isolated hosts. It applies the other
 version, and then the current version while a client sends requests to every app. It
@@ -65,7 +64,7 @@ skipped. The exit code is 1 if a test fails.`,
 	c.Flags().StringVar(&f.junit, "junit-xml", "", "also write the results to `FILE` as JUnit XML")
 	c.Flags().StringVar(&f.markdown, "markdown", "", "also write the results to `FILE` as Markdown, for a pull request")
 	c.Flags().StringArrayVar(&f.filter, "filter", nil,
-		"only the test file with this `NAME`, or this run and the runs before it; can be repeated")
+		"only the test file with this `NAME`, or the run block NAME and those before it; can be repeated")
 	c.Flags().BoolVar(&f.again, "again", false,
 		"on the hosts of -keep, check the conditions of the last run again, and continue")
 	f.registerRehearsal(c.Flags())

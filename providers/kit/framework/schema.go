@@ -55,7 +55,7 @@ type TLS struct {
 	Port        providers.Attr[int]           `cf:"port" feeds:"https_port" doc:"default: 8443 for Marathon, 9443 for Metronome"`
 	Only        providers.Attr[bool]          `cf:"only" feeds:"disable_http" doc:"serve HTTPS only, and close http_port"`
 	CA          providers.Attr[string]        `cf:"ca" doc:"CA certificate (PEM) with which clusterform verifies the server when only = true; default: the ca of the certificate block"`
-	TrustStore  providers.Attr[string]        `cf:"trust_store" doc:"a keystore on the hosts with the CA certificates that Java trusts, readable without a password; required for several instances with only = true, unless Java already trusts the CA"`
+	TrustStore  providers.Attr[string]        `cf:"trust_store" doc:"a keystore on the hosts with the CA certificates that Java trusts, readable without a password; required if several instances run and tls.only is true, unless Java already trusts the CA"`
 }
 
 // Plugins is the block plugins.
