@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
 	"github.com/clusterform/clusterform/images/minimal"
@@ -43,6 +45,25 @@ func (l *lane) announce(r *images.Recipe, warn func(string)) {
 			"Replace secrets that were pushed. If one of these isn't a secret, set allow = [%q].",
 			r.Addr, strings.Join(places, "\n    "), minimal.Credential+":"+places[0]))
 	}
+}
+
+// inheritedLayers guesses how many layers came with the base of a Dockerfile, whose history doesn't tell. Bases end with
+// a CMD, and few Dockerfiles add layers after their own. The guess only shortens the log.
+func inheritedLayers(img v1.Image) (inherited int) {
+	config, err := img.ConfigFile()
+	if err != nil {
+		return 0
+	}
+	layers, belowCommand := 0, 0
+	for _, h := range config.History {
+		switch {
+		case !h.EmptyLayer:
+			layers, inherited = layers+1, belowCommand
+		case strings.HasPrefix(strings.TrimLeft(strings.TrimPrefix(h.CreatedBy, "/bin/sh -c #(nop)"), " "), "CMD "):
+			belowCommand = layers
+		}
+	}
+	return inherited
 }
 
 // findingLines has the credentials first, then what is missing, then the other warnings about the

@@ -254,7 +254,9 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 			what += " for " + x.Name
 		}
 		var broken, rules []string
+		inherited := inheritedLayers(x.Image)
 		for _, f := range r.Findings {
+			f.Base = f.Base || f.Layer > 0 && f.Layer <= inherited && f.Kind != minimal.Missing
 			same := func(o minimal.Finding) bool { return o.Rule == f.Rule && o.Path == f.Path && o.Why == f.Why }
 			if !slices.ContainsFunc(findings, same) {
 				findings = append(findings, f)

@@ -265,6 +265,7 @@ func (s *subtraction) proposePaths(used []*node) (out []Saving) {
 		case n.Mode.IsDir() && (s.isShared(n) || isInstallDir(n)): // the original may gain files there
 			busy[n] = true
 		case matches(libraryNames, n.path): // or a program that links this
+		case isBytecodeDir(n): // Python reads it in place of the sources that stay
 		default:
 			out = append(out, Saving{Name: literal.Replace(n.path), Size: sizes[n]})
 		}

@@ -168,6 +168,15 @@ func TestTraceKeepsAndProposes(t *testing.T) {
 	}
 }
 
+func TestBytecodeOfUsedSourcesIsNotProposed(t *testing.T) {
+	large := "abcd\x03" + strings.Repeat(".", smallestProposal)
+	fat := memory{"/lib/py/os.py": "os", "/lib/py/__pycache__/os.pyc": large, "/lib/py/unused/data": large}
+	outcome, err := Original{Stage: stage(fat), Accesses: accesses("open /lib/py/os.py")}.Subtract()
+	if err != nil || len(outcome.Proposals) != 1 || outcome.Proposals[0].Name != "/lib/py/unused" {
+		t.Errorf("the proposals are %v (%v)", outcome.Proposals, err)
+	}
+}
+
 func TestSettingsOutlastTheirLogins(t *testing.T) {
 	const settings = "node-options=--no-warnings\n//a.example.com/:_authToken=${TOKEN}\n"
 	for _, login := range []string{"", "//b.example.com/:_authToken=hush\n"} {

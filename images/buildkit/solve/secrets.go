@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret"
 )
@@ -32,12 +33,21 @@ func (l *Solver) secretValues(recipes []*images.Recipe) (map[string][]byte, erro
 				}
 			}
 			out[id], out[images.TokenID(r, s.Name)] = v, bytes.TrimSpace(v)
-			if l.Secrets != nil {
-				l.Secrets.Add(secret.New(strings.TrimSpace(string(v))))
-			}
+			hide(l.Secrets, string(v))
 		}
 	}
 	return out, nil
+}
+
+// settingValue matches the value in a line of a file such as .env, .npmrc, .netrc or a document in YAML or JSON.
+var settingValue = lazy.Compile(`(?m)(?:=|:\s|\bpassword\s)[ \t]*["']?([^\r\n]*?)["']?,?[ \t\r]*$`)
+
+// hide keeps a secret out of the log. If it is a file of settings, a step may also print one of its values.
+func hide(known *secret.Set, text string) {
+	known.Add(secret.New(strings.TrimSpace(text)))
+	for _, found := range settingValue.FindAllStringSubmatch(text, -1) {
+		known.AddDerived(secret.New(found[1]))
+	}
 }
 
 func (l *Solver) secretValue(s images.Secret) ([]byte, error) {
