@@ -111,7 +111,8 @@ func (vms) command(s *State, h Host) []string {
 		"LAB_FILES=/dev/" + name(1), fmt.Sprintf("LAB_ADDRESS=%s/%d", h.Address, s.Network.Bits()), "LAB_GATEWAY=" + s.Gateway.String(), fmt.Sprintf("LAB_MTU=%d", s.MTU),
 	}
 	if s.Cgroup1 || h.Cgroup1 {
-		options = append(options, "systemd.unified_cgroup_hierarchy=0", "SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1")
+		options = append(options, "systemd.unified_cgroup_hierarchy=0", "SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1",
+			"systemd.legacy_systemd_cgroup_controller=1") // agents after Mesos 1.11.0 don't start with both versions
 	}
 	return qemu(s, h, 512, device, "-kernel", filepath.Join(filepath.Dir(s.Base), "vmlinuz"), "-append", strings.Join(options, " "))
 }

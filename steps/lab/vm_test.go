@@ -21,7 +21,7 @@ func TestVMCommand(t *testing.T) {
 		"address":      {func(*State, *Host) {}, "", []string{"LAB_ADDRESS=10.77.0.11/16 LAB_GATEWAY=10.77.0.1 LAB_MTU=1400"}},
 		"Docker":       {func(_ *State, h *Host) { h.Engine = true }, "", []string{"-m 1024 "}},
 		"memory":       {func(_ *State, h *Host) { h.Engine, h.Memory = true, 3<<30 }, "", []string{"-m 3072 "}},
-		"cgroups of 1": {func(s *State, _ *Host) { s.Cgroup1 = true }, "", []string{" systemd.unified_cgroup_hierarchy=0 "}},
+		"cgroups of 1": {func(s *State, _ *Host) { s.Cgroup1 = true }, "", []string{"_hierarchy=0 ", "_controller=1"}},
 		"cloud image":  {func(s *State, _ *Host) { s.Image = "/i.qcow2" }, "", []string{"-m 1024 ", "virtio-blk-pci,drive=disk,"}},
 	} {
 		t.Run(name, func(t *testing.T) {
