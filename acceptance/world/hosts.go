@@ -160,7 +160,8 @@ var (
 	removes    = regexp.MustCompile(`^rm -f (\S+)\n$`)
 	sweeps     = regexp.MustCompile(`(?s)for f in (\S+)/\* .*?esac`)
 	// harmlessScript matches the commands that only check something, or flush the disk.
-	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |^test ! -e |libmesos with Java bindings| ldd "\$library"`)
+	harmlessScript = regexp.MustCompile(`haproxy -c|^exec sync |^test ! -e |` +
+		`libmesos with Java bindings| ldd "\$library"`)
 )
 
 // script does what a shell would do with the commands of the providers.

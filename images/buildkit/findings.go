@@ -47,8 +47,8 @@ func (l *lane) announce(r *images.Recipe, warn func(string)) {
 	}
 }
 
-// inheritedLayers guesses how many layers came with the base of a Dockerfile, whose history doesn't tell. Bases end with
-// a CMD, and few Dockerfiles add layers after their own. The guess only shortens the log.
+// inheritedLayers guesses how many layers came with the base of a Dockerfile, whose history doesn't tell. Bases end
+// with a CMD, and few Dockerfiles add layers after their own. The guess only shortens the log.
 func inheritedLayers(img v1.Image) (inherited int) {
 	config, err := img.ConfigFile()
 	if err != nil {

@@ -451,8 +451,9 @@ func TestRemovalWaitsForTasks(t *testing.T) {
 func TestVersionThatIsListedTwice(t *testing.T) {
 	r, _ := declare(t, "1.10.26", fromJSON(`{"id":"/a","cmd":"xx"}`))
 	a := appOf(r)
+	const earlier, later = "2027-01-05T14:51:57.895Z", "2027-01-05T14:52:02.036Z"
 	facts := plan.Facts{a.versions().Key(): steps.HTTPFact{Status: 200,
-		Body: []byte(`{"versions":["2027-01-05T14:52:02.036Z","2027-01-05T14:51:57.895Z","2027-01-05T14:52:02.036Z"]}`)}}
+		Body: encoded(object{"versions": []string{later, earlier, later}})}}
 	names, _, err := a.stored(func(...plan.Query) (plan.Facts, error) { return facts, nil }, 5)
 	if len(names) != 2 || err != nil {
 		t.Errorf("the versions are %q (%v)", names, err)
