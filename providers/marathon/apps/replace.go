@@ -48,7 +48,7 @@ func (a App) ReplaceTask(ask app.Ask, id string) (r app.Replacement, _ error) {
 	case len(found) > 1:
 		return r, fmt.Errorf("%s has several tasks %q. Give the whole id: clusterform status -json %[1]s", a.id, id)
 	case found[0].State == "TASK_UNREACHABLE":
-		return r, errors.New("The task's agent is unreachable, so nothing can end the task. Marathon replaces it " +
+		return r, errors.New("the task's agent is unreachable, so nothing can end the task. Marathon replaces it " +
 			"after inactiveAfterSeconds of the app's unreachableStrategy")
 	}
 	old := found[0]
@@ -171,14 +171,14 @@ func (a App) Spread(ask app.Ask) (r app.Replacement, _ error) {
 	const instead = `Add constraints = [["hostname", "GROUP_BY"]] to its marathon block instead`
 	switch {
 	case len(s.targets) == 0 || !a.Mesos.DeactivatesAgents():
-		return r, errors.New("Spreading needs a declared Mesos 1.9 or later, with agents in service. " + instead)
+		return r, errors.New("spreading needs a declared Mesos 1.9 or later, with agents in service. " + instead)
 	case len(s.excess(now)) == 0:
 		r.Notes = []string{"no agent has more than its share of " + providers.Count(s.share, "task")}
 		return r, nil
 	case a.keepsData(now.def):
-		return r, errors.New("The tasks keep data on their hosts, which would stay behind")
+		return r, errors.New("the tasks keep data on their hosts, which would stay behind")
 	case now.unhealthy() != "" || len(now.Deployments) > 0:
-		return r, errors.New("The app can't spare a task while it is unhealthy or being deployed. Try again afterwards")
+		return r, errors.New("the app can't spare a task while it is unhealthy or being deployed. Try again afterwards")
 	case s.room(now) < len(s.excess(now)):
 		return r, fmt.Errorf("%s must move, but the other agents have room for %d. clusterform status lists their "+
 			"free resources", providers.Count(len(s.excess(now)), "task"), s.room(now))
