@@ -183,6 +183,11 @@ func (h *Host) call(o steps.Call) error {
 }
 
 func (h *Host) put(p string, n Node, owner, group string) error {
+	if path.Dir(p) == stateDir && len(h.Ledger) > 0 { // a real ledger is a file in it
+		if err := h.parents(stateDir, 0o755); err != nil {
+			return err
+		}
+	}
 	if h.Files[path.Dir(p)].Kind != steps.Dir {
 		return fmt.Errorf("%s cannot be written: the directory %s does not exist", p, path.Dir(p))
 	}

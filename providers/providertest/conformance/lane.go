@@ -44,8 +44,6 @@ func (l lane) Run(_ context.Context, b plan.Batch, _ func(plan.Progress)) ([]pla
 		l.h.Ledger, l.h.untold = b.Ledger, map[string]string{}
 		if len(b.Ledger) == 0 {
 			l.h.forget()
-		} else if err := l.h.makeDir(stateDir, 0, "", ""); err != nil { // a real ledger is a file in it
-			return nil, err
 		}
 		l.h.dropCopies(b.Copies)
 	}
