@@ -61,7 +61,8 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		`mesos\.prod`, "imaginary new hosts", "Nothing was applied", "lacks CAP_SYS_ADMIN")
 	out := quickstart("")
 	suite.Want(t, out, `/etc/mesos-master/quorum:1`, `/etc/mesos-agent/isolation:cgroups/cpu,cgroups/mem`,
-		`It answers: <h1>Good morning from Mesos</h1>`, `schedule listed a1 \S+, then a2 `,
+		`It answers: <h1>Good morning from Mesos</h1>`,
+		`schedule listed (a1 \S+, then a2|a2 \S+, then a1) `, // an agent without tasks comes first
 		`sent \d\d+ requests, and 0 failed`, `No problems`, `Mesos and Marathon are stand-ins`)
 	found := regexp.MustCompile(`(?m)^    cd (\S+/quickstart)\n.*\n    (\S+) apply$`).FindStringSubmatch(out)
 	url := regexp.MustCompile(`The app is at (http://\S+)`).FindStringSubmatch(out)
