@@ -17,8 +17,9 @@ func (a *app) sshCommand() *cobra.Command {
 	f := hostFlags{loadFlags: loadFlags{hostsOnly: true}, anyway: true, apart: true}
 	c := &cobra.Command{Use: "ssh HOST [DIR] [-- COMMAND...]", Short: "Opens a shell on a host",
 		Args: func(c *cobra.Command, args []string) error {
-			if names := namesBeforeDash(c, args); len(names) != 1 && (len(names) != 2 || !a.isDirectory(names[1],
-				true)) {
+			names := namesBeforeDash(c, args)
+			withDirectory := len(names) == 2 && a.isDirectory(names[1], true)
+			if len(names) != 1 && !withDirectory {
 				return wrongArguments(c, "needs the name of one host, and -- before a command.")
 			}
 			return nil

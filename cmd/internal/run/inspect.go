@@ -27,9 +27,7 @@ func (s *Session) Inspect(ctx context.Context, name string, limit ...string) ([]
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.lost {
-		s.reconnect()
-	}
+	s.reconnectIfLost()
 	var list []plan.Report
 	if r := s.findWorkload(ctx, "", name); r != nil {
 		list, ds = s.inspectWorkload(ctx, r)

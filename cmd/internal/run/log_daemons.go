@@ -63,9 +63,7 @@ func (d *daemonLogs) next(ctx context.Context, last bool) (logs [][]view.LogLine
 		journal, file := d.queries(l)
 		asked[l.file.Host] = append(asked[l.file.Host], journal, file)
 	}
-	if d.s.lost {
-		d.s.reconnect()
-	}
+	d.s.reconnectIfLost()
 	facts, errs := d.s.read(ctx, asked)
 	d.s.lost = len(errs) > 0
 	ds := HostProblems(errs)

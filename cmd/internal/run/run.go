@@ -139,9 +139,12 @@ func (s *Session) open(ctx context.Context) diag.List {
 	return nil
 }
 
-// reconnect makes new connections. Otherwise a host that couldn't be reached would stay
+// reconnectIfLost makes new connections. Otherwise a host that couldn't be reached would stay
 // unreachable, because each host is dialled only once.
-func (s *Session) reconnect() {
+func (s *Session) reconnectIfLost() {
+	if !s.lost {
+		return
+	}
 	hosts, ds := s.o.Hosts(s.config, s.o.HostOptions)
 	if ds.HasErrors() {
 		return // the same errors as when the session was opened, which showed them

@@ -27,9 +27,7 @@ func (s *Session) Status(ctx context.Context, limit ...string) ([]plan.Report, d
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.lost {
-		s.reconnect()
-	}
+	s.reconnectIfLost()
 	within := focus{excludes: plan.Options{Limit: limit}.Excludes}
 	found := s.diagnose(ctx, append(s.allReporters(), s.meters(selects)...), within)
 	s.lost = len(found.errs) > 0
