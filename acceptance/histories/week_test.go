@@ -309,7 +309,7 @@ func TestSignedCertificates(t *testing.T) {
 			}
 		}
 		settles(signed, "+ tls.signed_by")
-		settles(in(`certificate "ca"`, "\n", "\n common_name = \"second\"\n")(signed), "peers trust both authorities")
+		settles(in(`certificate "ca"`, "\n", "\n common_name = \"second\"\n")(signed), "peers trust both CAs")
 		settles(both(add(keyPair), in(`mesos "prod"`, "\n",
 			"\n tls {\n certificate = local.certificate\n key = local.key\n}\n"))(w.start), "tls.certificate")
 		settles(signed, "+ tls.signed_by")

@@ -113,7 +113,7 @@ openssl s_client -connect `+c.address(h)+`:3888 </dev/null 2>/dev/null | openssl
 	t.Log("the authority is due; the run is killed before the last server has read its new ca_path")
 	declare(`renew_before = "1200h"`, `validity = "2400h"`)
 	suite.Want(t, suite.Must(t, c.dir, 2, "status").Stdout, `quorum-ca.pem: expires in 39 days\s+Renew it`)
-	suite.Want(t, suite.Must(t, c.dir, 0, "plan").Stdout, "takes 3 passes", "peers trust both authorities")
+	suite.Want(t, suite.Must(t, c.dir, 0, "plan").Stdout, "takes 3 passes", "peers trust both CAs")
 	w := c.watch()
 	k := suite.ApplyAndKill(
 		t,

@@ -29,7 +29,7 @@ var needs = []need{
 		libraries: []string{"libssl.so.*", "libgnutls.so.*", "libmbedtls.so.*", "libwolfssl.so.*", "libcurl*.so.*"},
 		paths:     Bundles,
 		env:       []string{"SSL_CERT_FILE", "SSL_CERT_DIR"},
-		why:       "The image has no certificate authorities, so that all TLS connections of the app fail as untrusted.",
+		why:       "The image has no CA certificates, so all TLS connections of the app fail as untrusted.",
 		do:        "Add a take step with = [\"certificates\"], from a stage with the package ca-certificates. Apps that don't open TLS connections don't need it.",
 	},
 	{
@@ -45,7 +45,7 @@ var needs = []need{
 // links are places where a package's files are links to files of another one, and
 // which a copy of the package's own directory leaves pointing nowhere.
 var links = []struct{ glob, why, do string }{
-	{"/usr/lib/jvm/*/lib/security/cacerts", "Java has no certificate authorities, so that all its TLS connections fail.", "Copy /etc/ssl/certs/java too, which the package ca-certificates-java creates."},
+	{"/usr/lib/jvm/*/lib/security/cacerts", "Java has no CA certificates, so all its TLS connections fail.", "Copy /etc/ssl/certs/java too, which the package ca-certificates-java creates."},
 	{"/usr/lib/jvm/*/conf/*", "Java's settings are links into /etc. Without them, it fails at its start or at the first use of TLS.", "Copy the directory /etc/java-*-openjdk too."},
 	{"/usr/lib/jvm/*/lib/*.so", "A part of Java is a broken link.", "Copy what it points to, too."},
 	{"/usr/lib/jvm/*/lib/security/*", "A part of Java is a broken link.", "Copy what it points to, too."},

@@ -68,7 +68,7 @@ func ParseRoot(text string) (*Root, error) {
 		for i, c := range a.Chain.Certificates {
 			cert, err := x509.ParseCertificate(c.Bytes)
 			if err != nil {
-				return nil, fmt.Errorf("the certificate of an authority is unreadable: %w", err)
+				return nil, fmt.Errorf("the certificate of a CA is unreadable: %w", err)
 			}
 			if i == len(a.Chain.Certificates)-1 {
 				r.roots.AddCert(cert)

@@ -2,7 +2,7 @@
 # starts a task. Its development ended in 2020, and it was only [tested against a double](support.md).
 # For new work, use a [swarm](swarm.md): declare the containers as apps, and [move the hosts](tutorials/reusing-hosts.md).
 # The manager also talks to the Docker engines of the agents. The module puts a relay on port 2376 before them, so that
-# they don't restart. Every certificate of the module's authority gives root on all agents.
+# they don't restart. Every certificate of the module's CA gives root on all agents.
 
 variable "host" {
   description = "host of the manager"

@@ -37,7 +37,7 @@ variable "marathon_credential" {
 }
 
 variable "ca" {
-  description = "PEM text of the authorities of masters and Marathon with TLS. The commands verify the certificates before Sysdig starts; Sysdig itself doesn't"
+  description = "PEM text of the CAs of masters and Marathon with TLS. The commands verify the certificates before Sysdig starts; Sysdig itself doesn't"
   type        = string
   default     = ""
 }

@@ -104,7 +104,7 @@ func (c *deployment) splitByAuthority(former, declared libprocess.TLS, lanes map
 		return nil
 	}
 	return plan.Unsafef("Daemons that haven't restarted yet would reject the new certificate: %s. "+
-		"Change the other settings of the tls block first, with both the old and the new authority in ca, "+
+		"Change the other settings of the tls block first, with both the old and the new CA in ca, "+
 		"and apply. Then replace the certificate.", why)
 }
 

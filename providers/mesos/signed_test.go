@@ -56,7 +56,7 @@ func TestSignedCertificatesAreRenewed(t *testing.T) {
 func TestChangeToSignedCertificates(t *testing.T) {
 	w := newVerifying(t)
 	w.sign(args{"verify_server": "true"})
-	const begin = "peers trust both authorities"
+	const begin = "peers trust both CAs"
 	if passes := w.allPasses(nil); len(passes) == 0 || passes[0] != begin {
 		t.Errorf("the passes are %q", passes)
 	}

@@ -81,7 +81,7 @@ func expand(in *providers.Instance, b *certificateBlock) (providers.Expansion, d
 	}
 	if s.RenewBefore >= s.Validity {
 		ds = append(ds, diag.Errorf(b.RenewBefore.Place(b.Validity.Place(in.Range)), "Renewal before issue",
-			"renew_before must be less than validity: a certificate valid for %s and renewed %s before its end would be renewed by every apply.", providers.Days(s.Validity), providers.Days(s.RenewBefore))...)
+			"renew_before must be less than validity: a certificate valid for %s and renewed %s before it expires would be renewed by every apply.", providers.Days(s.Validity), providers.Days(s.RenewBefore))...)
 	}
 	for _, text := range b.IPAddresses.V {
 		ip := net.ParseIP(text)
@@ -161,13 +161,13 @@ func (b *certificateBlock) authority(in *providers.Instance, s *Certificate) dia
 	s.CA = &Authority{Certificate: strings.TrimSpace(b.CA.Certificate.V) + "\n", Key: b.CA.Key.V}
 	cert, err := parseCertificate([]byte(s.CA.Certificate))
 	if err != nil {
-		return diag.Errorf(b.CA.Certificate.At, "Not a certificate", "The authority's certificate is unreadable: %s. It must be PEM text, which starts with -----BEGIN CERTIFICATE-----.", err)
+		return diag.Errorf(b.CA.Certificate.At, "Not a certificate", "The CA's certificate is unreadable: %s. It must be PEM text, which starts with -----BEGIN CERTIFICATE-----.", err)
 	}
 	if !cert.IsCA {
-		return diag.Errorf(b.CA.Certificate.At, "Not an authority", "The certificate of %s can't sign others, because it lacks the basic constraint CA: clients would reject its signatures.", nameOf(cert))
+		return diag.Errorf(b.CA.Certificate.At, "Not a CA", "The certificate of %s can't sign others, because it lacks the basic constraint CA: clients would reject its signatures.", nameOf(cert))
 	}
 	if _, _, err := s.CA.load(); err != nil {
-		return diag.Errorf(b.CA.Key.At, "Unsuitable key of the authority", "It can't sign: %s.", err)
+		return diag.Errorf(b.CA.Key.At, "Unsuitable key of the CA", "It can't sign: %s.", err)
 	}
 	return nil
 }
@@ -183,13 +183,13 @@ func SignerOf(in *providers.Instance, ref providers.Attr[providers.Ref]) (*Signe
 func (b *certificateBlock) signer(in *providers.Instance, s *Certificate) diag.List {
 	if !b.SignedBy.Set {
 		if b.CAPath.Set && b.CA == nil {
-			return diag.Errorf(b.CAPath.At, "No authority", "The certificate is self-signed, so there is no authority to write to %s. Set signed_by or ca.", b.CAPath.V)
+			return diag.Errorf(b.CAPath.At, "No CA", "The certificate is self-signed, so there is no CA to write to %s. Set signed_by or ca.", b.CAPath.V)
 		}
 		return nil
 	}
 	at, id := b.SignedBy.At, b.SignedBy.V.ID
 	if b.CA != nil {
-		return diag.Errorf(at, "Two authorities", "signed_by and ca are mutually exclusive. Remove one of them.")
+		return diag.Errorf(at, "Two CAs", "signed_by and ca are mutually exclusive. Remove one of them.")
 	}
 	h, ok := in.World.Handles[id].(*handle)
 	switch {
@@ -198,13 +198,13 @@ func (b *certificateBlock) signer(in *providers.Instance, s *Certificate) diag.L
 	case len(h.certificates) == 0 && len(in.On) == 0:
 		return nil // there is nothing to sign
 	case len(h.certificates) == 0:
-		return diag.Errorf(at, "No authority", "%s is on no host. Put the authority on one host.", id)
+		return diag.Errorf(at, "No CA", "%s is on no host. Put the CA on one host.", id)
 	case len(h.certificates) != 1:
-		return diag.Errorf(at, "Several authorities", "%s is on %d hosts, with a different key on each. Put the authority on one host.", id, len(h.certificates))
+		return diag.Errorf(at, "Several CAs", "%s is on %d hosts, with a different key on each. Put the CA on one host.", id, len(h.certificates))
 	}
 	for lane, ca := range h.certificates {
 		if !ca.IsCA {
-			return diag.Errorf(at, "Not an authority", "%s can't sign others. Set is_ca = true there.", id)
+			return diag.Errorf(at, "Not a CA", "%s can't sign others. Set is_ca = true there.", id)
 		}
 		s.Signer = &Signer{Addr: id, Lane: lane, Certificate: ca}
 	}

@@ -206,14 +206,14 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 	deltas, why, notes := s.compare(have, now.Now, above, known)
 	if s.Signer != nil && s.Signer.remade(in.Lanes) && !slices.ContainsFunc(deltas, func(d plan.Delta) bool { return d.Field == "ca" }) {
 		deltas = append(deltas, plan.Delta{Field: "ca", Before: s.authority(above), After: "(made anew)"})
-		why = append(why, "its authority "+s.Signer.Addr+" is replaced by a new one")
+		why = append(why, "its CA "+s.Signer.Addr+" is replaced by a new one")
 	}
 	broken, because := s.broken(in, have)
 	deltas, why = append(deltas, broken...), append(why, because...)
 	if len(deltas) > 0 {
 		c := plan.Change{Action: plan.Update, Deltas: deltas, Why: why, Ops: []plan.Operation{s.issue(now.Now)}}
 		if s.IsCA {
-			c.Notes = append(c.Notes, "clients that trust only the new authority reject certificates signed by the old one")
+			c.Notes = append(c.Notes, "clients that trust only the new CA reject certificates signed by the old one")
 		}
 		return s.dropped(in.Owned, c)
 	}
@@ -281,7 +281,7 @@ func (s Certificate) keep(have steps.FileFact, outputs []output, above string, k
 				c.Deltas = append(c.Deltas, plan.Delta{Field: o.field, Text: true, Before: string(o.fact.Content), After: want})
 				why := " doesn't match the certificate"
 				if o.path == s.Authorities && others(string(o.fact.Content), want) != "" {
-					why = " has an authority that isn't declared"
+					why = " has a CA that isn't declared"
 				}
 				c.Why = append(c.Why, o.path+why)
 				c.Ops = append(c.Ops, s.write(o.path, want))
@@ -415,7 +415,7 @@ func (s Certificate) compare(have steps.FileFact, now time.Time, above string, k
 	case !now.Add(s.RenewBefore).After(end):
 	case s.capped(cert, above, known):
 		// A new certificate would end on the same day.
-		notes = append(notes, "the certificate ends on "+date+" with its authority's, and can only be renewed after that")
+		notes = append(notes, "the certificate expires on "+date+" with its CA, and can only be renewed after the CA")
 	default:
 		ds = append(ds, plan.Delta{Field: "validity", Before: "until " + date, After: providers.Days(s.Validity),
 			Inherited: true}) // nobody changed it

@@ -180,7 +180,7 @@ func (s Certificate) sign(key crypto.Signer, now time.Time) (*x509.Certificate, 
 func (a *Authority) load() (*x509.Certificate, crypto.Signer, error) {
 	cert, err := parseCertificate([]byte(a.Certificate))
 	if err != nil {
-		return nil, nil, fmt.Errorf("the authority's certificate is unreadable: %w", err)
+		return nil, nil, fmt.Errorf("the CA's certificate is unreadable: %w", err)
 	}
 	key, err := parseKey(a.Key)
 	if err != nil {
@@ -188,7 +188,7 @@ func (a *Authority) load() (*x509.Certificate, crypto.Signer, error) {
 	}
 	pub, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !pub.Equal(cert.PublicKey) {
-		return nil, nil, fmt.Errorf("the authority's key doesn't match its certificate")
+		return nil, nil, fmt.Errorf("the CA's key doesn't match its certificate")
 	}
 	return cert, key, nil
 }
@@ -198,7 +198,7 @@ func parseKey(text secret.Text) (crypto.Signer, error) {
 	for {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
-			return nil, fmt.Errorf("the authority's key isn't a PEM private key")
+			return nil, fmt.Errorf("the CA's key isn't a PEM private key")
 		}
 		var key any
 		var err error
@@ -210,13 +210,13 @@ func parseKey(text secret.Text) (crypto.Signer, error) {
 		case "RSA PRIVATE KEY":
 			key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
 		case "ENCRYPTED PRIVATE KEY":
-			return nil, fmt.Errorf("the authority's key has a passphrase: provide it without one")
+			return nil, fmt.Errorf("the CA's key has a passphrase: provide it without one")
 		default:
 			continue
 		}
 		signer, ok := key.(crypto.Signer)
 		if err != nil || !ok {
-			return nil, fmt.Errorf("the authority's key is damaged or of an unknown kind")
+			return nil, fmt.Errorf("the CA's key is damaged or of an unknown kind")
 		}
 		return signer, nil
 	}

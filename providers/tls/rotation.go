@@ -77,7 +77,7 @@ type progress struct {
 	outsiders bool   // one of these has no ca_path, so somebody else tells its peers whom to trust
 	distrust  bool   // a peer may not trust the new authority yet
 	pending   bool   // a peer may not show a new certificate yet
-	surplus   bool   // a ca_path has an authority that isn't declared
+	surplus   bool   // a ca_path has a CA that isn't declared
 	trusted   string // the ca_path of an old certificate, for peers that have none yet
 }
 
@@ -126,17 +126,17 @@ func (f *family) passes(lanes map[string]plan.Facts) (out []plan.Pass, _ diag.Li
 	}
 	first := p.old && p.distrust
 	if first {
-		pass := plan.Pass{Title: "peers trust both authorities", Stop: p.outsiders,
-			Why: "Peers reject a certificate whose authority they don't know. This pass adds the new authority to " +
+		pass := plan.Pass{Title: "peers trust both CAs", Stop: p.outsiders,
+			Why: "Peers reject a certificate whose CA they don't know. This pass adds the new CA to " +
 				"each ca_path, and keeps the certificates."}
 		if p.outsiders {
 			pass.Why += " Some certificates have no ca_path: " +
-				"give the new authority to their clients before you continue."
+				"give the new CA to their clients before you continue."
 		}
 		add(trustBoth, pass)
 	}
 	if p.pending && (p.surplus || first && p.trusted != "") {
-		add(reissue, plan.Pass{Title: "certificates of the new authority", Why: "Peers trust the old authority until " +
+		add(reissue, plan.Pass{Title: "certificates of the new CA", Why: "Peers trust the old CA until " +
 			"all of them show new certificates. The last pass removes it from each ca_path."})
 	}
 	return out, nil
@@ -203,7 +203,7 @@ func (s Certificate) hold(in plan.Input, have steps.FileFact, outputs []output) 
 		return s.keep(have, outputs, "", false)
 	}
 	c := s.keep(have, slices.DeleteFunc(outputs, func(o output) bool { return o.path == s.Authorities }), "", false)
-	c.Action, c.Why = plan.Update, append(c.Why, "peers are about to get certificates of a new authority")
+	c.Action, c.Why = plan.Update, append(c.Why, "peers are about to get certificates of a new CA")
 	c.Deltas = append(c.Deltas, plan.Delta{Field: "ca_path", Before: "the old authority", After: "both authorities"})
 	if s.Parents {
 		c.Ops = append(c.Ops, steps.MakeDir{Path: path.Dir(s.Authorities)})

@@ -184,7 +184,7 @@ func (p *peers) apply(d *plan.Desired, o plan.Options) string {
 	return ""
 }
 
-const allPasses = "peers trust both authorities, certificates of the new authority, as declared"
+const allPasses = "peers trust both CAs, certificates of the new CA, as declared"
 
 // However the authority changes and wherever the run is killed, peers always accept each other, and
 // in the end nobody trusts the old authority.
@@ -242,7 +242,7 @@ func TestRotationInTime(t *testing.T) {
 	}
 	d := p.declare(authorityBlock("root", "") + below("root"))
 	// A host that is left out holds up the next pass.
-	if got := p.apply(d, plan.Options{Limit: []string{"a", "b"}}); got != "peers trust both authorities" {
+	if got := p.apply(d, plan.Options{Limit: []string{"a", "b"}}); got != "peers trust both CAs" {
 		t.Errorf("without c: %s", got)
 	}
 	both := linux.Certificates([]byte(p.files("a").trusts))
@@ -267,7 +267,7 @@ certificate "web" {
 	shown := func() string { return p.Hosts["a"].Files["/etc/web.pem"].Content }
 	p.apply(p.declare(authorityBlock("root", "")+web), plan.Options{})
 	old, d := shown(), p.declare(authorityBlock("root", `common_name = "two"`)+web)
-	if got := p.apply(d, plan.Options{}); got != "peers trust both authorities, stop" || shown() != old {
+	if got := p.apply(d, plan.Options{}); got != "peers trust both CAs, stop" || shown() != old {
 		t.Errorf("the first run: %s", got)
 	}
 	if got := p.apply(d, plan.Options{}); got != "as declared" || shown() == old {

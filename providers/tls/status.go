@@ -23,7 +23,7 @@ func (s Certificate) Status(in plan.Input) []plan.Report {
 	chain, early, remedy := linux.Certificates(have.Content), s.RenewBefore, "Renew it: clusterform apply"
 	if above, _ := s.above(nil); s.CA != nil && len(chain) > 0 && s.capped(chain[0], above, true) {
 		early = max(early, linux.Renewal)
-		remedy = "Its authority ends then too. Put a new one into the ca block, and apply"
+		remedy = "Its CA expires then too. Put a new one into the ca block, and apply"
 	}
 	return linux.CertificateStatus(s.Path, chain, in.Facts, early, remedy)
 }

@@ -136,7 +136,7 @@ func TestSignedOnHost(t *testing.T) {
 		t.Errorf("when both are due: %+v", c)
 	}
 	s.RenewBefore = 60 * day
-	if c := now(31 * day); c.Action != plan.None || len(c.Notes) != 1 || !strings.Contains(c.Notes[0], "with its authority's") {
+	if c := now(31 * day); c.Action != plan.None || len(c.Notes) != 1 || !strings.Contains(c.Notes[0], "with its CA") {
 		t.Errorf("when it is due and its authority is not: %+v", c)
 	}
 	h.Now = time.Now()

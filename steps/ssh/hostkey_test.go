@@ -179,7 +179,7 @@ func TestHostCertificates(t *testing.T) {
 	wantText(t, reach(t, target), "is revoked at")
 	sign("-n other.example.com")
 	file("@cert-authority * " + caKey + "\n")
-	wantText(t, reach(t, target), "signed by the authority at", "127.0.0.1")
+	wantText(t, reach(t, target), "signed by the CA at", "127.0.0.1")
 	sign("-n 127.0.0.1 -V 20200101:20200102")
 	wantText(t, reach(t, target), "expired")
 	// As with ssh, the key in it counts when it is known by itself.

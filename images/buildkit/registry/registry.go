@@ -331,7 +331,7 @@ func (r *Client) Explain(ref string, err error) error {
 		return fmt.Errorf("the credentials for the registry %s are unavailable: %w. Correct Docker's config.json (in DOCKER_CONFIG or ~/.docker), or set username and password in a registry block of the builder", h, ce.error)
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return fmt.Errorf("the certificate of the registry %s is signed by an unknown authority: set ca in a registry block of the builder", h)
+		return fmt.Errorf("the certificate of the registry %s is signed by an unknown CA: set ca in a registry block of the builder", h)
 	}
 	return fmt.Errorf("the registry %s is unreachable: %w", h, err)
 }

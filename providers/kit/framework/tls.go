@@ -48,7 +48,7 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 		return nil
 	}
 	if ca == "" {
-		return diag.Errorf(b.Only.At, "No authority to check with", "Without plain HTTP clusterform can only ask %s over TLS, and needs the authority that signed its certificate: ca = file(\"ca.pem\").", f.Title)
+		return diag.Errorf(b.Only.At, "No CA to check with", "Without plain HTTP clusterform can only ask %s over TLS, and needs the CA that signed its certificate: ca = file(\"ca.pem\").", f.Title)
 	}
 	f.Flags.Set(f.NoHTTP[0], f.NoHTTP[1])
 	f.API.TLS = steps.TLS{CA: ca, Lenient: true}

@@ -49,7 +49,7 @@ func (m member) Status(in plan.Input) []plan.Report {
 	if chain := own.certificates(serverFile); chain != nil {
 		out = slices.Concat(out, linux.CertificateStatus(serverFile.Path, chain, in.Facts, renewal(chain[0]), apply),
 			linux.CertificateStatus(caFile.Path, own.certificates(caFile), in.Facts, 12*linux.Renewal,
-				"kubeadm can't renew its authority. Rotate it by hand, or move the apps to a new cluster."))
+				"kubeadm can't renew its CA. Rotate it by hand, or move the apps to a new cluster."))
 	}
 	return out
 }

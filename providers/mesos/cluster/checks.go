@@ -173,7 +173,7 @@ func checkPEM(b *sslBlock) diag.List {
 func checkCA(b *sslBlock) diag.List {
 	if b.CA.Set && !x509.NewCertPool().AppendCertsFromPEM([]byte(b.CA.V.Reveal())) {
 		return diag.Errorf(b.CA.At, "Not a certificate",
-			"ca must be the content of a PEM file with the certificates of authorities; this contains none.")
+			"ca must be the content of a PEM file with CA certificates; this contains none.")
 	}
 	return nil
 }

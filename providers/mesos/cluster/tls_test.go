@@ -113,7 +113,7 @@ func TestAuthoritiesSignedTheCertificate(t *testing.T) {
 	}{
 		{own, nil},
 		{other + own, nil},
-		{other, []string{"8 error Certificate of another authority"}},
+		{other, []string{"8 error Certificate of another CA"}},
 	} {
 		attrtest.Expect(t, checkAuthorities(&sslBlock{Certificate: attrtest.Of(7, providers.PlainText(own)), CA: attrtest.Of(8, providers.PlainText(c.ca)), VerifyCertificate: attrtest.Of(9, true)}), c.want...)
 	}

@@ -80,7 +80,7 @@ func checkAuthorities(b *sslBlock) diag.List {
 			}
 		}
 	}
-	return diag.Errorf(b.CA.At, "Certificate of another authority", "The certificate was issued by %q, which isn't in ca. The daemons verify each other's certificate, so they couldn't connect. Add the certificate of that authority to ca.", chain[len(chain)-1].Issuer)
+	return diag.Errorf(b.CA.At, "Certificate of another CA", "The certificate was issued by %q, which isn't in ca. The daemons verify each other's certificate, so they couldn't connect. Add the certificate of that CA to ca.", chain[len(chain)-1].Issuer)
 }
 
 // certificatesIn returns the readable certificates of a PEM text.

@@ -95,7 +95,7 @@ func (t TLS) untrusted(c *x509.Certificate, issuers []*x509.Certificate) string 
 		switch {
 		case !signs(by, c):
 		case t.unfit(by) != "":
-			why = fmt.Sprintf("its authority %q %s", by.Subject, t.unfit(by))
+			why = fmt.Sprintf("its CA %q %s", by.Subject, t.unfit(by))
 		case by.BasicConstraintsValid && !by.IsCA, by.KeyUsage != 0 && by.KeyUsage&x509.KeyUsageCertSign == 0:
 			why = fmt.Sprintf("%q may not sign certificates", by.Subject)
 		default:

@@ -34,7 +34,7 @@ func (s *TrustStore) problem(f plan.Facts) string {
 		reason, _, _ = strings.Cut(reason, "\n")
 		why = fmt.Sprintf("This host's trust store doesn't verify the certificate of the tls block (%s).", strings.TrimSpace(reason))
 	}
-	return why + " The daemons verify each other's certificate, so they couldn't connect. Set ca in the tls block to the certificate of the authority that signed it, or to the certificate itself if it is self-signed."
+	return why + " The daemons verify each other's certificate, so they couldn't connect. Set ca in the tls block to the certificate of the CA that signed it, or to the certificate itself if it is self-signed."
 }
 
 // verifyText checks a certificate, with its chain, against the trust store of a host.

@@ -121,7 +121,7 @@ func (a *attempt) aboutHostKey() string {
 	case errors.As(err, &revoked):
 		return fmt.Sprintf("The host key of %s (%s %s) is revoked at %s. Create a new host key.", a.h, revoked.Key.Type(), hostkey.Fingerprint(revoked.Key), revoked.Line)
 	case errors.As(err, &cert):
-		return fmt.Sprintf("The host certificate of %s, signed by the authority at %s, is invalid: %v. Sign a new one for the name %s.", a.h, cert.Authority, cert.Err, a.h.set.HostName)
+		return fmt.Sprintf("The host certificate of %s, signed by the CA at %s, is invalid: %v. Sign a new one for the name %s.", a.h, cert.Authority, cert.Err, a.h.set.HostName)
 	default:
 		return sentence(fmt.Sprintf("The host key of %s can't be checked: %v", a.h, err))
 	}
@@ -134,7 +134,7 @@ func (a *attempt) aboutUnknownKey(unknown *hostkey.UnknownError) string {
 		cause = fmt.Sprintf("%s isn't in %s.", unknown.Name, a.h.known[0])
 	}
 	if unknown.Authority != nil {
-		cause += fmt.Sprintf(" The certificate authority at %s covers this host, but the host sent no certificate "+
+		cause += fmt.Sprintf(" The CA at %s covers this host, but the host sent no certificate "+
 			"signed by it.", unknown.Authority)
 	}
 	if len(unknown.Unread) > 0 {

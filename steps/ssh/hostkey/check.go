@@ -83,7 +83,7 @@ type CertError struct {
 }
 
 func (e *CertError) Error() string {
-	return fmt.Sprintf("the host certificate of %s, signed by the authority at %s, is not valid: %v", e.Name, e.Authority, e.Err)
+	return fmt.Sprintf("the host certificate of %s, signed by the CA at %s, is not valid: %v", e.Name, e.Authority, e.Err)
 }
 func (e *CertError) Unwrap() error { return e.Err }
 
