@@ -97,6 +97,8 @@ func machinesOf(s *lab.State) *configtest.Machines {
 	}
 	if (s.VM || slices.ContainsFunc(s.Hosts, func(h lab.Host) bool { return h.VM })) && !lab.HasKVM() {
 		m.Slowdown = slowdown
+		m.Notes = append(m.Notes, "This machine has no KVM, so virtual machines are about ten times slower. "+
+			"Requests may fail because of an app's own timeouts.")
 	}
 	return m
 }

@@ -69,7 +69,8 @@ func (f *file) startClient(ctx context.Context, i int) (*client, diag.List) {
 		return nil, ds
 	}
 	targets := targetsOf(ctx, s, f.slower(requestTimeout))
-	every := max(askEvery, time.Duration(len(targets))*time.Second/mostPerSecond)
+	// At the usual rate, the requests alone would overload slow hosts.
+	every := max(f.slower(askEvery), time.Duration(len(targets))*time.Second/mostPerSecond)
 	ctx, cancel := context.WithCancel(ctx)
 	var begun, ended sync.WaitGroup
 	c := &client{}
