@@ -3,7 +3,6 @@
 package apps
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -35,8 +34,8 @@ func TestAcceptanceApps(t *testing.T) {
 	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accapps", suite.JavaBase, "m1")
-	core, pkg := mesostest.StandIns(t)
-	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(mesostest.AppsClusterHCL, core, pkg), "app.cf.hcl": mesostest.AppHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, mesostest.AppsClusterHCL),
+		"app.cf.hcl": mesostest.AppHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	said := func(r harness.Result, patterns ...string) {
 		t.Helper()
 		if strings.Contains(r.Stdout+r.Stderr, "open-sesame") {

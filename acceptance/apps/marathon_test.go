@@ -109,8 +109,9 @@ func TestAcceptanceMarathon(t *testing.T) {
 	for _, h := range hosts {
 		bare[h] = suite.Snapshot(t, s, h, false)
 	}
-	core, pkg := mesostest.StandIns(t)
-	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(marathonHCL, core, pkg), "jobs.cf.hcl": fmt.Sprintf(metronomeHCL, metronomePackage(t)), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, marathonHCL),
+		"jobs.cf.hcl":  fmt.Sprintf(metronomeHCL, metronomePackage(t)),
+		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	r := suite.Must(t, d, 0, "apply", "-auto-approve")
 	suite.Want(t, r.Stdout, `marathon\.main`, `metronome\.main`, `next runs: \w{3} [\d-]+ [\d:]+ CES?T, `)
 	for _, secret := range []string{"open-sesame-mesos", "open-sesame-http", "open-sesame-job"} {

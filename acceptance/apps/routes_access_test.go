@@ -40,8 +40,7 @@ swarm "main" {
 func labelledCluster(t *testing.T) *lab.State {
 	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}
 	s := suite.NewLabFrom(t, suite.LabSpec(t, "accaccess", suite.JavaBase, hosts...))
-	mesos, marathon := mesostest.Packages(t)
-	cluster := strings.Replace(fmt.Sprintf(mesostest.AppsClusterHCL, mesos.File, marathon), mesostest.Version, mesos.Version, 1)
+	cluster := mesostest.WithPackages(t, mesostest.AppsClusterHCL)
 	d := suite.NewDir(t, map[string]string{"main.cf.hcl": cluster, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 

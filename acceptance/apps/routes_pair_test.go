@@ -40,12 +40,11 @@ func TestAcceptanceTwoProxies(t *testing.T) {
 	base := suite.JavaBase
 	base.Offers = append([]string{"keepalived", "nftables", "logrotate"}, suite.Offers...)
 	s := suite.NewLab(t, "accpair", base, "m1", "p1", "p2")
-	core, pkg := mesostest.StandIns(t)
 	first := suite.Address(t, s, "p1")
 	floating := first[:strings.LastIndexByte(first, '.')] + ".200"
 	cluster := strings.Replace(mesostest.AppsClusterHCL, "basic_auth {",
 		"flags = { enable_features = \"task_killing\" }\nbasic_auth {", 1)
-	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(cluster, core, pkg),
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, cluster),
 		"edge.cf.hcl": fmt.Sprintf(pairHCL, floating), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
 		"server.pl": serverPerl, "web.cf.hcl": routedApp("web", 2, routeTo(`host = "*.example.com"`))})
 	run := func(code int, args string, patterns ...string) {

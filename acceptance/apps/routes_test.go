@@ -78,11 +78,10 @@ func TestAcceptanceRoutes(t *testing.T) {
 	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accroutes", suite.JavaBase, "m1", "a1", "p")
-	core, pkg := mesostest.StandIns(t)
 	cluster := strings.NewReplacer("hosts          = host.m1", "hosts = [host.m1, host.a1]",
 		"basic_auth {", taskKillingHCL+"basic_auth {").Replace(mesostest.AppsClusterHCL)
 	web := `host = "web.example.com"`
-	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(cluster, core, pkg), "edge.cf.hcl": edgeHCL,
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, cluster), "edge.cf.hcl": edgeHCL,
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "server.pl": serverPerl,
 		"web.cf.hcl": routedApp("web", 4, routeTo(web, "weight = 1")),
 		"others.cf.hcl": routedApp("tcp", 1, routeTo("listen = 5432")) + routedApp("old", 1, `port "http" {}

@@ -122,8 +122,7 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accserving", suite.JavaBase, "m1", "a1", "a2", "a3")
-	core, pkg := mesostest.StandIns(t)
-	d := suite.NewDir(t, map[string]string{"main.cf.hcl": fmt.Sprintf(servingHCL, core, pkg),
+	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, servingHCL),
 		"apps.cf.hcl": fmt.Sprintf(slowAppsHCL, slowServer), "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 

@@ -4,8 +4,10 @@ package mesostest
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -68,6 +70,13 @@ func Packages(t *testing.T) (mesos standin.Package, marathon string) {
 	mesos.File, marathon = StandIns(t)
 	mesos.Version = Version
 	return mesos, marathon
+}
+
+// WithPackages puts those packages and the version of Mesos into a configuration that has PackagesHCL.
+func WithPackages(t *testing.T, config string) string {
+	t.Helper()
+	mesos, marathon := Packages(t)
+	return fmt.Sprintf(strings.Replace(config, Version, mesos.Version, 1), mesos.File, marathon)
 }
 
 // StandIns returns the packages of the stand-ins for Mesos and Marathon.
