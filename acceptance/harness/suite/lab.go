@@ -54,7 +54,8 @@ func LabSpec(t *testing.T, name string, base lab.BaseSpec, hosts ...lab.HostSpec
 		t.Fatal(err)
 	}
 	base.Packages = append(slices.Clone(base.Packages), real.Needs...)
-	return lab.Spec{Name: name, InstallTools: true, Base: base, Cgroup1: standin.WantsCgroup1(real.Version), Hosts: hosts}
+	// Agents that were built after the release of 1.11.0 may have its number, and refuse hosts with both cgroups.
+	return lab.Spec{Name: name, InstallTools: true, Base: base, Cgroup1: real.File != "", Hosts: hosts}
 }
 
 // NewLabFrom is NewLab for any spec.
