@@ -52,10 +52,6 @@ func PackageOf(ctx context.Context, deb string, o Options) (Package, error) {
 	return p, nil
 }
 
-// WantsCgroup1 reports whether agents of that version refuse hosts with control groups of both
-// versions.
-func WantsCgroup1(mesos string) bool { return KnowsCgroup2(mesos) }
-
 // KnowsCgroup2 reports whether a plan accepts agents of that version with Docker on hosts that
 // only have control groups of version 2, like lab hosts with an engine. Only the stand-in starts there.
 func KnowsCgroup2(mesos string) bool {
