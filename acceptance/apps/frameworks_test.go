@@ -302,6 +302,9 @@ job "report" {
 // TestAcceptanceFrameworksTLS changes two Marathons and two Metronomes from HTTP to HTTPS alone, and
 // back. Meanwhile, the instances can't reach their leader.
 func TestAcceptanceFrameworksTLS(t *testing.T) {
+	if !mesostest.HasMetronome(t) {
+		t.Skip("a real Mesos needs a real Metronome")
+	}
 	suite.AskForResources(t)
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accjobstls", suite.JavaBase, "m1", "m2")

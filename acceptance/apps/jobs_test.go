@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
-	"github.com/clusterform/clusterform/acceptance/standin"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -62,16 +60,6 @@ job "report" {
   }
 }
 `
-
-// metronomePackage is the release that the suite installs.
-func metronomePackage(t *testing.T) string {
-	t.Helper()
-	file, err := mesostest.StandIn(standin.BuildMetronomeArchive, standin.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
 
 // runJobs takes jobs through their life, on a Metronome of two instances.
 func runJobs(t *testing.T, s *lab.State, d harness.Dir) {

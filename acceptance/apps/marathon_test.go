@@ -110,10 +110,14 @@ func TestAcceptanceMarathon(t *testing.T) {
 		bare[h] = suite.Snapshot(t, s, h, false)
 	}
 	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, marathonHCL),
-		"jobs.cf.hcl":  fmt.Sprintf(metronomeHCL, metronomePackage(t)),
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+	withJobs, frameworks := mesostest.HasMetronome(t), `marathon\.main`
+	if withJobs {
+		suite.Write(t, d, "jobs.cf.hcl", fmt.Sprintf(metronomeHCL, mesostest.ReleaseOf(t, "metronome", "0.6.48")))
+		frameworks = `m\w+\.main and m\w+\.main`
+	}
 	r := suite.Must(t, d, 0, "apply", "-auto-approve")
-	suite.Want(t, r.Stdout, `marathon\.main`, `metronome\.main`, `next runs: \w{3} [\d-]+ [\d:]+ CES?T, `)
+	suite.Want(t, r.Stdout, `marathon\.main`)
 	for _, secret := range []string{"open-sesame-mesos", "open-sesame-http", "open-sesame-job"} {
 		if strings.Contains(r.Stdout+r.Stderr, secret) {
 			t.Errorf("%s is in what apply said", secret)
@@ -125,26 +129,10 @@ func TestAcceptanceMarathon(t *testing.T) {
 	instances := []string{suite.Address(t, s, "m1"), suite.Address(t, s, "m2")}
 	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 
-	t.Run("jobs", func(t *testing.T) { runJobs(t, s, d) })
-
-	t.Run("commands go through the next host", func(t *testing.T) {
-		defer suite.Edit(t, d, "hosts.cf.hcl", `host "m1" {`, "host \"m1\" {\n  port = 1")()
-		suite.Want(t, suite.Must(t, d, 0, "job", "list").Stdout, `job\.`)
-		suite.Want(t, suite.Must(t, d, 0, "job", "run", "report").Stdout, "ACTIVE|STARTING")
-		suite.Want(t, suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve").Stdout, "kills 1 task")
-		suite.Want(t, suite.Must(t, d, 0, "job", "history", "report").Stdout, "FAILED")
-	})
-
-	t.Run("a command survives the loss of its host", func(t *testing.T) {
-		waiting := suite.Start(t, d, "job", "run", "report", "-wait=3m")
-		suite.Eventually(t, "the run to begin", func() bool {
-			return strings.Contains(suite.Must(t, d, 0, "job", "list").Stdout, "1 running")
-		})
-		suite.On(t, s, "m1", "mv ~ops/.ssh ~ops/.ssh.off\n"+suite.DropConnections)
-		defer suite.On(t, s, "m1", "mv ~ops/.ssh.off ~ops/.ssh")
-		suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve")
-		suite.Want(t, waiting.Wait().Stderr, `Run \w+ of job\.report failed`)
-	})
+	if withJobs {
+		suite.Want(t, r.Stdout, `metronome\.main`, `next runs: \w{3} [\d-]+ [\d:]+ CES?T, `)
+		useJobs(t, s, d)
+	}
 
 	t.Run("a flag goes round, leader last", func(t *testing.T) {
 		leads, err := mesostest.MarathonLeader(instances[0])
@@ -177,7 +165,7 @@ func TestAcceptanceMarathon(t *testing.T) {
 			suite.Edit(t, d, "main.cf.hcl", old, old+"-new")
 		}
 		r := suite.Must(t, d, 0, "apply", "-auto-approve")
-		suite.Want(t, r.Stdout, `new secrets distributed to m\w+\.main and m\w+\.main`)
+		suite.Want(t, r.Stdout, "new secrets distributed to "+frameworks)
 		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
 	})
 
@@ -199,5 +187,29 @@ func TestAcceptanceMarathon(t *testing.T) {
 				t.Errorf("processes are left on %s:\n%s", h, left)
 			}
 		}
+	})
+}
+
+// useJobs runs jobs, also while the first host is lost.
+func useJobs(t *testing.T, s *lab.State, d harness.Dir) {
+	t.Run("jobs", func(t *testing.T) { runJobs(t, s, d) })
+
+	t.Run("commands go through the next host", func(t *testing.T) {
+		defer suite.Edit(t, d, "hosts.cf.hcl", `host "m1" {`, "host \"m1\" {\n  port = 1")()
+		suite.Want(t, suite.Must(t, d, 0, "job", "list").Stdout, `job\.`)
+		suite.Want(t, suite.Must(t, d, 0, "job", "run", "report").Stdout, "ACTIVE|STARTING")
+		suite.Want(t, suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve").Stdout, "kills 1 task")
+		suite.Want(t, suite.Must(t, d, 0, "job", "history", "report").Stdout, "FAILED")
+	})
+
+	t.Run("a command survives the loss of its host", func(t *testing.T) {
+		waiting := suite.Start(t, d, "job", "run", "report", "-wait=3m")
+		suite.Eventually(t, "the run to begin", func() bool {
+			return strings.Contains(suite.Must(t, d, 0, "job", "list").Stdout, "1 running")
+		})
+		suite.On(t, s, "m1", "mv ~ops/.ssh ~ops/.ssh.off\n"+suite.DropConnections)
+		defer suite.On(t, s, "m1", "mv ~ops/.ssh.off ~ops/.ssh")
+		suite.Must(t, d, 0, "job", "stop", "report", "-auto-approve")
+		suite.Want(t, waiting.Wait().Stderr, `Run \w+ of job\.report failed`)
 	})
 }

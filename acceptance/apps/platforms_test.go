@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -38,10 +37,9 @@ func TestAcceptancePlatforms(t *testing.T) {
 	target := apptest.Target{Providers: all.Providers, Apps: "marathon.main", Jobs: "metronome.main"}
 	config := harness.HostsHCL(l, lab.UserOps, true) + fmt.Sprintf(oneHostHCL, mesostest.PackageOf(t, mesostest.Version)) +
 		oneMarathonHCL + mesostest.ArchiveHCL(t, "marathon", "1.10.26")
-	if _, err := os.Stat(mesostest.ReleaseOf(t, "metronome", "0.6.48")); err == nil {
+	if mesostest.HasMetronome(t) {
 		config += mesostest.OneMetronomeHCL + mesostest.ArchiveHCL(t, "metronome", "0.6.48")
 	} else {
-		t.Log("no cases for jobs: there is no Metronome among the real frameworks")
 		target.Jobs = ""
 	}
 	suite.Must(t, suite.NewDir(t, map[string]string{"main.cf.hcl": config}), 0, "apply", "-auto-approve")

@@ -115,6 +115,19 @@ func PackageOf(t *testing.T, version string) string {
 // plugin.jar and plugins.json; "" for none. They need a real Mesos.
 var RealFrameworks = os.Getenv("CLUSTERFORM_ACCEPTANCE_FRAMEWORKS")
 
+// HasMetronome reports whether suites can run jobs. Its stand-in only registers with the stand-in of Mesos.
+func HasMetronome(t *testing.T) bool {
+	t.Helper()
+	if real, _ := RealPackages(t); real.File == "" {
+		return true
+	}
+	_, err := os.Stat(filepath.Join(RealFrameworks, "metronome-0.6.48.tgz"))
+	if err != nil {
+		t.Log("no cases for jobs: there is no Metronome among the real frameworks")
+	}
+	return err == nil
+}
+
 // ReleaseOf returns the archive of Marathon or Metronome in a version.
 func ReleaseOf(t *testing.T, name, version string) string {
 	t.Helper()
