@@ -46,8 +46,16 @@ func TestAcceptanceRollback(t *testing.T) {
 		suite.Write(t, f.dir, "files.cf.hcl", fmt.Sprintf(rollbackHCL, hostList(agents), word+"\n", secret, more))
 	}
 	const former, later = "former-secret-Kx7", "later-secret-Qm2"
+	// A real Mesos has only one version, so only its agents change.
+	version, upgrade, undone := f.version, "", []string{"drain"}
+	points := []string{"drain ", "restart mesos-slave"}
+	if version == "1.10.0" {
+		version, upgrade = "1.11.0", `1\.10\.0[^\n]*1\.11\.0`
+		undone = append(undone, `version\s+1\.11\.0[^\n]*1\.10\.0`, "mesos.prod.masters")
+		points = slices.Insert(points, 0, "install mesos", "restart mesos-master")
+	}
 	forward := func() {
-		f.version, f.flags = "1.11.0", `executor_registration_timeout = "4mins", max_completed_executors_per_framework = "7"`
+		f.version, f.flags = version, `executor_registration_timeout = "4mins", max_completed_executors_per_framework = "7"`
 		declare("second", later, "file \"made\" {\n  on = [host.a1]\n  path = \"/etc/made\"\n  content = \"new\"\n}\n")
 	}
 	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
@@ -77,8 +85,8 @@ func TestAcceptanceRollback(t *testing.T) {
 	suite.Must(t, f.dir, 0, "apply", "-auto-approve")
 	f.settled()
 	shown := suite.Must(t, f.dir, 0, "plan", "-rollback", "-expand")
-	suite.Want(t, shown.Stdout, "undo the rollout of fleet", "/etc/notice", `/etc/token +\(sensitive, differs\)`,
-		`version\s+1\.11\.0[^\n]*1\.10\.0`, "drain", "mesos.prod.masters")
+	suite.Want(t, shown.Stdout, "undo the rollout of fleet", "/etc/notice", `/etc/token +\(sensitive, differs\)`)
+	suite.Want(t, shown.Stdout, undone...)
 	for _, text := range []string{former, later} {
 		if strings.Contains(shown.Stdout+shown.Stderr, text) {
 			t.Errorf("a plan shows %s", text)
@@ -88,7 +96,7 @@ func TestAcceptanceRollback(t *testing.T) {
 
 	// The rollback is killed while it changes masters and then agents, and continued from
 	// another workstation.
-	for _, point := range []string{"install mesos", "restart mesos-master", "drain ", "restart mesos-slave"} {
+	for _, point := range points {
 		f.elsewhere()
 		forward()
 		r, rest := f.followed([]string{"apply", "-rollback", "-auto-approve", "-json", "-lock-timeout=60s"}, func(_, what string) bool { return strings.HasPrefix(what, point) })
@@ -104,8 +112,7 @@ func TestAcceptanceRollback(t *testing.T) {
 	same("killed and rolled back")
 	mesostest.Leader(t, s, masters...)
 	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
-	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made",
-		`1\.10\.0[^\n]*1\.11\.0`)
+	suite.Want(t, suite.Must(t, f.dir, 2, "plan", "-detailed-exitcode").Stdout, "/etc/made|file.made", upgrade)
 
 	if sample.Long() { // these also run in memory
 		suite.Must(t, f.dir, 0, "apply", "-auto-approve")
