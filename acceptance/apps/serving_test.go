@@ -130,7 +130,7 @@ func TestAcceptanceAppsKeepServing(t *testing.T) {
 	// can run the second.
 	c := &visitor{marathon: "http://" + suite.Address(t, s, "m1") + ":8080", known: map[string][]string{}}
 	c.send(t, http.MethodPost, "/v2/apps", fmt.Sprintf(`{"id": "/pair", "cmd": %q, "instances": 2, "cpus": 0.1,
-		"mem": 32, "healthChecks": [{"protocol": "HTTP", "path": "/", "intervalSeconds": 1}]}`, slowServer))
+		"mem": 32, "healthChecks": [{"protocol": "HTTP", "portIndex": 0, "intervalSeconds": 1}]}`, slowServer))
 	c.send(t, http.MethodPost, "/v2/apps", `{"id": "/stuck", "cmd": "sleep 1000", "cpus": 64, "mem": 32}`)
 	for end := time.Now().Add(2 * time.Minute); c.answers("/pair") < 2; time.Sleep(200 * time.Millisecond) {
 		if time.Now().After(end) {

@@ -53,7 +53,8 @@ mesos "prod" {
 
   masters {
     hosts = [host.m1, host.m2, host.m3]
-    flags = var.master_flags
+    # Firewalls cut agents off for longer than the default allows.
+    flags = merge({ max_agent_ping_timeouts = "20" }, var.master_flags)
   }
 
   agents "default" {

@@ -133,6 +133,7 @@ for p in mesos-agent mesos-slave; do
 	rm -f build/usr/sbin/$p
 	printf '#!/bin/sh\nexit 1\n' >build/usr/sbin/$p
 	chmod 755 build/usr/sbin/$p
+	[ -e build/DEBIAN/md5sums ] || continue
 	sed -i "s|^[0-9a-f]*\( .*usr/sbin/$p\)$|$(md5sum <build/usr/sbin/$p | cut -c 1-32)\1|" build/DEBIAN/md5sums
 done
 dpkg-deb --root-owner-group -Zgzip -z1 -b build mesos.deb
