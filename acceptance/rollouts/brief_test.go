@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/plan/sample"
 )
@@ -29,6 +30,7 @@ func TestAcceptanceRollout(t *testing.T) {
 	}
 	steps := []step{
 		{"upgrade", func(f *fleet) {
+			mesostest.PackageOf(f.t, "1.10.0")
 			was := f.ids()
 			f.version = "1.11.0"
 			f.roll("upgrade")

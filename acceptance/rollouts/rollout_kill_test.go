@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/plan/sample"
 )
@@ -37,7 +38,10 @@ func TestAcceptanceRolloutKilled(t *testing.T) {
 		{"draining", "1.11.0", f.another, func() { f.changes -= 2; f.another() }},
 		{"replacing", "1.11.0", func() { f.rack = "r2" }, func() { f.rack = "r1" }},
 	} {
+		ran := false
 		t.Run(c.name, func(t *testing.T) {
+			mesostest.PackageOf(t, c.version)
+			ran = true
 			defer func(outer *testing.T) { f.t = outer }(f.t)
 			f.t = t
 			if c.version != f.version {
@@ -51,7 +55,7 @@ func TestAcceptanceRolloutKilled(t *testing.T) {
 		if t.Failed() {
 			return
 		}
-		if !sample.Long() {
+		if ran && !sample.Long() {
 			break // the others run in memory, whose Mesos always drains
 		}
 	}
