@@ -20,6 +20,7 @@ const recordFile = "testdata/record.txtar"
 const (
 	programsPart   = "programs"
 	unobservedPart = "not observed"
+	differingPart  = "differences"
 )
 
 // facts are values by name, of one source at one time. One that the answer lacks is missing here too.
@@ -59,7 +60,7 @@ func (r record) paragraphs(part string) []string {
 // observations reads all scenes, and fills in the facts that they leave out as unchanged.
 func (r record) observations() (out []observation) {
 	for _, f := range r.Files {
-		if f.Name == programsPart || f.Name == unobservedPart {
+		if f.Name == programsPart || f.Name == unobservedPart || f.Name == differingPart {
 			continue
 		}
 		fault, known := false, map[string]facts{}
