@@ -55,7 +55,8 @@ func TestAcceptanceRollback(t *testing.T) {
 		points = slices.Insert(points, 0, "install mesos", "restart mesos-master")
 	}
 	forward := func() {
-		f.version, f.flags = version, `executor_registration_timeout = "4mins", max_completed_executors_per_framework = "7"`
+		f.version = version
+		f.flags = `executor_registration_timeout = "4mins", max_completed_executors_per_framework = "7"`
 		declare("second", later, "file \"made\" {\n  on = [host.a1]\n  path = \"/etc/made\"\n  content = \"new\"\n}\n")
 	}
 	suite.Want(t, suite.Must(t, f.dir, 0, "apply", "-rollback", "-auto-approve").Stdout, "Nothing to roll back")
