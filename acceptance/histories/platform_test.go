@@ -21,7 +21,7 @@ import (
 
 var (
 	platformSize = flag.Int("agents", 5, "the agents of TestPlatform, which has twice as many apps")
-	platformDir  = flag.String("platform", "", "a directory in which TestPlatform keeps its files, for -replay")
+	platformDir  = flag.String("platform", "", "a directory in which TestPlatform keeps its files for later runs")
 	replayed     = flag.String("replay", "", "the one command that TestPlatform runs, on the answers in -platform")
 )
 
@@ -125,7 +125,9 @@ func TestPlatform(t *testing.T) {
 		synctest.Test(t, replayCommand)
 		return
 	}
-	synctest.Test(t, recordCommands)
+	if _, err := os.Stat("answers"); errors.Is(err, fs.ErrNotExist) {
+		synctest.Test(t, recordCommands)
+	}
 	for _, c := range platformCommands {
 		child := exec.CommandContext(t.Context(), self, "-test.run=^TestPlatform$", "-platform=.", "-replay="+c.name)
 		out, err := child.CombinedOutput()
