@@ -5,7 +5,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/apparentlymart/go-textseg/v15/textseg"
+	"github.com/apparentlymart/go-textseg/v17/textseg"
 	"github.com/hashicorp/hcl/v2"
 )
 
@@ -39,7 +39,11 @@ func (t text) pos(p position) hcl.Pos {
 		units += utf16.RuneLen(r)
 		n += size
 	}
-	clusters, _ := textseg.TokenCount(content[:n], textseg.ScanGraphemeClusters) // fails as its scanner does, which doesn't
+	clusters := 0
+	for rest := content[:n]; len(rest) > 0; clusters++ {
+		size, _, _ := textseg.ScanGraphemeClusters(rest, true) // it never fails
+		rest = rest[size:]
+	}
 	return hcl.Pos{Line: max(p.Line, 0) + 1, Column: clusters + 1, Byte: start + n}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // BuildKit is the version of the programs that are built.
-const BuildKit = "v0.33.1"
+const BuildKit = "v0.35.1"
 
 // Tools are the programs of BuildKit.
 type Tools struct {
@@ -44,7 +44,7 @@ func BuildTools(ctx context.Context, note func(string)) (Tools, error) {
 		return Tools{}, err
 	}
 	defer os.RemoveAll(tmp)
-	if err := os.WriteFile(filepath.Join(tmp, "go.mod"), []byte("module tools\n\ngo 1.26\n"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(tmp, "go.mod"), []byte("module tools\n\ngo 1.27\n"), 0o644); err != nil {
 		return Tools{}, err
 	}
 	const path = "github.com/moby/buildkit/cmd/"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/apparentlymart/go-textseg/v15/textseg"
+	"github.com/apparentlymart/go-textseg/v17/textseg"
 	"github.com/mattn/go-runewidth"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -196,9 +196,10 @@ func lineOf(text []byte, n int) (string, bool) {
 // split cuts a line at columns counted in grapheme clusters, with the library that HCL uses for
 // that. Columns beyond the end of the line are ignored.
 func split(line string, from, to int) (before, under string) {
-	cells, err := textseg.AllTokens([]byte(line), textseg.ScanGraphemeClusters)
-	if err != nil {
-		return "", ""
+	var cells [][]byte
+	for rest := []byte(line); len(rest) > 0; {
+		size, cell, _ := textseg.ScanGraphemeClusters(rest, true) // it never fails
+		cells, rest = append(cells, cell), rest[size:]
 	}
 	from = min(max(from, 0), len(cells))
 	to = min(max(to, from), len(cells))
