@@ -104,7 +104,7 @@ func level(pkg string) (int, bool) {
 }
 
 func within(pkg, places string) bool {
-	for _, p := range strings.Fields(places) {
+	for p := range strings.FieldsSeq(places) {
 		if pkg == p || strings.HasPrefix(pkg, p+"/") {
 			return true
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestATestMountsTheVolumesOfTheImage(t *testing.T) {
-	image := ocispecs.Image{Platform: ocispecs.Platform{OS: "linux", Architecture: "amd64"}}
+	image := ocispecs.Image{OS: "linux", Architecture: "amd64"}
 	image.Config.Volumes = map[string]struct{}{"/data/": {}, "/data": {}, "/cache": {}}
 	test := Test{ReadOnly: true, Tmpfs: []string{"/cache"}}
 	state, err := NewGraph(image.Platform, nil, nameOnly).Test(test, "test", llb.Image("app:1"), image)

@@ -63,7 +63,7 @@ type Edit struct {
 
 // Edited returns one edit.
 func Edited(attribute, before, after string) []Edit {
-	return []Edit{{Delta: Delta{Field: attribute, Before: before, After: after}}}
+	return []Edit{{Field: attribute, Before: before, After: after}}
 }
 
 // Rest returns the edit of a change whose lane doesn't tell which attributes were edited. The overview restates all of

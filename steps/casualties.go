@@ -56,11 +56,12 @@ func (r *reader) compileCasualties() {
 
 // compileInstalls asks about all installations in one item, so that it can start the package manager once.
 func (r *reader) compileInstalls(qs []Casualties) {
-	call := "cf_each_displaced"
+	var call strings.Builder
+	call.WriteString("cf_each_displaced")
 	for _, q := range qs {
-		call += " " + word(q.Name) + " " + word(q.Version)
+		call.WriteString(" " + word(q.Name) + " " + word(q.Version))
 	}
-	r.add("what new packages displace", qs[0].script(call), func(res Result, out *plan.Reading) error {
+	r.add("what new packages displace", qs[0].script(call.String()), func(res Result, out *plan.Reading) error {
 		rest := string(res.Stdout)
 		for _, q := range qs {
 			var own string

@@ -18,7 +18,7 @@ var awkward = []string{"plain", "with space", "it's", `quo"te`, "new\nline", "*"
 
 func allBytes() []byte {
 	b := make([]byte, 0, 512)
-	for i := 0; i < 256; i++ {
+	for i := range 256 {
 		b = append(b, byte(i))
 	}
 	return append(b, b...)

@@ -14,7 +14,7 @@ import (
 // labelled are the paths that restorecon was given, once they were there.
 func labelled(t *testing.T, h *fakeHost) string {
 	var out []string
-	for _, l := range strings.Fields(h.log(t)) {
+	for l := range strings.FieldsSeq(h.log(t)) {
 		if l = strings.TrimPrefix(l, h.root+"/d/"); !slices.Contains(out, l) {
 			out = append(out, l)
 		}

@@ -20,7 +20,7 @@ var library = sync.OnceValue(func() map[string]string {
 	for _, f := range files {
 		text, _ := libFS.ReadFile("lib/" + f.Name())
 		name := ""
-		for _, line := range strings.Split(string(text), "\n") {
+		for line := range strings.SplitSeq(string(text), "\n") {
 			switch t := strings.TrimSpace(line); {
 			case t == "" || strings.HasPrefix(t, "#"):
 				continue

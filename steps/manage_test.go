@@ -124,9 +124,9 @@ func TestRefreshWithOldApt(t *testing.T) {
 // normal forgets the order and repetition of words in a line.
 func normal(log string) string {
 	var lines []string
-	for _, l := range strings.Split(strings.TrimSpace(log), "\n") {
+	for l := range strings.SplitSeq(strings.TrimSpace(log), "\n") {
 		var w []string
-		for _, x := range strings.Fields(l) {
+		for x := range strings.FieldsSeq(l) {
 			if !strings.HasPrefix(x, "--") {
 				w = append(w, x)
 			}

@@ -137,16 +137,16 @@ const mostTests = 40
 // has all their statuses, a digit each; 2 is skipped.
 func (m Message) encodeTests(b *strings.Builder, i int) int {
 	first := i
-	answer := ""
+	var answer strings.Builder
 	for ; i < len(m.Items) && m.Items[i].Test && i < first+mostTests; i++ {
 		run := fmt.Sprintf("if %s; then cf_r%d=0; else cf_r%d=1; fi", m.Items[i].Script, i, i)
 		if have, want := m.condition(i); have != "" {
 			run = fmt.Sprintf("case %s in %s) %s ;; *) cf_r%d=2 ;; esac", have, want, run, i)
 		}
 		b.WriteString(run + "\n")
-		answer += "$cf_r" + strconv.Itoa(i)
+		answer.WriteString("$cf_r" + strconv.Itoa(i))
 	}
-	fmt.Fprintf(b, "cf_m \"t:%d:%s\"\n", first, answer)
+	fmt.Fprintf(b, "cf_m \"t:%d:%s\"\n", first, answer.String())
 	return i
 }
 

@@ -108,11 +108,12 @@ func (o RefreshPackages) script() (string, error) {
 	if o.Source == "" {
 		return o.Via.variables() + "cf_refresh ''", nil
 	}
-	call := o.Via.variables() + "cf_refresh " + word(o.Source)
+	var call strings.Builder
+	call.WriteString(o.Via.variables() + "cf_refresh " + word(o.Source))
 	for _, p := range o.Changed {
-		call += " " + word(p) + " " + word(kept(p))
+		call.WriteString(" " + word(p) + " " + word(kept(p)))
 	}
-	return call, cmp.Or(checkPath(o.Changed...), checkPath(o.Source))
+	return call.String(), cmp.Or(checkPath(o.Changed...), checkPath(o.Source))
 }
 
 func (o Hold) script() (string, error) {

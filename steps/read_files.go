@@ -146,11 +146,12 @@ func (r *reader) compileFileGroup(group []*fileSet, got map[string]FileFact, con
 		})
 	}
 	if len(spared) > 0 {
-		script := "cf_changed " + strconv.Itoa(limit)
+		var script strings.Builder
+		script.WriteString("cf_changed " + strconv.Itoa(limit))
 		for _, p := range spared {
-			script += " " + sets[p].unless[:unlessDigits] + " " + word(p)
+			script.WriteString(" " + sets[p].unless[:unlessDigits] + " " + word(p))
 		}
-		r.addHere("digests, and contents where they differ", script, func(res Result, _ *plan.Reading) error {
+		r.addHere("digests, and contents where they differ", script.String(), func(res Result, _ *plan.Reading) error {
 			sums, heads, ok := bytes.Cut(res.Stdout, []byte{0})
 			if !ok {
 				return errors.New(reason(res))
@@ -217,7 +218,7 @@ func complaint(line string) string {
 
 func decodeSums(res Result, paths []string, got map[string]FileFact) {
 	have := map[string]string{}
-	for _, line := range strings.Split(string(res.Stdout), "\n") {
+	for line := range strings.SplitSeq(string(res.Stdout), "\n") {
 		// A name with a line break or backslash is escaped by some; such a
 		// one is alone in its call.
 		sum, name, ok := strings.Cut(strings.TrimPrefix(line, `\`), " ")
@@ -237,7 +238,7 @@ func decodeSums(res Result, paths []string, got map[string]FileFact) {
 		}
 		if f.Digest = have[p]; f.Digest == "" {
 			f.Error = "it cannot be read"
-			for _, line := range strings.Split(string(res.Stderr), "\n") {
+			for line := range strings.SplitSeq(string(res.Stderr), "\n") {
 				if c := complaint(line); c != "" && strings.Contains(line, p) {
 					f.Error = c
 				}

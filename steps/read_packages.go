@@ -74,7 +74,7 @@ func (r *reader) compileContents() {
 // rpm with the time of installation; R|name|recommendations; T|time|path of a list of dpkg;
 // L|a locked name.
 func decodePackages(text string, names []string, facts map[string]PackageFact) {
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		v := strings.Split(line, "|")
 		switch {
 		case v[0] == "P" && len(v) >= 5:
@@ -123,7 +123,7 @@ func recommended(field string) (names []string) {
 // contentsOf finds a package in the lines of cf_package_contents. Dpkg adds the architecture to the
 // names of packages that can be installed for several.
 func contentsOf(text, name, arch string) string {
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if v := strings.Split(line, "|"); len(v) == 3 && (v[1] == name || v[1] == name+":"+arch) {
 			return v[2]
 		}
@@ -187,7 +187,7 @@ func decodeCandidates(text string) (out, providers map[string][]string) {
 	}
 	dnf := map[string][]string{}
 	var row []string
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if v := strings.Split(line, "|"); len(v) == 3 {
 			if v[0] == "V" {
 				providers[v[1]] = append(providers[v[1]], v[2])

@@ -41,17 +41,18 @@ func (r *reader) compileServices() {
 	for _, q := range svcs {
 		at(q.Name)
 	}
-	want := " "
+	var want strings.Builder
+	want.WriteString(" ")
 	for _, q := range procs {
-		want += strconv.Itoa(at(q.Service)) + " "
+		want.WriteString(strconv.Itoa(at(q.Service)) + " ")
 		if q.Or != "" {
-			want += strconv.Itoa(at(q.Or)) + " "
+			want.WriteString(strconv.Itoa(at(q.Or)) + " ")
 		}
 	}
 	if len(names) == 0 {
 		return
 	}
-	r.addHere("services", "cf_units "+Quote(want)+words(names), func(res Result, out *plan.Reading) error {
+	r.addHere("services", "cf_units "+Quote(want.String())+words(names), func(res Result, out *plan.Reading) error {
 		units, processes, err := decodeUnits(res, names)
 		if err != nil {
 			return err
@@ -131,7 +132,7 @@ func parseUnitsAnswer(head string) (unitsAnswer, error) {
 		cmdline.Reset()
 		return nil
 	}
-	for _, line := range strings.Split(head, "\n") {
+	for line := range strings.SplitSeq(head, "\n") {
 		key, value, ok := strings.Cut(line, "=")
 		first, rest, _ := strings.Cut(value, " ")
 		switch {
@@ -196,12 +197,12 @@ func blockOf(name string, blocks []map[string]string, at int) map[string]string 
 
 func propertyBlocks(body string) []map[string]string {
 	var out []map[string]string
-	for _, text := range strings.Split(strings.TrimSpace(body), "\n\n") {
+	for text := range strings.SplitSeq(strings.TrimSpace(body), "\n\n") {
 		if strings.TrimSpace(text) == "" {
 			continue
 		}
 		b := map[string]string{}
-		for _, line := range strings.Split(text, "\n") {
+		for line := range strings.SplitSeq(text, "\n") {
 			if k, v, ok := strings.Cut(line, "="); ok {
 				b[k] = v
 			}
@@ -272,7 +273,7 @@ func (a unitsAnswer) fact(b map[string]string, linked bool) ServiceFact {
 // as its [Install] section asks (systemd.unit(5)).
 func (a unitsAnswer) files(f *ServiceFact, b map[string]string) {
 	var wants, also []string
-	for _, p := range strings.Fields(b["FragmentPath"] + " " + b["SourcePath"] + " " + b["DropInPaths"]) {
+	for p := range strings.FieldsSeq(b["FragmentPath"] + " " + b["SourcePath"] + " " + b["DropInPaths"]) {
 		if t := a.changed[p]; !t.IsZero() {
 			f.Files = append(f.Files, UnitFile{Path: p, ModTime: t})
 		}
@@ -288,7 +289,7 @@ func (a unitsAnswer) files(f *ServiceFact, b map[string]string) {
 			if strings.TrimSpace(value) == "" {
 				*list = nil
 			}
-			for _, w := range strings.Fields(value) {
+			for w := range strings.FieldsSeq(value) {
 				if !strings.ContainsAny(w, `%\`) { // specifiers are systemd's to expand
 					*list = append(*list, w+dir)
 				}

@@ -72,7 +72,7 @@ func sections(text string) (before string, by map[string]string) {
 func systemFact(text string) SystemFact {
 	var f SystemFact
 	head, by := sections(text)
-	for _, line := range strings.Split(head, "\n") {
+	for line := range strings.SplitSeq(head, "\n") {
 		k, v, _ := strings.Cut(line, "=")
 		switch k {
 		case "Init":
@@ -100,7 +100,7 @@ func systemFact(text string) SystemFact {
 		case strings.HasSuffix(path, "/selinux/enforce"):
 			f.Enforcing = strings.TrimSpace(text) == "1"
 		case strings.HasSuffix(path, "/mounts"):
-			for _, line := range strings.Split(text, "\n") {
+			for line := range strings.SplitSeq(text, "\n") {
 				if v := strings.Fields(line); len(v) > 2 && v[2] == "cgroup2" && f.Cgroup2 == "" {
 					f.Cgroup2 = v[1]
 				}
@@ -158,7 +158,7 @@ func release(f *SystemFact, by map[string]string) {
 
 func assignments(text string) map[string]string {
 	out := map[string]string{}
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if k, v, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(k, "#") {
 			out[k] = strings.Trim(v, `"'`)
 		}
@@ -167,7 +167,7 @@ func assignments(text string) map[string]string {
 }
 
 func memTotal(text string) int64 {
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if v := strings.Fields(line); len(v) >= 2 && v[0] == "MemTotal:" {
 			kb, _ := strconv.ParseInt(v[1], 10, 64)
 			return kb << 10
@@ -179,7 +179,7 @@ func memTotal(text string) int64 {
 // cpuCount reads a list such as 0-3,5.
 func cpuCount(s string) int {
 	n := 0
-	for _, part := range strings.Split(s, ",") {
+	for part := range strings.SplitSeq(s, ",") {
 		from, to, isRange := strings.Cut(part, "-")
 		a, err := strconv.Atoi(from)
 		if err != nil {
@@ -204,7 +204,7 @@ func sysctlPath(name string) (string, error) {
 	if i := strings.IndexAny(name, "./"); i < 0 || name[i] == '.' {
 		swapped = strings.NewReplacer(".", "/", "/", ".").Replace(name)
 	}
-	for _, part := range strings.Split(swapped, "/") {
+	for part := range strings.SplitSeq(swapped, "/") {
 		if part == "" || part == "." || part == ".." || strings.ContainsAny(part, "\n\x00") {
 			return "", fmt.Errorf("%q isn't a valid kernel parameter", name)
 		}
@@ -261,7 +261,7 @@ func decodeAccounts(text string, users []User, groups []Group, facts plan.Facts)
 	group := map[string]GroupFact{}
 	nameOf := map[int]string{}
 	member := map[string][]string{} // groups by user
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		v := strings.Split(line, ":")
 		switch {
 		case v[0] == "U" && len(v) >= 8:

@@ -232,15 +232,16 @@ func removalsFrom(m Message, ops []plan.Operation, i int) []Remove {
 
 // removals removes files together.
 func (t *togetherer) removals(i int, gone []Remove) {
-	call := "cf_remove"
+	var call strings.Builder
+	call.WriteString("cf_remove")
 	for _, o := range gone {
 		name := ""
 		if o.Backup {
 			name = kept(o.Path)
 		}
-		call += words([]string{o.Path, name})
+		call.WriteString(words([]string{o.Path, name}))
 	}
-	at := t.add(-1, Item{Name: fmt.Sprintf("%d removals", len(gone)), Step: -1, Op: -1, Script: call, After: t.after(i, -1)}, writers{-1, -1})
+	at := t.add(-1, Item{Name: fmt.Sprintf("%d removals", len(gone)), Step: -1, Op: -1, Script: call.String(), After: t.after(i, -1)}, writers{-1, -1})
 	for k, o := range gone {
 		it := t.old.Items[i+k]
 		it.Test, it.Script = true, "cf_gone "+word(o.Path)

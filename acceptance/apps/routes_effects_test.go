@@ -66,7 +66,7 @@ func (p proxied) changesTo(next proxied) (out []plan.Planned) {
 			c.Change.Transition = app.Transition{App: next.apps[r.Addr], Redefines: true,
 				Before: app.Outline{Labels: old.Labels}, After: app.Outline{Labels: next.apps[r.Addr].Labels}}
 		case existed:
-			c.Predecessors = []plan.Orphan{{Claim: plan.Claim{ID: old.ID()}}}
+			c.Predecessors = []plan.Orphan{{ID: old.ID()}}
 			fallthrough
 		default:
 			c.Change.Action, c.Change.Transition = plan.Create, app.Transition{App: next.apps[r.Addr], Arrives: true}

@@ -76,9 +76,9 @@ type repository struct {
 func (b imageBench) commits(ctx context.Context) error {
 	for _, app := range []string{"python", "java", "node"} {
 		r := &repository{imageBench: b, app: app, ref: b.Registry.Host + "/" + app, files: map[string]string{},
-			Dir: harness.Dir{Binary: b.binary, Path: filepath.Join(b.dir, app),
-				Env: []string{"BUILDKIT_HOST=" + b.Daemon.Address,
-					"XDG_CACHE_HOME=" + filepath.Join(b.dir, app+"-kept")}}}
+			Binary: b.binary, Path: filepath.Join(b.dir, app),
+			Env: []string{"BUILDKIT_HOST=" + b.Daemon.Address,
+				"XDG_CACHE_HOME=" + filepath.Join(b.dir, app+"-kept")}}
 		for _, f := range txtar.Parse([]byte(strings.ReplaceAll(appFiles, "BASES", b.Bases()))).Files {
 			if path.Dir(f.Name) == app {
 				r.files[path.Base(f.Name)] = string(f.Data)

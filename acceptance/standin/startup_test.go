@@ -65,7 +65,7 @@ func running(t *testing.T, p *process, name string) {
 
 // command splits "A=b name --flag=…"; no value of the captures holds a blank.
 func command(line string) (env []string, name string, args []string) {
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		switch {
 		case name == "" && strings.Contains(w, "="):
 			env = append(env, w)

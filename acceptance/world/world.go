@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -78,11 +79,12 @@ func (s Site) Timeout(isBroken bool) time.Duration {
 
 // HCL declares hosts, and how to reach them.
 func (s Site) HCL(hosts []string) string {
-	text := s.SSH
+	var text strings.Builder
+	text.WriteString(s.SSH)
 	for _, h := range hosts {
-		text += fmt.Sprintf("host %q { address = %q }\n", h, s.Addresses[h])
+		text.WriteString(fmt.Sprintf("host %q { address = %q }\n", h, s.Addresses[h]))
 	}
-	return text
+	return text.String()
 }
 
 // Command is a run of clusterform on the configuration with a name and a text. Without a text, its

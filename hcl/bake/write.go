@@ -126,15 +126,16 @@ func (w *writer) usual(entries []string) (out []string) {
 
 // objectOf returns the expression of an object with these expressions.
 func objectOf(expressions map[string]string) string {
-	out := "{\n"
+	var out strings.Builder
+	out.WriteString("{\n")
 	for _, key := range sorted(expressions) {
 		name := key
 		if !hclsyntax.ValidIdentifier(key) || key == "for" {
 			name = quoted(key)
 		}
-		out += fmt.Sprintf("%s = %s\n", name, expressions[key])
+		out.WriteString(fmt.Sprintf("%s = %s\n", name, expressions[key]))
 	}
-	return out + "}"
+	return out.String() + "}"
 }
 
 // path returns a path of the source as the configuration must write it.

@@ -188,8 +188,7 @@ func dirDetail(src Source, err error) string {
 	case errors.Is(err, fs.ErrPermission):
 		return "The directory " + dir + " isn't readable by this user."
 	}
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pe.Err
 	}
 	return "The directory " + dir + " cannot be read: " + err.Error() + ". Give the directory that contains the *.cf.hcl files, not a single file."

@@ -37,8 +37,7 @@ func (r *run) readBaseline(s config.Settings) {
 	}
 	if err := json.Unmarshal(lastComma.ReplaceAll(text, []byte("\n}")), &r.baseline); err != nil {
 		line := 1
-		var at *json.SyntaxError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*json.SyntaxError](err); ok {
 			line += bytes.Count(text[:min(int(at.Offset), len(text))], []byte("\n"))
 		}
 		r.errorf(s.BaselineRange, "Baseline can't be read", "%s isn't a baseline: line %d: %s. Restore the file, or remove baseline: the plan then shows all differences.", s.Baseline, line, err)

@@ -121,9 +121,7 @@ func (r *run) settle() diag.List {
 func (r *run) orphan() func(plan.Orphan) plan.Spec {
 	kinds := map[string]func(plan.Orphan) plan.Spec{}
 	for _, p := range r.opts.Providers {
-		for k, f := range p.Orphans {
-			kinds[k] = f
-		}
+		maps.Copy(kinds, p.Orphans)
 	}
 	return func(c plan.Orphan) plan.Spec {
 		for _, own := range r.removers {

@@ -298,9 +298,7 @@ func (r *run) readable(cfg *config.Module) bool {
 	if cfg == nil {
 		return false
 	}
-	for name, src := range cfg.Sources {
-		r.sources[name] = src
-	}
+	maps.Copy(r.sources, cfg.Sources)
 	return !cfg.Unreadable
 }
 

@@ -287,12 +287,7 @@ func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
 }
 
 func (w within) local(name string) bool {
-	for _, n := range w.iterators {
-		if n == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(w.iterators, name)
 }
 
 // rewriter walks an expression of the native syntax once.

@@ -84,7 +84,7 @@ func runArchive(t *testing.T, a *txtar.Archive) string {
 	o.Fetch = served(t, dir)
 	resolved := map[string]string{}
 	var exprs []string
-	for _, line := range strings.Split(string(a.Comment), "\n") {
+	for line := range strings.SplitSeq(string(a.Comment), "\n") {
 		word, rest, _ := strings.Cut(line, " ")
 		name, value, _ := strings.Cut(rest, "=")
 		switch word {
@@ -145,7 +145,7 @@ func writeDiags(b *strings.Builder, ds diag.List) {
 			}
 			b.WriteString("\n")
 		}
-		for _, l := range strings.Split(d.Detail, "\n") {
+		for l := range strings.SplitSeq(d.Detail, "\n") {
 			if l != "" {
 				fmt.Fprintf(b, "  %s\n", l)
 			}

@@ -55,9 +55,10 @@ func (r *run) inner(outermost, at diag.Range) []string {
 }
 
 func blockHeading(b *hclsyntax.Block) string {
-	h := b.Type
+	var h strings.Builder
+	h.WriteString(b.Type)
 	for _, l := range b.Labels {
-		h += " " + strconv.Quote(l)
+		h.WriteString(" " + strconv.Quote(l))
 	}
-	return h
+	return h.String()
 }

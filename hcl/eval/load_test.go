@@ -210,10 +210,10 @@ file "f" {
 	if got, want := d.Members["h"], (plan.MemberRef{Address: "10.0.0.1", User: "ops", Sudo: true}); got != want {
 		t.Errorf("member %+v", got)
 	}
-	if s := d.Orphan(plan.Orphan{Claim: plan.Claim{Kind: "file", ID: "/old"}}); s == nil || s.Claim().ID != "/old" {
+	if s := d.Orphan(plan.Orphan{Kind: "file", ID: "/old"}); s == nil || s.Claim().ID != "/old" {
 		t.Errorf("the orphan of a file: %v", s)
 	}
-	if s := d.Orphan(plan.Orphan{Claim: plan.Claim{Kind: "unheard of"}}); s != nil {
+	if s := d.Orphan(plan.Orphan{Kind: "unheard of"}); s != nil {
 		t.Errorf("the orphan of an unknown kind: %v", s)
 	}
 	nodes, edges := res.Graph()

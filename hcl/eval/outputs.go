@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/hashicorp/go-version"
@@ -116,9 +117,7 @@ func (s *scope) late(value func(plan.Addr, string) (cty.Value, bool)) {
 				continue
 			}
 			attrs := make(map[string]cty.Value, len(l.attrs))
-			for k, v := range l.attrs {
-				attrs[k] = v
-			}
+			maps.Copy(attrs, l.attrs)
 			for attr := range l.deferred {
 				if v, ok := value(l.addr, attr); ok {
 					attrs[attr] = v

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -237,10 +238,8 @@ func (p *program) compileExpr(it *item, e hcl.Expression, w within) *expr {
 }
 
 func (it *item) need(name string) {
-	for _, n := range it.needs {
-		if n == name {
-			return
-		}
+	if slices.Contains(it.needs, name) {
+		return
 	}
 	it.needs = append(it.needs, name)
 }

@@ -111,7 +111,7 @@ func Secrets(text string) []secret.Text {
 			}
 		}
 	}
-	for _, arg := range strings.Split(query, "&") {
+	for arg := range strings.SplitSeq(query, "&") {
 		if name, value, _ := strings.Cut(arg, "="); confidential.MatchString(name) {
 			raw = append(raw, value)
 		}

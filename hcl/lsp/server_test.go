@@ -98,7 +98,7 @@ func TestCompletion(t *testing.T) {
 		for _, i := range list.Items {
 			labels = append(labels, i.Label)
 		}
-		for _, want := range strings.Fields(c.want) {
+		for want := range strings.FieldsSeq(c.want) {
 			name, missing := strings.CutPrefix(want, "!")
 			if slices.Contains(labels, name) == missing {
 				t.Errorf("%q: wanted %s among %v", c.text, want, labels)

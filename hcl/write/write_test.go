@@ -35,7 +35,7 @@ func secret(s string) cty.Value { return cty.StringVal(s).Mark(providers.Sensiti
 
 // TestFiles compares what is written of values that need care with testdata/want.txt.
 func TestFiles(t *testing.T) {
-	thing := providers.Found{NestedBlock: providers.NestedBlock{Type: "thing", Labels: []string{"main"}}, Notes: []string{strings.Repeat("A note that is longer than a line. ", 4)}}
+	thing := providers.Found{Type: "thing", Labels: []string{"main"}, Notes: []string{strings.Repeat("A note that is longer than a line. ", 4)}}
 	b := &thing.Body
 	b.SetText("name", "usual", "")
 	b.Set("port", cty.NumberIntVal(81), "")
@@ -59,7 +59,7 @@ func TestFiles(t *testing.T) {
 	var labelled providers.Body
 	labelled.SetMap("args", map[string]string{"HAPROXY_0_AUTH": "staff:ann:abMbH7WsHr7wQ", "HAPROXY_0_VHOST": "a"}, "")
 	b.Block("inner", labelled, "labelled")
-	again := providers.Found{NestedBlock: providers.NestedBlock{Type: "thing", Labels: []string{"again"}}}
+	again := providers.Found{Type: "thing", Labels: []string{"again"}}
 	again.Body.Set("any", cty.ObjectVal(map[string]cty.Value{
 		"traefik.frontend.auth.basic": cty.StringVal("ann:plain"), "SecretName": cty.StringVal("db"),
 		"o": cty.StringVal("username=ann,password=rye")}), "")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http/httptest"
 	"os"
 	"os/user"
@@ -34,9 +35,7 @@ func environ(t *testing.T, more map[string]string) func(string) string {
 	t.Helper()
 	env := map[string]string{"HOME": t.TempDir(), "XDG_CACHE_HOME": t.TempDir(), "PATH": t.TempDir()}
 	env["DOCKER_HOST"] = "unix://" + env["HOME"] + "/docker.sock" // never the daemon of this machine
-	for k, v := range more {
-		env[k] = v
-	}
+	maps.Copy(env, more)
 	return func(name string) string { return env[name] }
 }
 
@@ -336,7 +335,7 @@ func TestMaxSize(t *testing.T) {
 		t.Fatal(err)
 	}
 	of := func(arch string, img v1.Image) mutate.IndexAddendum {
-		return mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}}}
+		return mutate.IndexAddendum{Add: img, Platform: &v1.Platform{OS: "linux", Architecture: arch}}
 	}
 	both := mutate.AppendManifests(empty.Index, of("amd64", small), of("s390x", large), of("arm64", small))
 	for name, c := range map[string]struct {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/containerd/platforms"
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"github.com/clusterform/clusterform/images"
@@ -83,7 +82,7 @@ func (l *lane) parts(p *images.Product) ([]*part, error) {
 // index puts what the builders made into one index and keeps that. It has the bytes that
 // one builder would write for all platforms.
 func (l *lane) index(m images.Make, parts []*part) (string, error) {
-	index := ocispecs.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispecs.MediaTypeImageIndex}
+	index := ocispecs.Index{SchemaVersion: 2, MediaType: ocispecs.MediaTypeImageIndex}
 	input := m.Input
 	for _, x := range parts {
 		item, err := l.b.store.Item(x.digest)

@@ -98,8 +98,8 @@ func scanFault(s images.Scanner, platform, said string, err error) error {
 		return &solve.StepError{At: s.At.Ptr(),
 			Text: fmt.Sprintf("%s isn't delivered, because its scanner gave no verdict: %v%s", what, err, said)}
 	}
-	return &solve.RefusedError{StepError: solve.StepError{At: s.At.Ptr(), Text: fmt.Sprintf(
+	return &solve.RefusedError{At: s.At.Ptr(), Text: fmt.Sprintf(
 		"%s isn't delivered, because its scanner exited with status %d.%s\n\n"+
 			"If it found vulnerabilities, update the packages and build with -no-cache, or accept them in its own settings",
-		what, exit.ExitCode(), said)}}
+		what, exit.ExitCode(), said)}
 }

@@ -272,8 +272,8 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 			}
 		}
 		if broken != nil {
-			return &solve.RefusedError{StepError: solve.StepError{At: p.Recipe.At.Ptr(), Text: fmt.Sprintf("%s can't start, so it isn't delivered.\n%s\nTo deliver it anyway, set allow = [%s]",
-				what, strings.Join(broken, "\n"), strings.Join(rules, ", "))}}
+			return &solve.RefusedError{At: p.Recipe.At.Ptr(), Text: fmt.Sprintf("%s can't start, so it isn't delivered.\n%s\nTo deliver it anyway, set allow = [%s]",
+				what, strings.Join(broken, "\n"), strings.Join(rules, ", "))}
 		}
 	}
 	if delivered {

@@ -99,8 +99,7 @@ func run(ctx context.Context, git, dir string, args ...string) (string, error) {
 	if ctx.Err() != nil {
 		err = fmt.Errorf("git took longer than %s", patience)
 	}
-	var failed *exec.ExitError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		first, more, _ := strings.Cut(string(failed.Stderr), "\n")
 		err = fmt.Errorf("git can't read the repository (%s)", strings.TrimSpace(first))
 		for line := range strings.Lines(more) {

@@ -150,7 +150,7 @@ func (w *walker) walk(dir string, parent patternmatcher.MatchInfo, passed bool) 
 			if err != nil {
 				return err
 			}
-			f := found{Entry: Entry{Path: p, Mode: Mode(fi.Mode(), w.o.Modes)}}
+			f := found{Path: p, Mode: Mode(fi.Mode(), w.o.Modes)}
 			switch {
 			case fi.Mode().IsRegular():
 				f.Size, f.stamp = fi.Size(), stampOf(fi)

@@ -162,7 +162,7 @@ func TestTheAppIsFoundAsAShellFindsIt(t *testing.T) {
 		{"one", "foreign", 126, "no program for this kind of machine", false},
 	} {
 		var parts []string
-		for _, p := range strings.Split(c.path, ":") {
+		for p := range strings.SplitSeq(c.path, ":") {
 			parts = append(parts, filepath.Join(dir, p))
 		}
 		env := []string{"PATH=" + strings.Join(parts, ":")}

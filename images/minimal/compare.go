@@ -268,8 +268,8 @@ func entries(ctx context.Context, l v1.Layer) ([]entry, error) {
 		}
 		var attributes []string
 		for k, v := range h.PAXRecords {
-			if strings.HasPrefix(k, "SCHILY.xattr.") {
-				attributes = append(attributes, fmt.Sprintf("%s=%q", strings.TrimPrefix(k, "SCHILY.xattr."), v))
+			if after, ok := strings.CutPrefix(k, "SCHILY.xattr."); ok {
+				attributes = append(attributes, fmt.Sprintf("%s=%q", after, v))
 			}
 		}
 		slices.Sort(attributes)

@@ -90,7 +90,7 @@ func TestCompareIndexes(t *testing.T) {
 			if p == arm {
 				body = text
 			}
-			idx = mutate.AppendManifests(idx, mutate.IndexAddendum{Add: image(t, v1.Config{}, []f{{name: "a", text: body}}), Descriptor: v1.Descriptor{Platform: p}})
+			idx = mutate.AppendManifests(idx, mutate.IndexAddendum{Add: image(t, v1.Config{}, []f{{name: "a", text: body}}), Platform: p})
 		}
 		return idx
 	}

@@ -47,11 +47,12 @@ func (e *member) content() *content {
 // form is the version of kept layers, so that those of other versions aren't used. It changes with
 // the type member, with the guess of secrets, and with what is looked for in programs.
 var form = func() string {
-	text := "11"
+	var text strings.Builder
+	text.WriteString("11")
 	for _, n := range needs {
-		text += fmt.Sprintf(" %q", n.markers)
+		text.WriteString(fmt.Sprintf(" %q", n.markers))
 	}
-	return fmt.Sprintf("%x", xxhash.Sum64String(text+fmt.Sprint(keeps, mavenGroups)))
+	return fmt.Sprintf("%x", xxhash.Sum64String(text.String()+fmt.Sprint(keeps, mavenGroups)))
 }()
 
 type keptLayer struct {

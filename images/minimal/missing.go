@@ -139,7 +139,7 @@ func (c *chain) which(name string) string {
 		}
 		return path.Join("/", c.t.config.Config.WorkingDir, name)
 	}
-	for _, dir := range strings.Split(c.path(), ":") {
+	for dir := range strings.SplitSeq(c.path(), ":") {
 		p := path.Join("/", dir, name)
 		if n, _ := c.t.lookup(p, true); n != nil && n.content != nil && n.mode&0o111 != 0 {
 			return p
@@ -250,7 +250,7 @@ func (c *chain) program(d dependent, s Severity) {
 
 // preloaded looks for the libraries in LD_PRELOAD. glibc starts a program without those that are missing.
 func (c *chain) preloaded() {
-	for _, name := range strings.Fields(strings.ReplaceAll(c.t.env("LD_PRELOAD"), ":", " ")) {
+	for name := range strings.FieldsSeq(strings.ReplaceAll(c.t.env("LD_PRELOAD"), ":", " ")) {
 		found := slices.ContainsFunc(c.objects(), func(d dependent) bool { return c.library(name, d.object) != nil })
 		if path.IsAbs(name) && !strings.Contains(name, "$") {
 			found = c.t.exists(name)

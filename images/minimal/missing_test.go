@@ -57,7 +57,7 @@ func TestProgramsOfAnEntrypoint(t *testing.T) {
 
 func TestToolsOfTheTemplateScript(t *testing.T) {
 	files := []f{{name: ".clusterform/entrypoint", text: "#!/bin/sh\n", mode: 0o755}}
-	for _, name := range strings.Fields("sh chmod chown id mkdir mv rm") {
+	for name := range strings.FieldsSeq("sh chmod chown id mkdir mv rm") {
 		files = append(files, f{name: "bin/" + name, text: "#!/bin/sh\n", mode: 0o755})
 	}
 	img := image(t, v1.Config{Entrypoint: []string{"/.clusterform/entrypoint", "--", "sh"}}, files)

@@ -328,7 +328,7 @@ func nameServices(settings string) []string {
 	for line := range strings.Lines(settings) {
 		line, _, _ = strings.Cut(line, "#")
 		_, services, _ := strings.Cut(line, ":")
-		for _, word := range strings.Fields(services) {
+		for word := range strings.FieldsSeq(services) {
 			if !strings.ContainsAny(word, "[]=/") {
 				out = appendOnce(out, word)
 			}

@@ -32,7 +32,7 @@ func (p *part) act(a Action) { p.Actions = append(p.Actions, a) }
 func (s *selection) finish() {
 	parts := map[origin]*part{}
 	for o := cLibrary; o <= appFiles; o++ {
-		parts[o] = &part{Part: Part{Origin: o.String(), KeepsTimes: s.keepsTimes && o != cLibrary},
+		parts[o] = &part{Origin: o.String(), KeepsTimes: s.keepsTimes && o != cLibrary,
 			own: map[*node]bool{}, needed: map[*node]bool{}, trimmed: map[*node]bool{}, isLast: o == appFiles}
 	}
 	app, generated := parts[appFiles], parts[dependencies]

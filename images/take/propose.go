@@ -215,7 +215,7 @@ func (s *subtraction) proposePackages(used []*node) (out []Saving) {
 	}
 	// Small packages only get a line if they hold large ones.
 	lines := s.unusedPackages()
-	for i := len(lines) - 1; i >= 0; i-- {
+	for i := range slices.Backward(lines) {
 		if others := slices.Delete(slices.Clone(lines), i, i+1); left(others)-left(lines) < smallestProposal {
 			lines = others
 		}

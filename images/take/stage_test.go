@@ -66,7 +66,7 @@ func (o so) file() string {
 	names := "\x00" + strings.ReplaceAll(o.symbols, " ", "\x00") + "\x00"
 	var dynamic []elf.Dyn64
 	text := func(tag elf.DynTag, values string) {
-		for _, v := range strings.Fields(values) {
+		for v := range strings.FieldsSeq(values) {
 			dynamic = append(dynamic, elf.Dyn64{Tag: int64(tag), Val: uint64(len(names))})
 			names += v + "\x00"
 		}
@@ -176,7 +176,7 @@ func mustSelect(t *testing.T, r Request, from Stage, to Target) *Layer {
 
 func wantFiles(t *testing.T, got memory, want string) {
 	t.Helper()
-	for _, file := range strings.Fields(want) {
+	for file := range strings.FieldsSeq(want) {
 		if _, ok := got[file]; !ok {
 			t.Errorf("%s is missing", file)
 		}

@@ -26,7 +26,7 @@ type examined struct {
 }
 
 func newExamined(t *testing.T, n int) *examined {
-	w := &examined{fleet: fleet{n: n, size: n, value: "1"}, kernel: "1", edit: func(*Desired) {},
+	w := &examined{n: n, size: n, value: "1", kernel: "1", edit: func(*Desired) {},
 		ill: func(string, Facts) bool { return false }}
 	_, lanes := w.desired()
 	w.FakeWorld = NewWorld(lanes...)
@@ -298,7 +298,7 @@ func TestRestoreKeepsTheQuorum(t *testing.T) {
 func TestChecksGoOnAfterAToleratedFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newExamined(t, 4)
-		w.kernel, w.value, w.need, w.budget = "1", "2", 0, ptr(1)
+		w.kernel, w.value, w.need, w.budget = "1", "2", 0, new(1)
 		w.ill = func(lane string, f Facts) bool { return f["file"+lane] == "2" }
 		if ds := w.apply(t); w.values("fileHOST") != "1111" {
 			t.Errorf("the files are %s: %v", w.values("fileHOST"), ds)

@@ -243,7 +243,8 @@ func (w *watcher) total(p *planner.Plan) int {
 	return n
 }
 
-func ptr(n int) *int { return &n }
+//go:fix inline
+func ptr(n int) *int { return new(n) }
 
 // One of six fails: the rollout goes on with the others, and the message gives the numbers.
 func TestRolloutGoesOnWithinItsBudget(t *testing.T) {
@@ -255,11 +256,11 @@ func TestRolloutGoesOnWithinItsBudget(t *testing.T) {
 		said, summary string
 	}{
 		{nil, 2, 4, map[string]string{"m1": "gate"}, "m2", "", "Change failed"},
-		{ptr(0), 2, 4, map[string]string{"m1": "gate"}, "m2", "none of its members may fail in one run, and 1 did (m1)", "Change failed"},
-		{ptr(1), 2, 4, map[string]string{"m1": "gate"}, "m2 m3 m4 m5 m6", "continues without it: 1 of its members may fail in one run, and 1 did (m1)", "Change failed"},
-		{ptr(1), 1, 4, map[string]string{"m1": "gate", "m3": "svc"}, "m2", "stops here: 1 of its members may fail in one run, and 2 did (m1, m3)", "Change failed"},
-		{ptr(3), 1, 5, map[string]string{"m1": "gate"}, "", "m1 failed in this run, so 5 of 6 serve, and available agents needs 5", "Rollout stopped"},
-		{ptr(3), 1, 4, map[string]string{"m1": "gate", "m2": "other"}, "", "m1, m2 failed in this run, so 4 of 6 serve", "Rollout stopped"},
+		{new(0), 2, 4, map[string]string{"m1": "gate"}, "m2", "none of its members may fail in one run, and 1 did (m1)", "Change failed"},
+		{new(1), 2, 4, map[string]string{"m1": "gate"}, "m2 m3 m4 m5 m6", "continues without it: 1 of its members may fail in one run, and 1 did (m1)", "Change failed"},
+		{new(1), 1, 4, map[string]string{"m1": "gate", "m3": "svc"}, "m2", "stops here: 1 of its members may fail in one run, and 2 did (m1, m3)", "Change failed"},
+		{new(3), 1, 5, map[string]string{"m1": "gate"}, "", "m1 failed in this run, so 5 of 6 serve, and available agents needs 5", "Rollout stopped"},
+		{new(3), 1, 4, map[string]string{"m1": "gate", "m2": "other"}, "", "m1, m2 failed in this run, so 4 of 6 serve", "Rollout stopped"},
 	} {
 		f := fleet{n: 6, size: c.size, need: c.need, budget: c.budget, value: "1"}
 		d, lanes := f.desired()
@@ -343,7 +344,7 @@ func TestRestoredMemberThatServesMayBeDrained(t *testing.T) {
 // before the first and after the last one, and a stop ends it.
 func TestPauseBetweenBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := fleet{n: 5, size: 2, need: 3, value: "1", budget: ptr(1)}
+		f := fleet{n: 5, size: 2, need: 3, value: "1", budget: new(1)}
 		d, lanes := f.desired()
 		w := NewWorld(lanes...)
 		MustWalk(t, MustMake(t, d, w, Options{}), w)

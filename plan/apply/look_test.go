@@ -93,8 +93,8 @@ func TestChangedMemberThatNoLongerServesFails(t *testing.T) {
 		"no bound":    {fleet{}, "m2", "m1", "1211", "stays on m2. To undo it, run clusterform apply -rollback."},
 		"last batch":  {fleet{need: 3}, "m4", "m4", "2221", "stays on m1, m2, m3."},
 		"several":     {fleet{need: 3}, "m4", "m1 m3", "1212", "stays on m2, m4."},
-		"in budget":   {fleet{need: 2, budget: ptr(1)}, "m1", "m1", "1222", "continues without it"},
-		"over budget": {fleet{budget: ptr(1)}, "m2", "m1 m2", "1111", "stops here"},
+		"in budget":   {fleet{need: 2, budget: new(1)}, "m1", "m1", "1222", "continues without it"},
+		"over budget": {fleet{budget: new(1)}, "m2", "m1 m2", "1111", "stops here"},
 		"after a failed step": {fleet{need: 3, fail: map[string]string{"m3": "svc"}}, "m3", "m1", "1211",
 			"stays on m2."},
 	} {
@@ -109,7 +109,7 @@ func TestChangedMemberThatNoLongerServesFails(t *testing.T) {
 			if len(ds) == 0 || w.files() != c.files || r.Stopped {
 				t.Fatalf("%s: the files are %s: %+v %v", name, w.files(), r, ds)
 			}
-			for _, lane := range strings.Fields(c.drops) {
+			for lane := range strings.FieldsSeq(c.drops) {
 				named := slices.ContainsFunc(ds, func(d diag.Diagnostic) bool {
 					return d.Host == lane && d.Kind == diag.General &&
 						strings.Contains(d.Detail, "no longer serves: the master doesn't list it.") &&

@@ -23,15 +23,13 @@ func Each[T any](m map[string]T, f func(string, T) error) []Error {
 	var wg sync.WaitGroup
 	var out []Error
 	for lane, v := range m {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			if err := f(lane, v); err != nil {
 				mu.Lock()
 				out = append(out, Error{lane, err})
 				mu.Unlock()
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	sort.Slice(out, func(i, j int) bool { return out[i].Lane < out[j].Lane })

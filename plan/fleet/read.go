@@ -194,9 +194,7 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 	done := 0
 	slots := make(chan struct{}, o.Workers())
 	for i, n := range names {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			mu.Lock()
@@ -217,7 +215,7 @@ func (r *State) wave(ctx context.Context, d *plan.Desired, queries map[string][]
 			done++
 			o.Emit(plan.Event{Type: plan.ReadDone, Lane: n, Done: done, Total: len(names)})
 			mu.Unlock()
-		}()
+		})
 	}
 	wg.Wait()
 	var ds diag.List
@@ -306,8 +304,7 @@ func waysAround(o plan.Options) string {
 // ReasonOf says in a sentence why a lane is unreachable.
 func ReasonOf(err error) string {
 	reason := err.Error()
-	var u *plan.UnreachableError
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*plan.UnreachableError](err); ok {
 		reason = u.Reason
 	}
 	return strings.TrimSuffix(reason, ".") + "."

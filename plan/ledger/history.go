@@ -121,8 +121,8 @@ type Change struct {
 // Recent returns the last records that fit into HistoryBytes.
 func Recent(history []*Record) []*Record {
 	size := 0
-	for i := len(history) - 1; i >= 0; i-- {
-		text, _ := json.MarshalIndent(history[i], "", "") // it was read from JSON
+	for i, h := range slices.Backward(history) {
+		text, _ := json.MarshalIndent(h, "", "") // it was read from JSON
 		if size += len(text); size > HistoryBytes {
 			return history[i+1:]
 		}

@@ -131,7 +131,7 @@ func (v *overview) running() map[plan.Addr]bool {
 
 func (e *editor) block(addr, instance plan.Addr) *block {
 	if e.blocks[addr] == nil {
-		b := &block{Block: planfile.Block{Addr: addr, Source: e.instances[instance].Source},
+		b := &block{Addr: addr, Source: e.instances[instance].Source,
 			byText: map[lineText]*line{}, notes: map[string]*hostSet{}}
 		e.blocks[addr], e.order = b, append(e.order, b)
 	}
@@ -271,7 +271,7 @@ func (e *editor) arrival(b *block, x *shownItem) lineText {
 	if text.Field == "" {
 		text.After = e.mainFacts(x.share.instance)
 	} else if b.whole {
-		whole := e.add(b, x, lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(x.share.instance)}})
+		whole := e.add(b, x, lineText{action: plan.Create, After: e.mainFacts(x.share.instance)})
 		whole.members = true
 	}
 	return text
@@ -321,7 +321,7 @@ func (e *editor) cause(x *shownItem) *line {
 
 // whole is the line of a change that has no values to compare.
 func (x *shownItem) whole() lineText {
-	text := lineText{action: x.Change.Action, Delta: plan.Delta{Field: x.attribute(""), After: x.Path()}}
+	text := lineText{action: x.Change.Action, Field: x.attribute(""), After: x.Path()}
 	switch {
 	case x.Removal && x.name() == "":
 		text.Field, text.After = "previous", x.Entry.ID

@@ -90,7 +90,7 @@ func (e *editor) restate(b *block, x *shownItem, except []string, action plan.Ac
 	ownLine := func(d plan.Delta) bool { return !isShort(d) || strings.HasPrefix(d.After, "{") }
 	short := slices.DeleteFunc(slices.Clone(rest), ownLine)
 	if listed := facts(short); len(short) > 1 && listed != "" {
-		e.add(b, x, lineText{action: action, Delta: plan.Delta{Field: "with", After: listed}})
+		e.add(b, x, lineText{action: action, Field: "with", After: listed})
 	}
 	for _, d := range rest {
 		if ownLine(d) || len(short) == 1 {

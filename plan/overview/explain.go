@@ -62,7 +62,7 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 				e.explainedRemovals[hostPath{x.Lane, edit.Removes}] = true
 			}
 			if edit.Restated && x.restated() == plan.None && x.Words.Verb != "" { // no line of a value has a change
-				e.add(b, x, lineText{action: plan.Update, Delta: plan.Delta{After: x.Words.Verb + " again"}})
+				e.add(b, x, lineText{action: plan.Update, After: x.Words.Verb + " again"})
 			}
 			if edit.Field != "" || edit.Removes == "" {
 				e.edit(b, x, edit, shown)
@@ -111,7 +111,7 @@ func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	}
 	b = e.block(edit.Of, edit.Of)
 	if b.whole && text.action == plan.Create { // the line of the new block says enough
-		text = lineText{action: plan.Create, Delta: plan.Delta{After: e.mainFacts(edit.Of)}}
+		text = lineText{action: plan.Create, After: e.mainFacts(edit.Of)}
 	}
 	b.first = cmp.Or(b.first, b.line(text))
 	e.join(b.line(text), x)

@@ -180,7 +180,7 @@ func (v *overview) laterDepartures() (blocks []planfile.Block) {
 	for _, m := range v.Ahead.Leaving {
 		k := shareKey{instance: m.Instance, lane: m.Lane, group: m.Group}
 		if _, known := at[k.group]; !known {
-			line := planfile.Line{Action: plan.Delete, Delta: plan.Delta{Field: (&share{shareKey: k}).hostsName()}}
+			line := planfile.Line{Action: plan.Delete, Field: (&share{shareKey: k}).hostsName()}
 			block := planfile.Block{Addr: k.block(), Source: v.instances[k.instance].Source}
 			block.Lines = []planfile.Line{line}
 			at[k.group], blocks = len(blocks), append(blocks, block)

@@ -83,12 +83,7 @@ func (p *Plan) Adopts() bool {
 	if p.forgets && len(p.Touched()) > 0 {
 		return true
 	}
-	for _, it := range p.Items {
-		if p.Records(it) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Items, p.Records)
 }
 
 // Records says that the ledger has to change for an unchanged item.

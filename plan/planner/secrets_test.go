@@ -90,7 +90,7 @@ func TestClaimsOfEarlierReleasesHideSecrets(t *testing.T) {
 
 // An intent replaces the claim, so the entry must keep what the old one showed.
 func TestSecretOutlastsAnUnfinishedChange(t *testing.T) {
-	old := plan.Entry{Claim: plan.Claim{Kind: "file", ID: "/etc/a"}}
+	old := plan.Entry{Kind: "file", ID: "/etc/a"}
 	public := plan.Change{Deltas: []plan.Delta{{Field: "content"}, {Field: "mode"}}}
 	for complete, want := range map[bool]string{false: "[content]", true: "[]"} {
 		if got := fmt.Sprint(ledger.SensitiveAfter(old, public, complete)); got != want {

@@ -32,12 +32,12 @@ func TestRemovalSparesWhatOthersDeclare(t *testing.T) {
 		before, after *Resource
 		had, stays    string
 	}{
-		{"another kind at the same path", NewThing("a", "/f", "v"), as(another{Thing: Thing{Name: "/f", Value: "w"}}), "/f", "/f=w"},
-		{"and as it is wanted already", NewThing("a", "/f", "v"), as(another{Thing: Thing{Name: "/f", Value: "v"}}), "/f", "/f=v"},
+		{"another kind at the same path", NewThing("a", "/f", "v"), as(another{Name: "/f", Value: "w"}), "/f", "/f=w"},
+		{"and as it is wanted already", NewThing("a", "/f", "v"), as(another{Name: "/f", Value: "v"}), "/f", "/f=v"},
 		{"a further path of another block", NewThing("a", "/f", "v"), as(another{Thing{Name: "/g", Value: "w"}, "/f"}), "/f", "/f=v"},
-		{"a tree with something declared in it", NewThing("a", "/d/", "v"), as(another{Thing: Thing{Name: "/d/x", Value: "w"}}), "/d/", "/d/=v"},
-		{"a tree beside it", NewThing("a", "/d/", "v"), as(another{Thing: Thing{Name: "/dx", Value: "w"}}), "/d/", ""},
-		{"another path", NewThing("a", "/f", "v"), as(another{Thing: Thing{Name: "/f.d", Value: "w"}}), "/f", ""},
+		{"a tree with something declared in it", NewThing("a", "/d/", "v"), as(another{Name: "/d/x", Value: "w"}), "/d/", "/d/=v"},
+		{"a tree beside it", NewThing("a", "/d/", "v"), as(another{Name: "/dx", Value: "w"}), "/d/", ""},
+		{"another path", NewThing("a", "/f", "v"), as(another{Name: "/f.d", Value: "w"}), "/f", ""},
 	} {
 		w := NewWorld("a")
 		for _, r := range []*Resource{c.before, c.after} {

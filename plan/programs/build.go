@@ -85,14 +85,15 @@ func (s *Source) Compile(ctx context.Context, l Lock, arch string) ([]byte, erro
 }
 
 func (s *Source) writeModule(dir string, l Lock) error {
-	module := "module github.com/clusterform/clusterform\ngo " + strings.TrimPrefix(l.Toolchain, "go") + "\n"
+	var module strings.Builder
+	module.WriteString("module github.com/clusterform/clusterform\ngo " + strings.TrimPrefix(l.Toolchain, "go") + "\n")
 	for _, line := range l.Modules {
 		if version, _, found := strings.Cut(line, "/go.mod "); found {
-			module += "require " + version + "\n"
+			module.WriteString("require " + version + "\n")
 		}
 	}
 	return errors.Join(
-		os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o600),
+		os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module.String()), 0o600),
 		os.WriteFile(filepath.Join(dir, "go.sum"), []byte(strings.Join(l.Modules, "\n")+"\n"), 0o600),
 		os.CopyFS(filepath.Join(dir, s.Dir), s.Tree))
 }

@@ -207,7 +207,7 @@ func forms(v string) []string {
 	trimmed := strings.TrimRight(v, "\r\n")
 	out = append(out, trimmed)
 	if strings.Contains(trimmed, "\n") {
-		for _, line := range strings.Split(trimmed, "\n") {
+		for line := range strings.SplitSeq(trimmed, "\n") {
 			line = strings.TrimSpace(line)
 			// Lines such as "-----BEGIN ..." or "}" say nothing secret.
 			if len(line) >= 8 && !strings.HasPrefix(line, "-----") {
@@ -230,7 +230,7 @@ func forms(v string) []string {
 		// Inside a longer base64 text (user:password) the secret starts at
 		// one of three alignments; the characters that only it decides are
 		// the middle of these.
-		for shift := 0; shift < 3; shift++ {
+		for shift := range 3 {
 			enc := base64.RawStdEncoding.EncodeToString(append(make([]byte, shift), b...))
 			from := (shift*8 + 5) / 6
 			to := (shift + len(b)) * 8 / 6

@@ -55,7 +55,7 @@ func TestPlanOnlyNotesServicePortsThatEnd(t *testing.T) {
 		for _, q := range caller.Spec.Queries() {
 			empty[q.Key()] = steps.HTTPFact{Error: "not installed yet"}
 		}
-		old := plan.Orphan{Claim: plan.Claim{ID: "marathon.main:/a"}}
+		old := plan.Orphan{ID: "marathon.main:/a"}
 		c := caller.Spec.Diff(plan.Input{Facts: empty, Predecessors: []plan.Orphan{old}})
 		if strings.Contains(fmt.Sprint(c.Notes), "may be a service port") != want {
 			t.Errorf("%s: %v with the notes %q", addresses, c.Action, c.Notes)

@@ -67,7 +67,7 @@ func TestBlockOfTheNextPlatformWaitsForTheMove(t *testing.T) {
 	if c := r.Spec.Diff(in); c.Action != plan.Create {
 		t.Fatalf("a new app: %+v", c)
 	}
-	in.Predecessors = []plan.Orphan{{Claim: plan.Claim{Kind: app.Apps, ID: "swarm.main:a"}}}
+	in.Predecessors = []plan.Orphan{{Kind: app.Apps, ID: "swarm.main:a"}}
 	if c := r.Spec.Diff(in); !strings.Contains(fmt.Sprint(c.Refusal), "remove the swarm block") {
 		t.Errorf("an app that returns from Swarm: %+v", c)
 	}

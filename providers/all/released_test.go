@@ -2,6 +2,7 @@ package all
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -29,9 +30,7 @@ func readsWhole(t *testing.T, release string, members, ofAgent, ofMaster int) {
 	dir := filepath.Join("testdata/released", release)
 	removers := map[string]func(plan.Orphan) plan.Spec{}
 	for _, p := range Providers() {
-		for kind, f := range p.Orphans {
-			removers[kind] = f
-		}
+		maps.Copy(removers, p.Orphans)
 	}
 	for name, owned := range map[string]int{"ledger-agent.json": ofAgent, "ledger-master.json": ofMaster} {
 		text, err := os.ReadFile(filepath.Join(dir, name))

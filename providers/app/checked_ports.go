@@ -28,7 +28,7 @@ func PortsAtHost(line string, ports []Port) (asked []int) {
 	for i, p := range ports {
 		told[i] = p.Host.Or(told[i])
 	}
-	task := Spec{Program: Program{Ports: ports}}
+	task := Spec{Ports: ports}
 	variables := task.Variables(TaskFacts{Ports: told, Escape: strings.Clone})
 	for _, command := range strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(";&|\n", r) }) {
 		for _, at := range ReadsHost.FindAllStringIndex(command, -1) {

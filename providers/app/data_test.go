@@ -53,7 +53,7 @@ func summary(effects []plan.Effect) string {
 
 func TestRemovalNamesItsData(t *testing.T) {
 	s := State{Asked: true, Exists: true, LocalData: []string{"/srv/db"}, DeletedVolumes: []string{"pg"}}
-	c := Resource{App: knownApp{state: s}, managed: managed{gone: true}}.Diff(plan.Input{})
+	c := Resource{App: knownApp{state: s}, gone: true}.Diff(plan.Input{})
 	const both = "leaves behind the data in /srv/db; deletes the persistent volume pg of db"
 	for destroy, want := range map[bool]string{false: both + " data-loss", true: both} {
 		effects := slices.Clone(c.Effects)

@@ -20,7 +20,7 @@ func TestAdoptedAppDoesNotRunTwice(t *testing.T) {
 		"the same service": {state: State{Alone: true, Running: 1, Declared: true}},
 		"without data":     {state: State{Running: 1}},
 	} {
-		next := Resource{App: onlyName{}, moving: moving{overlaps: c.overlaps}}
+		next := Resource{App: onlyName{}, overlaps: c.overlaps}
 		if got := (Resource{}).departure(plan.Change{Action: plan.Forget}, c.state, next); got.Unsafe() != c.refused {
 			t.Errorf("%s: %+v", name, got)
 		}

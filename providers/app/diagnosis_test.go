@@ -23,7 +23,7 @@ func TestKeepsFailing(t *testing.T) {
 		{"the new task outlives the failed ones", [][2]int{{900, 140}, {139, 109}}, 108, false},
 		{"old tasks serve after a failed deployment", [][2]int{{21, 20}, {11, 10}}, 900, false},
 	} {
-		d := diagnosis{Observer: Observer{Now: now}, seen: Observation{Started: ago(c.youngest)}}
+		d := diagnosis{Now: now, seen: Observation{Started: ago(c.youngest)}}
 		for _, life := range c.lives {
 			d.seen.Failures = append(d.seen.Failures, Failure{Started: ago(life[0]), Ended: ago(life[1])})
 		}
@@ -35,7 +35,7 @@ func TestKeepsFailing(t *testing.T) {
 
 func TestTasksOnALostHostAreUnknown(t *testing.T) {
 	d := diagnosis{app: observed{hosts: []string{"10.0.0.21", "a2"}}, state: State{Exists: true, Instances: 2},
-		Observer: Observer{Hosts: map[string]string{"10.0.0.21": "a1"}, Lost: map[string]error{"a1": io.EOF}}}
+		Hosts: map[string]string{"10.0.0.21": "a1"}, Lost: map[string]error{"a1": io.EOF}}
 	r := d.report(nil, false)
 	if r.Serves || r.Fact("ready").Value != 1 || !slices.Equal(r.Findings[0].Lacks, []string{HostService("a1")}) {
 		t.Errorf("got %+v", r)

@@ -15,7 +15,7 @@ type drifted struct {
 func (d drifted) Undeclared(plan.Facts, Successor) ([]string, bool) { return d.fields, d.fields != nil }
 
 func TestMoveNamesLostDrift(t *testing.T) {
-	next := Resource{managed: managed{Written: &Declaration{}}}
+	next := Resource{Written: &Declaration{}}
 	for want, fields := range map[string][]string{
 		"drops the present image of db":       {"image"},
 		"drops any undeclared settings of db": nil,

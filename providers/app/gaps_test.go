@@ -12,7 +12,7 @@ func TestMoveNamesAMissingHealthCheck(t *testing.T) {
 		move                       *Move
 		replaces, checked, isNamed bool
 	}{{replaces: true, isNamed: true}, {move: &Move{}, isNamed: true}, {replaces: true, checked: true}, {}} {
-		r, s := Resource{managed: managed{Written: &Declaration{Move: c.move}}}, State{Replacing: c.replaces}
+		r, s := Resource{Written: &Declaration{Move: c.move}}, State{Replacing: c.replaces}
 		s.NoHealthCheck = !c.checked
 		if notes := r.uncheckedStart(s); (notes != nil) != c.isNamed {
 			t.Errorf("%+v has the notes %q", c, notes)
@@ -30,7 +30,7 @@ func TestRunningAppLeavesForOneWithoutInstances(t *testing.T) {
 }
 
 func TestSideStopsWhileTheOtherStarts(t *testing.T) {
-	other := Resource{App: knownApp{}, managed: managed{Written: &Declaration{In: providers.Instance{Addr: "app.db"}}}}
+	other := Resource{App: knownApp{}, Written: &Declaration{In: providers.Instance{Addr: "app.db"}}}
 	stopping := other
 	stopping.idle = true
 	s := State{Asked: true, Exists: true, Running: 1, Instances: 1, Deltas: []plan.Delta{{Field: "instances"}}}

@@ -20,7 +20,7 @@ func TestMovedJobNamesItsData(t *testing.T) {
 	volume := func(host string, readOnly bool) JobVolume {
 		return JobVolume{Host: providers.Attr[string]{V: host}, ReadOnly: providers.Attr[bool]{V: readOnly}}
 	}
-	job := JobResource{managed: managed{ID: claimID("kubernetes.main", "report")},
+	job := JobResource{ID: claimID("kubernetes.main", "report"),
 		Volumes: []JobVolume{volume("/srv/in", true), volume("/srv/out", false), volume("/run/lock", false)}}
 	old := plan.Claim{ID: claimID("metronome.main", "report")}
 	removal := &plan.Resource{Spec: JobResource{Job: idleJob{}}}
@@ -39,8 +39,8 @@ type silentJob struct{ idleJob }
 func (silentJob) Compare(plan.Input) State { return State{Asked: true, Unread: "connection refused"} }
 
 func TestMovedJobWaitsForItsOldPlatform(t *testing.T) {
-	job := JobResource{managed: managed{ID: claimID("kubernetes.main", "report")}}
-	old := plan.Orphan{Claim: plan.Claim{ID: claimID("metronome.main", "report")},
+	job := JobResource{ID: claimID("kubernetes.main", "report")}
+	old := plan.Orphan{ID: claimID("metronome.main", "report"),
 		Removal: &plan.Resource{Spec: JobResource{Job: silentJob{}}}}
 	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Orphan{old}})
 	if !c.Unsafe() || !strings.Contains(c.Problem(), "could run twice") {
@@ -55,8 +55,8 @@ func (lateJob) Compare(plan.Input) State {
 }
 
 func TestMovedJobNamesALateRun(t *testing.T) {
-	job := JobResource{managed: managed{ID: claimID("kubernetes.main", "report")}}
-	old := plan.Orphan{Claim: plan.Claim{ID: claimID("metronome.main", "report")},
+	job := JobResource{ID: claimID("kubernetes.main", "report")}
+	old := plan.Orphan{ID: claimID("metronome.main", "report"),
 		Removal: &plan.Resource{Spec: JobResource{Job: lateJob{}}}}
 	c := job.takeOver(plan.Change{Action: plan.Create}, plan.Input{Predecessors: []plan.Orphan{old}})
 	if len(c.Notes) != 1 || !strings.Contains(c.Notes[0], "miss one run") {

@@ -35,7 +35,7 @@ func DeployedBy(s plan.Spec) (d Deployed, ok bool) {
 }
 
 func (r Resource) deployed() Deployed {
-	d := Deployed{Platform: PlatformOf(r.ID), App: feed.App{Name: r.App.Name()}, OwnAddresses: r.ownAddresses}
+	d := Deployed{Platform: PlatformOf(r.ID), Name: r.App.Name(), OwnAddresses: r.ownAddresses}
 	if l, shows := r.App.(Labeller); shows {
 		d.App = l.Shown()
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestChangeOfAMountedFile(t *testing.T) {
-	web := Resource{moving: moving{Volumes: []Volume{{Host: providers.Attr[string]{V: "/etc/web.conf", Set: true}}}}}
+	web := Resource{Volumes: []Volume{{Host: providers.Attr[string]{V: "/etc/web.conf", Set: true}}}}
 	find := mountedPaths([]*plan.Resource{{Addr: "app.web", Spec: web}})
 	for _, c := range []struct {
 		action plan.Action

@@ -28,8 +28,8 @@ func (noHosts) Arrival(Resource, []Origin) []plan.EffectFinder { return nil }
 
 // leaving returns the removal of an app from Marathon, for one on Kubernetes.
 func leaving(s State, how moving) plan.Change {
-	old := Resource{App: knownApp{state: s}, managed: managed{ID: claimID("marathon.main", "db"), gone: true}}
-	next := Resource{App: knownApp{}, managed: managed{ID: claimID("kubernetes.main", "db")}, moving: how}
+	old := Resource{App: knownApp{state: s}, ID: claimID("marathon.main", "db"), gone: true}
+	next := Resource{App: knownApp{}, ID: claimID("kubernetes.main", "db"), moving: how}
 	return old.Diff(plan.Input{Successor: next, Owned: &plan.Claim{}})
 }
 
@@ -73,12 +73,12 @@ func TestMovedAppNeedsInstances(t *testing.T) {
 		"its platform is silent": {old: State{Asked: true, Unread: "timeout"}, isRefused: true},
 		"its host isn't read":    {isRefused: true},
 	} {
-		r := Resource{managed: managed{ID: claimID("kubernetes.main", "db"), Written: &Declaration{mover: noHosts{}}}}
+		r := Resource{ID: claimID("kubernetes.main", "db"), Written: &Declaration{mover: noHosts{}}}
 		r.unscaled = !c.set
 		if c.copies {
 			r.Volumes = []Volume{{Data: providers.Attr[string]{V: CopyData}}}
 		}
-		old := plan.Orphan{Claim: plan.Claim{ID: claimID("marathon.main", "db")},
+		old := plan.Orphan{ID: claimID("marathon.main", "db"),
 			Removal: &plan.Resource{Spec: Resource{App: knownApp{state: c.old}}}}
 		in := plan.Input{Predecessors: []plan.Orphan{old}}
 		if change := r.arrival(plan.Change{Action: plan.Create}, in); change.Unsafe() != c.isRefused {
@@ -88,8 +88,8 @@ func TestMovedAppNeedsInstances(t *testing.T) {
 }
 
 func TestMoveNamesTheWaitForOtherApps(t *testing.T) {
-	r := Resource{managed: managed{ID: claimID("kubernetes.main", "db"), Written: &Declaration{mover: noHosts{}}}}
-	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{ID: claimID("marathon.main", "db")}}}}
+	r := Resource{ID: claimID("kubernetes.main", "db"), Written: &Declaration{mover: noHosts{}}}
+	in := plan.Input{Predecessors: []plan.Orphan{{ID: claimID("marathon.main", "db")}}}
 	for _, r.exclusive = range []bool{true, false} {
 		notes := strings.Join(r.arrival(plan.Change{Action: plan.Create}, in).Notes, "\n")
 		if strings.Contains(notes, "all apps of this run") != r.exclusive {

@@ -239,10 +239,10 @@ func (d *Declaration) Fitting(a Advice) Advice {
 func (d *Declaration) resolvedByNodes(t Translation) (out []Finding) {
 	for _, text := range providers.Filter(d.Texts(t), Text.isImage) {
 		if _, rest := d.LookUp(text); rest != text.Value {
-			out = append(out, Finding{Setting: Setting{Name: text.Name, At: text.At, Given: text.Value, Fit: Differs,
+			out = append(out, Finding{Name: text.Name, At: text.At, Given: text.Value, Fit: Differs,
 				Says: "The node resolves the name of a registry, and only tasks ask the proxy.",
 				Advice: Remind("Let the new nodes ask the proxy for names: make %s the first name server in "+
-					"their /etc/resolv.conf.", strings.Join(d.directory.Servers(), " and "))}})
+					"their /etc/resolv.conf.", strings.Join(d.directory.Servers(), " and "))})
 		}
 	}
 	return out

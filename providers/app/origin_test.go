@@ -18,7 +18,7 @@ type source struct {
 func TestStoppedSourceWaitsForItsSuccessorsPlatform(t *testing.T) {
 	stopped := State{Asked: true, Exists: true, Wanted: 1}
 	for unread, want := range map[string]bool{"timeout": true, "": false} {
-		w := source{knownApp: knownApp{state: State{Asked: true, Exists: true, Unread: unread}}}
+		w := source{state: State{Asked: true, Exists: true, Unread: unread}}
 		successor := &plan.Resource{Spec: Resource{App: w, managed: managed{ID: "swarm.main:db"}}}
 		in := plan.Input{Predecessors: []plan.Orphan{{Removal: successor}}}
 		if c := (Resource{App: w}).withData(plan.Change{Action: plan.Update}, in, stopped); c.Unsafe() != want {

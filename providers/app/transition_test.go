@@ -35,7 +35,7 @@ func TestTransitions(t *testing.T) {
 	declared := func(r Resource) plan.Spec { return r }
 	scaled := func(r Resource) plan.Spec { return r.Scaled(5) }
 	gone := func(r Resource) plan.Spec { return Removal(r.App, plan.Orphan{}) }
-	adopted := func(r Resource) plan.Spec { return Removal(r.App, plan.Orphan{Claim: plan.Claim{Adopted: true}}) }
+	adopted := func(r Resource) plan.Spec { return Removal(r.App, plan.Orphan{Adopted: true}) }
 	for name, c := range map[string]struct {
 		state State
 		spec  func(Resource) plan.Spec

@@ -222,8 +222,8 @@ func (restarted) Claim() plan.Claim { return plan.Claim{} }
 // restartAsItIs makes a service react only to its last trigger. A reaction to its files would end their baseline.
 func restartAsItIs(res *plan.Resource) {
 	s := res.Spec.(daemon.Service)
-	bare := daemon.Service{Check: s.Check, Restored: true, Store: s.Store}
-	bare.Service = linux.Service{Name: s.Name, Running: linux.On(), Settle: s.Settle}
+	bare := daemon.Service{Check: s.Check, Restored: true, Store: s.Store,
+		Service: linux.Service{Name: s.Name, Running: linux.On(), Settle: s.Settle}}
 	if _, compares := s.Role.(daemon.Comparer); !compares {
 		bare.Role = s.Role
 	} else if s.Worker != nil {

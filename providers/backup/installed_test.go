@@ -20,7 +20,7 @@ import (
 // server declares a daemon with one file, whose directory in use isn't the declared one.
 func server(settings string) *plan.Desired {
 	file := &plan.Resource{Addr: "db.main.file", Spec: linux.File{Path: "/etc/db", Content: []byte(settings)}}
-	s := daemon.Service{Service: linux.Service{Name: "db", Running: linux.On()}}
+	s := daemon.Service{Name: "db", Running: linux.On()}
 	s.Peers = daemon.Peers{"/etc/db": strings.NewReplacer("lost-host", "new-host").Replace}
 	s = s.With(daemon.Store{Name: "db.main", Dirs: map[string]string{"data": "/declared"},
 		Read: func(plan.Facts) daemon.Replica {

@@ -96,7 +96,7 @@ func declare(address string, hosts ...string) *plan.Desired {
 
 func TestSelect(t *testing.T) {
 	file := func(configuration string, names ...string) *backupfile.File {
-		f := &backupfile.File{Manifest: backupfile.Manifest{Configuration: configuration}}
+		f := &backupfile.File{Configuration: configuration}
 		for _, n := range names {
 			f.Entries = append(f.Entries,
 				backupfile.Entry{Kind: backupfile.Data, Name: n, Members: []string{"m1"}, Address: "10.0.0.1"})
@@ -135,8 +135,8 @@ func TestSelect(t *testing.T) {
 
 func TestForeign(t *testing.T) {
 	made := time.Now()
-	f := &backupfile.File{Manifest: backupfile.Manifest{Created: made, Unread: []string{"down"},
-		Entries: []backupfile.Entry{{Kind: backupfile.Ledger, ID: "ours"}}}}
+	f := &backupfile.File{Created: made, Unread: []string{"down"},
+		Entries: []backupfile.Entry{{Kind: backupfile.Ledger, ID: "ours"}}}
 	old := &ledger.Ledger{
 		ID:      "theirs",
 		At:      made.Add(time.Hour),

@@ -46,7 +46,7 @@ func cluster(s daemon.Store) *plan.Desired {
 			return volumes, nil
 		}}
 	s.Name = "zk"
-	service := daemon.Service{Service: linux.Service{Name: "zk", Running: linux.On()}, Scheduler: scheduler, Store: &s}
+	service := daemon.Service{Name: "zk", Running: linux.On(), Scheduler: scheduler, Store: &s}
 	return &plan.Desired{Resources: []*plan.Resource{
 		{Lane: "m1", Spec: service}, {Lane: "a1", Spec: daemon.Service{Worker: worker}}}}
 }

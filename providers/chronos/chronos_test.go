@@ -124,7 +124,7 @@ func TestPauseOnlyDisables(t *testing.T) {
 func TestParentStays(t *testing.T) {
 	j := load(t)
 	j.was = "chronos.main:load"
-	removal := app.Removal(j, plan.Orphan{Claim: plan.Claim{Kind: app.Jobs, ID: j.was}})
+	removal := app.Removal(j, plan.Orphan{Kind: app.Jobs, ID: j.was})
 	if c := removal.Diff(plan.Input{Facts: factsOf(j, "idle", answered)}); c.Action != plan.Delete {
 		t.Errorf("without dependents: %+v", c)
 	}

@@ -56,7 +56,7 @@ func findServers(s *providers.Survey) (out []providers.Found) {
 				"that it gave the masters. Declare it in a chronos block")
 			continue
 		}
-		found := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{"main"}}, Handle: all[at]}
+		found := providers.Found{Labels: []string{"main"}, Handle: all[at]}
 		if len(out) > 0 {
 			found.Labels[0] = fmt.Sprint("main", len(out)+1)
 		}
@@ -77,7 +77,7 @@ func findJobs(s *providers.Survey) (out []providers.Found) {
 		slices.SortFunc(all, func(a, b object) int { return strings.Compare(text(a["name"]), text(b["name"])) })
 		for _, def := range all {
 			label := definition.LabelFor("job", text(def["name"]), labels)
-			found := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
+			found := providers.Found{Labels: []string{label}}
 			found.Body = blockOf(def, p.hosts[0]+":"+label+".json")
 			found.Body.Set("platform", providers.RefTo(server.Address()), "")
 			out = append(out, found)

@@ -163,11 +163,12 @@ func (b *containerBlock) start(e *Engine, name, dir string) linux.File {
 	for _, v := range b.Volumes.V {
 		words = append(words, "--volume="+v)
 	}
-	text := fmt.Sprintf("%s%s rm -f %s >/dev/null 2>&1\nexec %[2]s run --rm", madeHere, e.client(), name)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("%s%s rm -f %s >/dev/null 2>&1\nexec %[2]s run --rm", madeHere, e.client(), name))
 	for _, w := range slices.Concat(words, b.Options.V, []string{b.Image.V}, b.Command.V) {
-		text += " \\\n  " + steps.Quote(w)
+		text.WriteString(" \\\n  " + steps.Quote(w))
 	}
-	return linux.File{Path: dir + "/start", Content: []byte(text + "\n"), Parents: true}
+	return linux.File{Path: dir + "/start", Content: []byte(text.String() + "\n"), Parents: true}
 }
 
 // image is an image that a host must have.
@@ -178,8 +179,8 @@ type image struct {
 
 func (e *Engine) pull(name string) image {
 	inspect := "image inspect " + steps.Quote(name) + " >/dev/null 2>&1"
-	return image{name: name, Command: linux.Command{Label: "pull " + name, Unless: e.query(inspect),
-		Script: fmt.Sprintf("%s %s || %[1]s pull %[3]s", e.client(), inspect, steps.Quote(name))}}
+	return image{name: name, Label: "pull " + name, Unless: e.query(inspect),
+		Script: fmt.Sprintf("%s %s || %[1]s pull %[3]s", e.client(), inspect, steps.Quote(name))}
 }
 
 // Diff shows the image instead of the commands.

@@ -28,7 +28,7 @@ func TestRunningEngineKeepsRemovedSettings(t *testing.T) {
 			e.info("Driver").Key(): steps.OutputFact{Stdout: []byte(c.driver)},
 		}}}
 		q.Declared = []*plan.Resource{{Lane: "a", Spec: daemon.Service{Role: restart{e, "a"}}}}
-		file := plan.Orphan{Claim: plan.Claim{ID: c.file, Data: map[string]string{"original": "/copy"}}}
+		file := plan.Orphan{ID: c.file, Data: map[string]string{"original": "/copy"}}
 		if got := (loadedSettings{file}).Effects(q, "a"); len(got) != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}

@@ -46,7 +46,7 @@ func startOf(r *images.Recipe, s *images.Stage) start {
 }
 
 func originStart(r *images.Recipe, o images.Origin) start {
-	out := start{ImageStart: app.ImageStart{Env: map[string]string{}}}
+	out := start{Env: map[string]string{}}
 	switch o.Kind {
 	case images.FromScratch:
 		out.LacksShell = true

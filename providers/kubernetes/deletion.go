@@ -49,7 +49,7 @@ type deletion struct {
 }
 
 func (d deletion) asPlanned() planned {
-	return planned{transition: transition{before: d.live}, cascades: true}
+	return planned{before: d.live, cascades: true}
 }
 
 // surroundings are the objects of a namespace or a cluster.

@@ -188,7 +188,7 @@ func Release(live kube.Object) Transition { return release{live} }
 type release struct{ live kube.Object }
 
 func (r release) asPlanned() planned {
-	return planned{transition: transition{before: r.live}, stays: true}
+	return planned{before: r.live, stays: true}
 }
 
 // Effects implements plan.EffectFinder.

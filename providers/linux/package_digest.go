@@ -33,7 +33,7 @@ func debContents(control map[string][]byte, members *ar.Reader) string {
 		all = append(all, control[name]...)
 	}
 	missing := map[string]bool{}
-	for _, line := range strings.Split(string(control["conffiles"]), "\n") {
+	for line := range strings.SplitSeq(string(control["conffiles"]), "\n") {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "/") { // others are flagged for removal
 			missing[line] = true
 		}

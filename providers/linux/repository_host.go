@@ -50,11 +50,11 @@ func aptEntries(file, text string) []aptEntry {
 		}
 		return out
 	}
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		options := map[string]string{}
 		if at, end := strings.IndexByte(line, '['), strings.IndexByte(line, ']'); at >= 0 && end > at && len(strings.Fields(line[:at])) == 1 {
-			for _, o := range strings.Fields(line[at+1 : end]) {
+			for o := range strings.FieldsSeq(line[at+1 : end]) {
 				k, v, _ := strings.Cut(o, "=")
 				options[strings.ToLower(k)] = v
 			}
@@ -83,7 +83,7 @@ func aptBool(word string) string {
 func stanzas(text string) []map[string]string {
 	var out []map[string]string
 	name := ""
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		switch k, v, isField := strings.Cut(line, ":"); {
 		case strings.TrimSpace(line) == "":
 			name = ""
@@ -158,7 +158,7 @@ func (s Repository) onHost(f plan.Facts) (entries []aptEntry, owners map[string]
 		}
 		file, text = "", ""
 	}
-	for _, line := range strings.Split(string(have.Stdout), "\n") {
+	for line := range strings.SplitSeq(string(have.Stdout), "\n") {
 		switch {
 		case strings.HasPrefix(line, " "):
 			text += line[1:] + "\n"

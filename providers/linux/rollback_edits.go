@@ -65,7 +65,7 @@ func formerPath(in plan.Input, path string) (old plan.ReplacedObject, moved bool
 // moveBack returns the edit of a path, and the other differences between the two objects.
 func (u pathUndo) moveBack(in plan.Input, now steps.FileFact, old plan.ReplacedObject) []plan.Edit {
 	was := steps.ParseFileState(old.Was)
-	edits := []plan.Edit{{Delta: plan.Delta{Field: u.path, Before: placeOf(u.declared).ID, After: old.ID}, Public: true}}
+	edits := []plan.Edit{{Field: u.path, Before: placeOf(u.declared).ID, After: old.ID, Public: true}}
 	if was.Kind == steps.Symlink {
 		if was.Target != now.Target {
 			edits = append(edits, plan.Edited("target", now.Target, was.Target)...)

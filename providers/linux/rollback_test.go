@@ -51,7 +51,7 @@ func TestBack(t *testing.T) {
 		return plan.Facts{steps.Package{Name: "p"}.Key(): steps.PackageFact{Version: "2"}, mark.Key(): steps.FileFact{Kind: steps.Regular, Digest: digest}}
 	}
 	from := func(data map[string]string) *plan.Entry {
-		return &plan.Entry{Claim: plan.Claim{Kind: "package", ID: "p", Data: data}}
+		return &plan.Entry{Kind: "package", ID: "p", Data: data}
 	}
 	at := func(q steps.Package, f steps.PackageFact) plan.Facts { return plan.Facts{q.Key(): f} }
 	repo, plain := steps.Package{Name: "p", Candidate: true, Unless: "1"}, steps.Package{Name: "p"}

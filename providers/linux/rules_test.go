@@ -14,9 +14,9 @@ func TestEffectsThatAreOnlyNamed(t *testing.T) {
 	}
 	foreign := steps.CasualtiesFact{Explicit: []string{"theirs"}}
 	layout := DataLayout{Own: []string{"volumes"}, Volumes: steps.Search{Dir: "volumes", Depth: 1}}
-	destroyed := plan.Orphan{Claim: plan.Claim{ID: "/srv/agent", Data: map[string]string{"all": "true"}},
+	destroyed := plan.Orphan{ID: "/srv/agent", Data: map[string]string{"all": "true"},
 		Leaving: plan.Leaving{Addr: "mesos.prod.work_dir", Destroy: true}}
-	adopted := plan.Orphan{Claim: plan.Claim{ID: "/etc/zoo.cfg"}, Configuration: "prod"}
+	adopted := plan.Orphan{ID: "/etc/zoo.cfg", Configuration: "prod"}
 	for want, effects := range map[string][]plan.Effect{
 		"deletes the package theirs": find(casualties{Name: "db"},
 			plan.Facts{steps.Casualties{Name: "db"}.Key(): foreign}),

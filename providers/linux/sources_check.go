@@ -65,7 +65,7 @@ var (
 // servers returns the servers of a repository without their paths, which may contain variables.
 func (s Repository) servers() (out sources) {
 	for _, line := range uris.FindAllSubmatch(s.Sources.Content, -1) {
-		for _, uri := range strings.Fields(string(line[1])) {
+		for uri := range strings.FieldsSeq(string(line[1])) {
 			if at := withURL.FindString(uri); at != "" && !strings.Contains(at, "@") {
 				out = append(out, at+"/")
 			}

@@ -19,7 +19,7 @@ func TestRemovalOfWhatIsStillDeclared(t *testing.T) {
 	old := steps.File{Path: root + "/srv/conf", Digest: true}
 	f := plan.Facts{old.Key(): steps.FileFact{Kind: steps.Regular}, allLedgers.Key(): steps.OutputFact{},
 		steps.Listing{Path: root + "/srv/db"}.Key(): steps.ListingFact{Exists: true}}
-	file := removeFile(plan.Orphan{Claim: plan.Claim{ID: old.Path}}).Diff(plan.Input{Facts: f})
+	file := removeFile(plan.Orphan{ID: old.Path}).Diff(plan.Input{Facts: f})
 	for name, x := range map[string]struct {
 		removal  plan.Change
 		declared plan.Spec

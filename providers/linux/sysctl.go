@@ -104,7 +104,7 @@ func removeSysctl(c plan.Orphan) plan.Spec {
 }
 
 func sysctlFile(c plan.Orphan) plan.Orphan {
-	return plan.Orphan{Claim: plan.Claim{ID: c.Data["path"], Adopted: c.Adopted}}
+	return plan.Orphan{ID: c.Data["path"], Adopted: c.Adopted}
 }
 
 type sysctlBlock struct {

@@ -10,8 +10,8 @@ import (
 )
 
 func TestMemberNeedsItsService(t *testing.T) {
-	s := service{member: true}
-	s.Name = "zookeeper"
+	s := service{member: true,
+		Name: "zookeeper"}
 	h := &host{job: &job{}, services: []service{s}}
 	for _, loaded := range []bool{false, true} {
 		why := h.missing(plan.Facts{steps.Service{Name: s.Name}.Key(): steps.ServiceFact{Loaded: loaded}})
@@ -27,9 +27,9 @@ type unfit struct{ daemon.Role }
 func (unfit) RefuseStart(plan.Facts) string { return "it needs a library" }
 
 func TestBrokenPairIsNotRestarted(t *testing.T) {
-	s := service{Service: daemon.Service{Role: unfit{}}}
+	s := service{Role: unfit{}}
 	for operation, refused := range map[string]bool{Patch: true, Reboot: true, Exec: false} {
-		h := &host{job: &job{Request: Request{Operation: operation, Reboot: Never}}, services: []service{s}}
+		h := &host{job: &job{Operation: operation, Reboot: Never}, services: []service{s}}
 		if why := h.missing(nil); (why != "") != refused {
 			t.Errorf("%s: %q", operation, why)
 		}

@@ -50,7 +50,7 @@ func TestTableFitsTheProgram(t *testing.T) {
 			t.Errorf("%s can't be turned off", name)
 		}
 	}
-	for _, name := range strings.Fields(unlisted) {
+	for name := range strings.FieldsSeq(unlisted) {
 		listed[name] = true
 		if _, found := table().Lookup(software.Component, name, v); !found.Accepted() {
 			t.Errorf("%s: %s", name, found.Problem())

@@ -18,7 +18,7 @@ import (
 
 // onePlace is a master on a host of its own.
 func onePlace() cluster.Masters {
-	return cluster.Masters{Daemons: cluster.Daemons{Nodes: []cluster.Node{{Host: &providers.Host{Name: "m1"}, IP: "10.0.0.11", Port: 5050}}}}
+	return cluster.Masters{Nodes: []cluster.Node{{Host: &providers.Host{Name: "m1"}, IP: "10.0.0.11", Port: 5050}}}
 }
 
 // Others know a daemon by what it advertises, which is not where it listens.
@@ -27,7 +27,7 @@ func TestAdvertisedAddress(t *testing.T) {
 		return settings.Flags{"advertise_ip": {Value: ip}, "advertise_port": {Value: port}}
 	}
 	in := &providers.Instance{Addr: "mesos.prod", World: &providers.World{Name: "x"}}
-	g := &cluster.Group{Daemons: cluster.Daemons{Flags: flags("1.2.3.21", "6051"), Nodes: []cluster.Node{{Host: &providers.Host{Name: "a1"}, IP: "10.0.0.21", Port: 5051}}}}
+	g := &cluster.Group{Flags: flags("1.2.3.21", "6051"), Nodes: []cluster.Node{{Host: &providers.Host{Name: "a1"}, IP: "10.0.0.21", Port: 5051}}}
 	c := &deployment{in: in, block: &cluster.Block{}, Cluster: &cluster.Cluster{
 		Version: version.Must(version.NewVersion("1.11.0")), Groups: []*cluster.Group{g},
 		Masters: cluster.Masters{Daemons: cluster.Daemons{Flags: flags("1.2.3.11", ""), Nodes: []cluster.Node{{Host: &providers.Host{Name: "m1"}, IP: "10.0.0.11", Hostname: "m1.example", Port: 5050}}}}}}
@@ -81,7 +81,7 @@ func TestAgentAtAnotherAddress(t *testing.T) {
 	} {
 		flags := func(text string) map[string]string {
 			out := map[string]string{"hostname": "a1"}
-			for _, pair := range strings.Fields(text) {
+			for pair := range strings.FieldsSeq(text) {
 				name, value, _ := strings.Cut(pair, "=")
 				out[name] = value
 			}

@@ -88,7 +88,7 @@ func TestAgentOfOthersIsLeft(t *testing.T) {
 func TestDrainedAgentDoesNotServe(t *testing.T) {
 	a := cluster.Node{Host: &providers.Host{Name: "a1"}, IP: "10.0.0.21", Port: 5051}
 	in := &providers.Instance{Addr: "mesos.prod", World: &providers.World{Name: "x"}}
-	c := &deployment{in: in, Cluster: &cluster.Cluster{Groups: []*cluster.Group{{Daemons: cluster.Daemons{Nodes: []cluster.Node{a}}}}}}
+	c := &deployment{in: in, Cluster: &cluster.Cluster{Groups: []*cluster.Group{{Nodes: []cluster.Node{a}}}}}
 	marker := agent.MarkerOf("x")
 	g := c.agentsRules()
 	counts := func(f plan.Facts) bool { return g.HealthOf("a1", map[string]plan.Facts{"a1": f}).Counts() }
@@ -135,7 +135,7 @@ func TestAgentsWithoutWindow(t *testing.T) {
 	in := &providers.Instance{Addr: "mesos.prod", World: &providers.World{Name: "x"}}
 	for v, moves := range map[string]bool{"0.24.0": false, "0.25.0": true} {
 		n := cluster.Node{Host: &providers.Host{Name: "a1"}}
-		c := &deployment{in: in, Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion(v)), Masters: onePlace(), Groups: []*cluster.Group{{Daemons: cluster.Daemons{Nodes: []cluster.Node{n}}}}}}
+		c := &deployment{in: in, Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion(v)), Masters: onePlace(), Groups: []*cluster.Group{{Nodes: []cluster.Node{n}}}}}
 		c.block = &cluster.Block{}
 		if w := c.window(n); (w != nil) != moves || c.mastersView() == nil {
 			t.Errorf("%s: %+v", v, w)
@@ -169,7 +169,7 @@ func TestAgentIsPutBackInTime(t *testing.T) {
 		cl := &deployment{Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion(c.version)), Masters: onePlace()}}
 		cl.Masters.Flags = c.flags
 		f := plan.Facts{cl.Metrics(n).Key(): steps.HTTPFact{Status: 200, Body: []byte(c.metrics)}}
-		change := cl.agentGate(n, &cluster.Group{Daemons: cluster.Daemons{Start: c.start, WorkDir: "/w"}}, c.window).Diff(plan.Input{Facts: f, Changed: []string{"service"}})
+		change := cl.agentGate(n, &cluster.Group{Start: c.start, WorkDir: "/w"}, c.window).Diff(plan.Input{Facts: f, Changed: []string{"service"}})
 		if got := change.Ops[0].(steps.WaitFor).Timeout; got != c.want {
 			t.Errorf("%s: it is waited %s for, want %s", c.name, got, c.want)
 		}
@@ -188,7 +188,7 @@ func TestOldRecoveryErrors(t *testing.T) {
 		ok            bool
 	}{{"0", "0", true}, {"0", "1", false}, {"2", "2", true}, {"2", "3", false}} {
 		own := cl.Metrics(n).Key()
-		wait := cl.agentGate(n, &cluster.Group{Daemons: cluster.Daemons{WorkDir: "/w"}}, nil).Diff(plan.Input{Facts: plan.Facts{own: errors(c.before)}, Changed: []string{"service"}}).Ops[0].(steps.WaitFor)
+		wait := cl.agentGate(n, &cluster.Group{WorkDir: "/w"}, nil).Diff(plan.Input{Facts: plan.Facts{own: errors(c.before)}, Changed: []string{"service"}}).Ops[0].(steps.WaitFor)
 		if ok, last := wait.Until(plan.Facts{own: errors(c.after)}); ok != c.ok {
 			t.Errorf("%s errors, then %s: %v %s", c.before, c.after, ok, last)
 		}
@@ -208,7 +208,7 @@ func TestExecutorsSettle(t *testing.T) {
 			list.Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"get_tasks":{"launched_tasks":[` + tasks + `]}}`)}}
 	}
 	const plain, inPod = `{"task_id":{"value":"a"}}`, `{"task_id":{"value":"b"},"executor_id":{"value":"pod"}}`
-	gate := cl.agentGate(n, &cluster.Group{Daemons: cluster.Daemons{WorkDir: "/w"}}, nil)
+	gate := cl.agentGate(n, &cluster.Group{WorkDir: "/w"}, nil)
 	wait := func(tasks string) steps.WaitFor {
 		return gate.Diff(plan.Input{Facts: facts("1", tasks), Changed: []string{"service"}}).Ops[0].(steps.WaitFor)
 	}

@@ -41,7 +41,7 @@ func (d *processes) as(h *conformance.Host, service string) startedAs {
 	s := d.started[h][service]
 	if at := h.Services[service].Started; s.args == nil || !s.at.Equal(at) {
 		s = startedAs{at: at, args: attrtest.Wrap(h, service)}
-		for _, line := range strings.Split(h.Files["/etc/default/mesos"].Content, "\n") {
+		for line := range strings.SplitSeq(h.Files["/etc/default/mesos"].Content, "\n") {
 			if strings.HasPrefix(line, "LIBPROCESS_SSL_") {
 				s.env = append(s.env, line)
 			}

@@ -146,7 +146,7 @@ func (c flagChange) blockEdits(name string, d plan.Delta) ([]plan.Edit, bool) {
 	have, _ := document(file).In(c.facts)
 	edits, ok := readBack(c.Daemons, name, flagValue{d.Before, string(have.Content)}, flagValue{})
 	if !ok {
-		edits = []plan.Edit{{Delta: plan.Delta{Field: s.Attribute, Before: "all in " + file}, Public: true}}
+		edits = []plan.Edit{{Field: s.Attribute, Before: "all in " + file, Public: true}}
 	}
 	return append(edits, plan.Edit{Removes: file}), true
 }
@@ -261,11 +261,11 @@ func explainCredentials(c *cluster.Cluster, file linux.File) plan.Explainer {
 			switch {
 			case before[name] == after[name]:
 			case before[name] == "":
-				edits = append(edits, plan.Edit{Delta: plan.Delta{Field: "credential", After: name}, Public: true})
+				edits = append(edits, plan.Edit{Field: "credential", After: name, Public: true})
 			case after[name] == "":
-				edits = append(edits, plan.Edit{Delta: plan.Delta{Field: "credential", Before: name}, Public: true})
+				edits = append(edits, plan.Edit{Field: "credential", Before: name, Public: true})
 			default:
-				edits = append(edits, plan.Edit{Delta: plan.Delta{Field: fmt.Sprintf("credential %q.secret", name)}})
+				edits = append(edits, plan.Edit{Field: fmt.Sprintf("credential %q.secret", name)})
 			}
 		}
 		return edits, read && valid && !have.Truncated && edits != nil

@@ -49,7 +49,7 @@ func TestOriginalsComeBack(t *testing.T) {
 
 // A stray file in attributes or resources also comes back, when everything else is unchanged.
 func TestStrayAttributeComesBack(t *testing.T) {
-	s := process.Orphans["mesos-flags"](plan.Orphan{Claim: plan.Claim{ID: "/etc/x", Existed: true, Data: map[string]string{"original": "/kept"}}})
+	s := process.Orphans["mesos-flags"](plan.Orphan{ID: "/etc/x", Existed: true, Data: map[string]string{"original": "/kept"}})
 	list := func(names ...string) steps.ListingFact {
 		l := steps.ListingFact{Exists: true}
 		for _, n := range names {

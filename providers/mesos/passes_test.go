@@ -2,6 +2,7 @@ package mesos
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -54,9 +55,7 @@ var pair = sync.OnceValues(func() (cert, key string) { return attrtest.SignsItse
 func ssl(more args) string {
 	cert, key := pair()
 	a := args{"certificate": str(cert), "key": hidden(key)}
-	for k, v := range more {
-		a[k] = v
-	}
+	maps.Copy(a, more)
 	return nestedBlock("ssl", "", a)
 }
 

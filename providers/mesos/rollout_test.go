@@ -43,7 +43,7 @@ func TestExpectedTimes(t *testing.T) {
 		t.Errorf("a master that was not read is expected to take %s", got)
 	}
 	a := cluster.Node{Host: &providers.Host{Name: "a1"}, IP: "10.0.0.21", Port: 5051}
-	one := &deployment{Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion("1.11.0")), Groups: []*cluster.Group{{Daemons: cluster.Daemons{Nodes: []cluster.Node{a}}}}, Rollout: cluster.Rollout{Drain: "needed"}}}
+	one := &deployment{Cluster: &cluster.Cluster{Version: version.Must(version.NewVersion("1.11.0")), Groups: []*cluster.Group{{Nodes: []cluster.Node{a}}}, Rollout: cluster.Rollout{Drain: "needed"}}}
 	m := plan.Member{Lane: "a1", Facts: plan.Facts{one.Metrics(a).Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"slave/executors_running":2}`)}}}
 	if got := one.agentTakes(m); got != 2*time.Second {
 		t.Errorf("an agent that waits for its executors takes %s", got)

@@ -129,7 +129,7 @@ func (c *deployment) testRounds(g *cluster.Group, t tests) (rounds [][]testTask,
 		inDocker = t.inDocker()
 	}
 	if c.Rollout.Task != "" {
-		plain = []testTask{{Task: scheduler.Task{Command: c.Rollout.Task}, written: true}}
+		plain = []testTask{{Command: c.Rollout.Task, written: true}}
 	}
 	proven := slices.ContainsFunc(inDocker, func(x testTask) bool { return !x.unproven })
 	if g.HasContainerizer("mesos") && (t.usesMesos() || !proven) {

@@ -58,8 +58,7 @@ func (c *deployment) stops(b *cluster.Block, facts map[string]plan.Facts) ([]pla
 		}
 		ds = append(ds, more...)
 		why := ""
-		var r *release.Refusal
-		if errors.As(release.CheckUpgrade(before, c.Version), &r) {
+		if r, ok := errors.AsType[*release.Refusal](release.CheckUpgrade(before, c.Version)); ok {
 			why = r.Why
 		}
 		p.Title, p.Why, p.Stop = "Mesos "+stop.Version.V, why, true

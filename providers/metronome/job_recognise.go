@@ -90,7 +90,7 @@ func essential(h *Handle, have definition.JSON) definition.JSON {
 func blockOf(h *Handle, have definition.JSON, platform string, labels map[string]bool) providers.Found {
 	id := fmt.Sprint(have["id"])
 	label := definition.LabelFor("job", strings.ReplaceAll(id, ".", "/"), labels)
-	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
+	out := providers.Found{Labels: []string{label}}
 	b := &out.Body
 	r := definition.Reader{Def: essential(h, have), Root: "run", Body: b, At: h.Hosts[0] + ":/v1/jobs"}
 	b.Set("platform", providers.RefTo(platform), "")

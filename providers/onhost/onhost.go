@@ -5,6 +5,7 @@ package onhost
 import (
 	"embed"
 	"path"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/programs"
@@ -49,11 +50,12 @@ ea5931ec7d6f4c7fc86141bf638fa1d1c3a0744ab537de1850ba4109e97dfce2  linux/arm64
 func (s File) Digest() string { return s.digest(Program.Lock()) }
 
 func (s File) digest(lock programs.Lock) string {
-	text := s.Path + released
+	var text strings.Builder
+	text.WriteString(s.Path + released)
 	for _, v := range lock.Earlier {
-		text += v.Outdated[s.use()]
+		text.WriteString(v.Outdated[s.use()])
 	}
-	return text
+	return text.String()
 }
 
 func (s File) Diff(in plan.Input) plan.Change { return s.diff(in, Program.Lock()) }

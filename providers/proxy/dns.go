@@ -62,9 +62,9 @@ func (p *proxy) answer(in *providers.Instance, b *dnsBlock) diag.List {
 		return nil
 	}
 	ttl := b.TTL.Or(providers.Duration{Duration: usualTTL}).Duration
-	s := &nameServer{at: b.Range, hostNames: map[string]string{}, DNS: table.DNS{Networks: b.Networks.V,
+	s := &nameServer{at: b.Range, hostNames: map[string]string{}, Networks: b.Networks.V,
 		Domain: b.Domain.Or(usualDomain), Framework: b.Framework.Or(feed.UsualFramework),
-		TTL: table.Seconds(ttl.Seconds())}}
+		TTL: table.Seconds(ttl.Seconds())}
 	p.dns, p.settings.DNS = s, &s.DNS
 	for _, h := range in.World.Hosts {
 		s.hostNames[h.Address] = max(h.Name, s.hostNames[h.Address])

@@ -11,10 +11,10 @@ import (
 )
 
 func TestSettingsCloseAddresses(t *testing.T) {
-	shop := app.Deployed{Platform: "marathon.main", App: feed.App{Name: "/shop", Wanted: 1,
+	shop := app.Deployed{Platform: "marathon.main", Name: "/shop", Wanted: 1,
 		Ports: []feed.Port{{Service: 10001}},
 		Labels: map[string]string{"HAPROXY_GROUP": "g", "HAPROXY_0_VHOST": "shop",
-			"HAPROXY_0_SSL_CERT": "/shop.pem", "HAPROXY_0_REDIRECT_TO_HTTPS": "true"}}}
+			"HAPROXY_0_SSL_CERT": "/shop.pem", "HAPROXY_0_REDIRECT_TO_HTTPS": "true"}}
 	block := table.Table{{Hosts: []string{"shop"}, Listen: 10001,
 		Backends: []table.Backend{{Platform: shop.Platform, App: shop.Name, Share: 100}}}}
 	type settings = table.Settings
@@ -53,8 +53,8 @@ func TestSettingsCloseAddresses(t *testing.T) {
 }
 
 func TestAddressOfAnotherPortOpensWithConsent(t *testing.T) {
-	shop := app.Deployed{Platform: "marathon.main", App: feed.App{Name: "/shop", Ports: make([]feed.Port, 2),
-		Labels: map[string]string{"HAPROXY_GROUP": "g", "HAPROXY_0_GROUP": "internal", "HAPROXY_0_VHOST": "admin"}}}
+	shop := app.Deployed{Platform: "marathon.main", Name: "/shop", Ports: make([]feed.Port, 2),
+		Labels: map[string]string{"HAPROXY_GROUP": "g", "HAPROXY_0_GROUP": "internal", "HAPROXY_0_VHOST": "admin"}}
 	for host, want := range map[string]string{"admin": plan.AllowAccess, "other": ""} {
 		in := inputs{settings: table.Settings{Port: 80, Groups: []string{"g"}},
 			apps: map[string]app.Deployed{shop.ID(): shop}}
@@ -71,7 +71,7 @@ func TestAddressOfAnotherPortOpensWithConsent(t *testing.T) {
 func TestNamesOfUndeclaredAppsCloseWithConsent(t *testing.T) {
 	apps := map[string]app.Deployed{}
 	for name, tasks := range map[string]int{"/ldap": 1, "/stopped": 0} {
-		a := app.Deployed{Platform: "marathon.main", App: feed.App{Name: name, Wanted: tasks}}
+		a := app.Deployed{Platform: "marathon.main", Name: name, Wanted: tasks}
 		apps[a.ID()] = a
 	}
 	with := func(domain string, apps map[string]app.Deployed) served {

@@ -13,8 +13,8 @@ import (
 
 func TestSettingsAndLabelsChangeInOneRun(t *testing.T) {
 	in := func(group string, groups ...string) served {
-		web := app.Deployed{Platform: "p", App: feed.App{Name: "web", Wanted: 1, Ports: []feed.Port{{}},
-			Labels: map[string]string{"HAPROXY_GROUP": group, "HAPROXY_0_VHOST": "www"}}}
+		web := app.Deployed{Platform: "p", Name: "web", Wanted: 1, Ports: []feed.Port{{}},
+			Labels: map[string]string{"HAPROXY_GROUP": group, "HAPROXY_0_VHOST": "www"}}
 		return inputs{settings: table.Settings{Port: 80, Groups: groups},
 			apps: map[string]app.Deployed{web.ID(): web}}.compile()
 	}

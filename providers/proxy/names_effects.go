@@ -34,7 +34,7 @@ func (f *forecast) nameServer() []plan.Effect {
 		}
 		return []plan.Effect{e}
 	}
-	old, next := access{Route: table.Route{Allow: before.Networks}}, access{Route: table.Route{Allow: after.Networks}}
+	old, next := access{Allow: before.Networks}, access{Allow: after.Networks}
 	if added := old.added(next); added != nil && !f.q.Rollback {
 		return []plan.Effect{admitting(object, added, old, next)}
 	} else if lost := old.beyond(next); lost != nil {
@@ -239,7 +239,7 @@ func (f *forecast) sideDoors() (out []plan.Effect) {
 func (f *forecast) sameApps(before, after access) bool {
 	for _, r := range f.directory().routes {
 		known := func(b table.Backend) bool {
-			return f.samePort(before, access{Route: table.Route{Backends: []table.Backend{b}}})
+			return f.samePort(before, access{Backends: []table.Backend{b}})
 		}
 		if r.Name() == after.Name() && !slices.ContainsFunc(r.Backends, known) {
 			return false

@@ -69,7 +69,7 @@ func gains(before, after access) string {
 	default:
 		phrases = append(phrases, "it now asks for another login ("+users+")")
 	}
-	if (access{Route: table.Route{Allow: after.Allow}}).beyond(before) != nil {
+	if (access{Allow: after.Allow}).beyond(before) != nil {
 		phrases = append(phrases, "it now admits only "+strings.Join(after.Allow, ", "))
 	}
 	after.logins, after.Allow = nil, nil

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
-	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -15,7 +14,7 @@ import (
 func TestTheDaemonThatHangsIsNamed(t *testing.T) {
 	now := time.Date(2027, 1, 5, 3, 0, 0, 0, time.UTC)
 	role := besideHAProxy{&proxy{settings: table.Settings{Address: "0.0.0.0", Port: 80}}}
-	follower := daemon.Service{Service: linux.Service{Name: followerService}, Role: role,
+	follower := daemon.Service{Name: followerService, Role: role,
 		Check: daemon.Check{Command: "check"}}
 	for name, c := range map[string]struct {
 		silent              bool

@@ -63,7 +63,7 @@ func changing(before, after inputs) *forecast {
 
 // change adds one of the app /shop to the plan.
 func (f *forecast) change(action plan.Action, edit func(*appChange)) {
-	c := appChange{Planned: plan.Planned{Resource: &plan.Resource{Addr: "app.shop"}}}
+	c := appChange{Resource: &plan.Resource{Addr: "app.shop"}}
 	c.Change.Action, c.App, c.Removed = action, labelled("/shop", 0, ""), action == plan.Delete
 	edit(&c)
 	f.apps[c.App.ID()] = c
@@ -113,7 +113,7 @@ func TestSituationsAndTheirConsent(t *testing.T) {
 		return in
 	}
 	named := edge(nil).with(answering(network...))
-	namedShop := edge(nil, app.Deployed{Platform: "p", App: feed.App{Name: "/shop", Wanted: 1}}).with(answering())
+	namedShop := edge(nil, app.Deployed{Platform: "p", Name: "/shop", Wanted: 1}).with(answering())
 	db := table.Name{Name: "db.m.mesos", Addresses: []string{"10.0.0.1"}}
 	replaced := func(f *forecast) { f.change(plan.Delete, func(c *appChange) { c.Replaced = true }) }
 	for name, c := range map[string]struct {

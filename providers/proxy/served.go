@@ -216,7 +216,7 @@ func (a access) beyond(b access) (out []string) {
 
 // keepsOut is like beyond, for the protections that keep clients out.
 func (a access) keepsOut(b access) []string {
-	return access{Route: table.Route{Allow: a.Allow}, logins: a.logins}.beyond(b)
+	return access{Allow: a.Allow, logins: a.logins}.beyond(b)
 }
 
 func isOneAddress(bind string) bool {

@@ -35,7 +35,7 @@ func (f *forecast) chosenPorts(c appChange) (out []plan.Effect) {
 			continue
 		}
 		b := table.Backend{Platform: a.Platform, App: a.Name, Index: i}
-		port := access{Route: table.Route{Backends: []table.Backend{b}, Allow: l.Allow}}
+		port := access{Backends: []table.Backend{b}, Allow: l.Allow}
 		e := chosenPortOpens.On("a service port of "+a.Name,
 			fmt.Sprintf("to its port with the index %d; Marathon chooses the number", i),
 			"Give the port a service port in the marathon block, and the same number as listen of its route.")

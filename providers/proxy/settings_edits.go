@@ -117,7 +117,7 @@ func (p *proxy) explainPlatforms(in plan.Input, _ plan.Delta) (edits []plan.Edit
 		}
 		public("servers of "+after.Name, before.URLs, after.URLs)
 		if before.URLs, before.Aliases = after.URLs, after.Aliases; !reflect.DeepEqual(before, after) {
-			edits = append(edits, plan.Edit{Delta: plan.Delta{Field: "access to " + after.Name}})
+			edits = append(edits, plan.Edit{Field: "access to " + after.Name})
 		}
 	}
 	return edits, edits != nil

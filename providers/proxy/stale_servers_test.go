@@ -15,7 +15,7 @@ func TestTasksEndWhileTheProxyIsBlind(t *testing.T) {
 	old := feed.Access{Name: "swarm.a", URLs: []string{"http://m1:2378", "http://m2:2378"}}
 	on := func(platform string) served {
 		route := table.Route{Backends: []table.Backend{{Platform: platform, App: "web"}}}
-		return served{inputs: inputs{settings: table.Settings{Port: 80}, table: table.Table{route}}}
+		return served{settings: table.Settings{Port: 80}, table: table.Table{route}}
 	}
 	for _, c := range []struct {
 		next feed.Access

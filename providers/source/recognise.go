@@ -140,8 +140,8 @@ func (y system) sources(s *providers.Survey) (out []providers.Found) {
 		hosts[at] = append(hosts[at], host)
 	}
 	for i, o := range all {
-		f := providers.Found{Handle: from{y.name, hosts[i]}}
-		f.Labels = []string{y.name}
+		f := providers.Found{Handle: from{y.name, hosts[i]},
+			Labels: []string{y.name}}
 		if i > 0 {
 			f.Labels[0] += strconv.Itoa(i + 1)
 		}

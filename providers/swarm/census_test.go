@@ -10,7 +10,7 @@ import (
 )
 
 func TestCensusDistrustsTasksOfLostNodes(t *testing.T) {
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	const runs = `"ServiceID": "s", "DesiredState": "running", "Status": {"State": "running"}`
 	f := plan.Facts{}
 	for path, text := range map[string]string{

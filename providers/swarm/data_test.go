@@ -154,7 +154,7 @@ func TestDestroyNamesForeignObjects(tt *testing.T) {
 }
 
 func TestRestoreNamesDataOfTasks(t *testing.T) {
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	api := m.Swarm.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}

@@ -30,7 +30,7 @@ func TestDrainObeysRestartPolicy(t *testing.T) {
 		running.Status.State = "running"
 
 		var change plan.Change
-		o := operator{member: member{Swarm: new(Swarm)}}
+		o := operator{Swarm: new(Swarm)}
 		o.weigh(&change, newWorkload([]service{x}, []task{running}), "1", nodes{{ID: "2"}})
 		if (change.Risk.Level == plan.Kills) != c.kills || !strings.Contains(strings.Join(change.Notes, ";"), c.note) {
 			t.Errorf("%+v: %+v, %q", c, change.Risk, change.Notes)
@@ -85,7 +85,7 @@ func TestUnhealthyTaskKeepsASuccessorFromItsNode(t *testing.T) {
 	x.Spec.TaskTemplate.Placement.MaxReplicas = 1
 	w := newWorkload([]service{x}, []task{running, {ServiceID: x.ID, NodeID: "2"}})
 	var c plan.Change
-	operator{member: member{Swarm: &Swarm{}}}.weigh(&c, w, "1", nodes{{ID: "2"}})
+	operator{Swarm: &Swarm{}}.weigh(&c, w, "1", nodes{{ID: "2"}})
 	if c.Risk.Level != plan.Kills {
 		t.Errorf("the change is %+v", c)
 	}
@@ -115,7 +115,7 @@ func TestDrainOfAServiceWithAnUnfinishedUpdate(t *testing.T) {
 		}
 		var change plan.Change
 		w := newWorkload([]service{x}, []task{running})
-		operator{member: member{Swarm: &Swarm{}}}.weigh(&change, w, "1", nodes{{ID: "2"}})
+		operator{Swarm: &Swarm{}}.weigh(&change, w, "1", nodes{{ID: "2"}})
 		kills := c.note == unfinished
 		if (change.Risk.Level == plan.Kills) != kills || !strings.HasSuffix(strings.Join(change.Notes, ""), c.note) {
 			t.Errorf("%+v: %+v, %q", c, change.Risk, change.Notes)
@@ -145,7 +145,7 @@ func TestDrainNamesFloatingTags(t *testing.T) {
 		x, running := single("web", "1")
 		x.Spec.TaskTemplate.ContainerSpec.Image = image
 		var c plan.Change
-		o := operator{member: member{Swarm: &Swarm{}}}
+		o := operator{Swarm: &Swarm{}}
 		o.weigh(&c, newWorkload([]service{x}, []task{running}), "1", nodes{{ID: "2"}})
 		if strings.Contains(strings.Join(c.Notes, ""), "a newer image: web") != want {
 			t.Errorf("%s: %q", image, c.Notes)
@@ -204,7 +204,7 @@ func TestDrainNamesServicesThatKeepFewerTasks(t *testing.T) {
 		x.Spec.TaskTemplate.Placement.MaxReplicas = c.perNode
 		var change plan.Change
 		w := newWorkload([]service{x}, []task{first, second})
-		operator{member: member{Swarm: new(Swarm)}}.weigh(&change, w, "1", c.candidates)
+		operator{Swarm: new(Swarm)}.weigh(&change, w, "1", c.candidates)
 		if strings.Contains(strings.Join(change.Notes, ";"), "fewer of them run: web") != c.named {
 			t.Errorf("%+v: %q", c, change.Notes)
 		}
@@ -220,7 +220,7 @@ func TestDrainsDoNotCountOnEachOther(t *testing.T) {
 		"so they stop: web": nil, "fewer of them run: web (1 of 2)": {{ID: "3"}}, "": {{ID: "3"}, {ID: "4"}},
 	} {
 		var c plan.Change
-		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, w, "1", candidates)
+		operator{Swarm: new(Swarm)}.weigh(&c, w, "1", candidates)
 		notes := strings.Join(c.Notes, ";")
 		noted := strings.HasSuffix(notes, want) && (want != "" || notes == "")
 		if !noted || (c.Risk.Level == plan.Kills) != (candidates == nil) {

@@ -66,7 +66,7 @@ func TestDemotionNamesUsersOfTheSocket(t *testing.T) {
 	manager := node{ID: "1"}.withRole(roleManager)
 	const closes = "closes the swarm's API to the service viz"
 	for role, want := range map[string]string{roleManager: "", roleWorker: closes} {
-		v := nodeChange{operator{member: member{Swarm: s}}, manager, manager.withRole(role)}
+		v := nodeChange{operator{Swarm: s}, manager, manager.withRole(role)}
 		if got := summary(v.socketUsers(newWorkload([]service{x}, []task{running}))); got != want {
 			t.Errorf("as a %s: %q", role, got)
 		}

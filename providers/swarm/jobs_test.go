@@ -26,7 +26,7 @@ func summary(effects []plan.Effect) string {
 }
 
 func TestDrainNamesRunningJobs(t *testing.T) {
-	o, f := operator{member: member{Swarm: new(Swarm)}}, plan.Facts{}
+	o, f := operator{Swarm: new(Swarm)}, plan.Facts{}
 	respond(f, Get(o.api, "/services"), `[{"ID": "s", "Spec": {"Name": "migrate", "Mode": {"GlobalJob": {}}}}]`)
 	respond(f, Get(o.api, "/tasks"+filter("node", "1")), `[
 		{"ID": "a", "ServiceID": "s", "DesiredState": "complete", "Status": {"State": "running"}},

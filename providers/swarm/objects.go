@@ -78,12 +78,13 @@ func (o object) compare(have stored) plan.Change {
 	if o.kind != Network || have.properties() == want.properties() && sameSubnet {
 		return plan.NoChange()
 	}
-	found := have.properties()
+	var found strings.Builder
+	found.WriteString(have.properties())
 	for _, s := range have.IPAM.Config {
-		found += ", subnet = " + s.Subnet
+		found.WriteString(", subnet = " + s.Subnet)
 	}
 	return plan.Impossiblef("The network exists with %s, and Docker can't change a network. Declare these values, or "+
-		"declare a network with another name and move the services to it.", found).Change()
+		"declare a network with another name and move the services to it.", found.String()).Change()
 }
 
 func (o object) create() steps.Call {

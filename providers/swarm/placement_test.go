@@ -32,7 +32,7 @@ func TestDrainCountsReservations(t *testing.T) {
 		other := node{ID: "2"}
 		other.Description.Resources.MemoryBytes = memory
 		var c plan.Change
-		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, newWorkload(services, tasks), "1", nodes{other})
+		operator{Swarm: new(Swarm)}.weigh(&c, newWorkload(services, tasks), "1", nodes{other})
 		_, got, _ := strings.Cut(strings.Join(c.Notes, ";"), "and then stop: ")
 		if got != want || (c.Risk.Level == plan.Kills) != (want != "") {
 			t.Errorf("%v: %+v, %q", memory, c.Risk, c.Notes)
@@ -144,7 +144,7 @@ func TestDrainNeedsTheDriverOfANetwork(t *testing.T) {
 		decode(t, &running, `{"NetworksAttachments": [{"Network": {"DriverState": {"Name": "`+driver+`"}}}]}`)
 		var c plan.Change
 		w := newWorkload([]service{x}, []task{running})
-		operator{member: member{Swarm: new(Swarm)}}.weigh(&c, w, "1", nodes{other})
+		operator{Swarm: new(Swarm)}.weigh(&c, w, "1", nodes{other})
 		if (c.Risk.Level == plan.Kills) != kills {
 			t.Errorf("%s: %+v, %q", driver, c.Risk, c.Notes)
 		}

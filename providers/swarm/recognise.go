@@ -86,7 +86,7 @@ func findSwarms(survey *providers.Survey) (out []providers.Found) {
 
 // found makes the block of a swarm whose first manager lists these nodes, and adds its hosts to placed.
 func (s *Swarm) found(survey *providers.Survey, label string, all nodes, placed map[string]bool) providers.Found {
-	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}, Handle: s.Managers[0]}
+	out := providers.Found{Labels: []string{label}, Handle: s.Managers[0]}
 	b, first := &out.Body, s.Managers[0]
 	at := first + ": docker node inspect"
 	hosts, addresses, labels := map[string][]string{}, map[string]string{}, providers.Body{}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRestoreChecksMounts(t *testing.T) {
-	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
+	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Name: "m1"}
 	f, api := plan.Facts{}, m.Swarm.localAPI()
 	const tasks = `[{"ID": "t", "ServiceID": "s", "NodeID": "2", "DesiredState": "running"}]`
 	respond(f, m.Swarm.local("/tasks"), tasks)

@@ -22,7 +22,7 @@ func compared(m member, then backupfile.Entry, f plan.Facts) comparison {
 }
 
 func TestRestoreNamesDataOfNewerTasks(t *testing.T) {
-	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Node: Node{Name: "m1"}}
+	m := member{Swarm: &Swarm{Nodes: []Node{{Name: "w1", Address: "10.0.0.2"}}}, Name: "m1"}
 	api := m.Swarm.localAPI()
 	volume := strings.Repeat("a", 64)
 	files := steps.Search{Dir: "/srv/volumes/" + volume + "/_data"}
@@ -72,7 +72,7 @@ func TestRestoreNamesRevokedTokens(t *testing.T) {
 }
 
 func TestRestoreNamesRevertedNodes(t *testing.T) {
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	f, api := plan.Facts{}, m.Swarm.localAPI()
 	answers := func(q steps.Ask, text string) { f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(text)} }
 	setNode := func(availability, disk string) {
@@ -110,7 +110,7 @@ func TestRestoreNamesRevertedNodes(t *testing.T) {
 }
 
 func TestRestoreNamesDemotedManagers(t *testing.T) {
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	f := plan.Facts{}
 	setRole := func(role string) {
 		respond(f, m.Swarm.local("/nodes"), `[{"ID": "2", "Status": {"State": "ready"}, "Spec": {"Role": "`+role+`"}}]`)
@@ -132,7 +132,7 @@ func TestRestoreNamesDemotedManagers(t *testing.T) {
 }
 
 func TestRestoreNamesDemotedManagersThatAreDown(t *testing.T) {
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	f := plan.Facts{}
 	respond(f, m.Swarm.local("/nodes"), `[{"ID": "2", "Status": {"State": "down"}, "Spec": {"Role": "worker"}}]`)
 	states := map[string]census.Node{"2": {Role: roleManager}}
@@ -143,7 +143,7 @@ func TestRestoreNamesDemotedManagersThatAreDown(t *testing.T) {
 }
 
 func TestRestoreNamesRemovedNodes(t *testing.T) {
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	f := plan.Facts{}
 	respond(f, m.Swarm.local("/nodes"), `[{"ID": "1"}, {"ID": "2", "Description": {"Hostname": "guest"}},
 		{"ID": "3", "Spec": {"Labels": {"clusterform.host": "w3"}}, "Description": {"Hostname": "w3"}}]`)

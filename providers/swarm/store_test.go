@@ -13,7 +13,7 @@ import (
 func TestCopyFollowsAnotherEntry(t *testing.T) {
 	const spec = `{"Labels":{"disk":"ssd"},"Role":"manager","Availability":"drain"}`
 	const list = `[{"ID":"n1","Version":{"Index":7},"ManagerStatus":{"Leader":true},"Spec":` + spec + `}]`
-	m := member{Swarm: new(Swarm), Node: Node{Name: "m1"}}
+	m := member{Swarm: new(Swarm), Name: "m1"}
 	flush := m.store(new(docker.Engine)).Flush[0].(steps.Call)
 	f := plan.Facts{flush.Watch[0].Key(): steps.HTTPFact{Status: 200, Body: []byte(list)}}
 

@@ -32,7 +32,7 @@ type trial struct {
 
 func newTrial(t *testing.T) *trial {
 	m := &model{hosts: conformance.Hosts{}, engines: map[string]*modelEngine{}, objects: map[string][]fields{}}
-	for _, name := range strings.Fields("m1 m2 m3 m4 m5 w1 w2 w3") {
+	for name := range strings.FieldsSeq("m1 m2 m3 m4 m5 w1 w2 w3") {
 		h := conformance.NewHost()
 		h.Offers["docker.io"] = []string{"20.10"}
 		h.Brings["docker.io"] = conformance.Brought{
@@ -44,7 +44,7 @@ func newTrial(t *testing.T) *trial {
 
 func refs(names string) string {
 	var list []string
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		list = append(list, "host."+name)
 	}
 	return "[" + strings.Join(list, ", ") + "]"
@@ -133,7 +133,7 @@ func (t *trial) refuses(want, text string, options ...plan.Options) {
 // serve starts a service with a task on each of the hosts.
 func (t *trial) serve(name, hosts string) *modelService {
 	x := &modelService{name: name, order: "start-first"}
-	for _, host := range strings.Fields(hosts) {
+	for host := range strings.FieldsSeq(hosts) {
 		x.tasks = append(x.tasks, t.engines[host].id)
 	}
 	t.services = append(t.services, x)

@@ -126,7 +126,7 @@ func (h *Handle) Servers() []reach.Server {
 func ServersOf(url string) []reach.Server {
 	var out []reach.Server
 	hosts, _, _ := strings.Cut(strings.TrimPrefix(url, "zk://"), "/")
-	for _, address := range strings.Split(hosts[strings.LastIndex(hosts, "@")+1:], ",") {
+	for address := range strings.SplitSeq(hosts[strings.LastIndex(hosts, "@")+1:], ",") {
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			address = net.JoinHostPort(address, "2181")
 		}
@@ -203,15 +203,13 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 		clients: &rolling.Clients{Group: string(in.Addr)},
 		addr:    string(in.Addr),
 		name:    in.Label, pkg: b.Package.Or(pkg), heap: b.Heap.Or(512 << 20),
-		start: b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
-		settings: settings{
-			plain:   providers.Assignments(b),
-			dataDir: set.DataDir.V, dataLogDir: b.DataLogDir.V,
-			clientPort: set.ClientPort.V, peerPort: b.PeerPort.Or(2888), electionPort: b.ElectionPort.Or(3888),
-			purgeRetain: set.PurgeRetain.V, purgeInterval: set.PurgeInterval.V,
-			words: b.Words.Or(usualWords),
-			extra: b.Config.V.Values, secret: b.Config.V.Sensitive || keys().hides(b.Config.V.Values),
-		},
+		start:   b.StartTimeout.Or(providers.Duration{Duration: 90 * time.Second}).Duration,
+		plain:   providers.Assignments(b),
+		dataDir: set.DataDir.V, dataLogDir: b.DataLogDir.V,
+		clientPort: set.ClientPort.V, peerPort: b.PeerPort.Or(2888), electionPort: b.ElectionPort.Or(3888),
+		purgeRetain: set.PurgeRetain.V, purgeInterval: set.PurgeInterval.V,
+		words: b.Words.Or(usualWords),
+		extra: b.Config.V.Values, secret: b.Config.V.Sensitive || keys().hides(b.Config.V.Values),
 	}
 	e.options = startOptionsOf(b)
 	e.lines = b.ConfigLines.V.Values

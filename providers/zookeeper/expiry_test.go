@@ -29,7 +29,7 @@ func TestStatusOfData(t *testing.T) {
 		{"500 5368709120 1000 9000000", "", 0, "nothing removes its 500 snapshots, which take 5120 MB with their logs"},
 		{"500 5368709120 1000 9000000", "", 24, ""},
 	} {
-		g := gate{ensemble: &ensemble{heap: 512 << 20, settings: settings{purgeInterval: c.purge, purgeRetain: 3}}}
+		g := gate{ensemble: &ensemble{heap: 512 << 20, purgeInterval: c.purge, purgeRetain: 3}}
 		got := g.data(plan.Facts{g.ensemble.files().Key(): steps.OutputFact{Stdout: []byte(c.files)},
 			g.mntr().Key(): steps.TCPFact{Answer: []byte(c.mntr)}})
 		if text := providers.Map(
@@ -45,7 +45,7 @@ func TestStatusOfData(t *testing.T) {
 }
 
 func TestScriptOfData(t *testing.T) {
-	e := &ensemble{heap: 512 << 20, settings: settings{dataDir: t.TempDir(), dataLogDir: t.TempDir()}}
+	e := &ensemble{heap: 512 << 20, dataDir: t.TempDir(), dataLogDir: t.TempDir()}
 	run := func() []plan.Report {
 		out, _ := exec.Command("sh", "-c", e.files().Script).Output()
 		return gate{ensemble: e}.data(plan.Facts{e.files().Key(): steps.OutputFact{Stdout: out}})

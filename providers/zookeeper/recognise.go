@@ -201,7 +201,7 @@ func blockOf(s *providers.Survey, all []server, label string) providers.Found {
 	slices.SortFunc(all, func(a, b server) int { return cmp.Compare(number(a.id), number(b.id)) })
 	first := all[0]
 	at := first.host + ":" + first.file
-	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
+	out := providers.Found{Labels: []string{label}}
 	b := &out.Body
 	h := &Handle{Name: "zookeeper." + label}
 	ids, addresses, resolved := map[string]string{}, map[string]string{}, false

@@ -94,7 +94,7 @@ func TestServiceLooksFirst(t *testing.T) {
 		{"it is down", 3, []string{"-"}, steps.ServiceFact{Loaded: true, Active: "inactive", Enabled: "enabled"}, nil, "start zookeeper"},
 	} {
 		e := ensembleOf(c.size)
-		s := daemon.Service{Service: linux.Service{Name: "zookeeper", Enabled: linux.On(), Running: linux.On()},
+		s := daemon.Service{Name: "zookeeper", Enabled: linux.On(), Running: linux.On(),
 			Role: voter{own: srvr(e.servers[0].client), spare: e.spare(e.servers[0])}}
 		f := answers(e, c.modes...)
 		f[steps.Service{Name: "zookeeper"}.Key()] = c.service
@@ -121,7 +121,7 @@ func TestServiceWithoutSystemd(t *testing.T) {
 		{steps.SystemFact{Init: "sysv", Packages: "yum"}, true, `package = "mesosphere-zookeeper"`},
 	} {
 		e := ensembleOf(1)
-		s := daemon.Service{Service: linux.Service{Name: "zookeeper", Running: linux.On()}}
+		s := daemon.Service{Name: "zookeeper", Running: linux.On()}
 		if c.unit {
 			s.WithoutSystemd = withoutSystemd
 		}

@@ -33,7 +33,7 @@ func ParseMode(answer []byte) Mode {
 	if strings.HasPrefix(string(answer), "srvr is not executed because") {
 		return Silent
 	}
-	for _, line := range strings.Split(string(answer), "\n") {
+	for line := range strings.SplitSeq(string(answer), "\n") {
 		v, ok := strings.CutPrefix(strings.TrimSpace(line), "Mode: ")
 		if ok && slices.Contains([]Mode{Leader, Follower, Observer, Standalone}, Mode(v)) {
 			return Mode(v)

@@ -122,13 +122,13 @@ func (e *ensemble) refuseReturn(why, decide string) *plan.Refusal {
 
 // setAside renames the directories before the server stops, so that no interrupted run lets it join with them.
 func (e *ensemble) setAside(c *plan.Change, suffix string) {
-	var script string
+	var script strings.Builder
 	for _, dir := range e.dirs() {
-		script += fmt.Sprintf("[ ! -d %s ] || mv %[1]s %s\n", steps.Quote(dir), steps.Quote(dir+suffix))
+		script.WriteString(fmt.Sprintf("[ ! -d %s ] || mv %[1]s %s\n", steps.Quote(dir), steps.Quote(dir+suffix)))
 		c.Effects = append(c.Effects, strayData.On(dir+suffix,
 			"the data of this server, which has run standalone; it gets the data of the leader instead", ""))
 	}
-	c.Ops = slices.Insert(c.Ops, 0, plan.Operation(steps.Command{Label: "set the data aside", Script: script}))
+	c.Ops = slices.Insert(c.Ops, 0, plan.Operation(steps.Command{Label: "set the data aside", Script: script.String()}))
 }
 
 // logStarts prints the number and the time of the first transaction in each log (FileTxnLog.java).

@@ -16,7 +16,6 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -75,7 +74,7 @@ func (m *Maker) Save(ctx context.Context, configuration string, c Content) (s Sa
 
 // manifests makes the index, with a new manifest for a configuration.
 func (m *Maker) manifests(configuration string, c Content) (ocispec.Index, error) {
-	out := ocispec.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageIndex}
+	out := ocispec.Index{SchemaVersion: 2, MediaType: ocispec.MediaTypeImageIndex}
 	if m.old != nil {
 		for _, d := range m.old.index.Manifests {
 			if configurationOf(d) != configuration {
@@ -88,7 +87,7 @@ func (m *Maker) manifests(configuration string, c Content) (ocispec.Index, error
 		d.Annotations = map[string]string{ocispec.AnnotationRefName: i.Name, mark + "configuration": configuration, mark + "note": i.Note}
 		out.Manifests = append(out.Manifests, d)
 	}
-	man := ocispec.Manifest{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: artifact,
+	man := ocispec.Manifest{SchemaVersion: 2, MediaType: ocispec.MediaTypeImageManifest, ArtifactType: artifact,
 		Config: ocispec.DescriptorEmptyJSON, Layers: []ocispec.Descriptor{}}
 	for _, it := range c.Items {
 		man.Layers = append(man.Layers, it.descriptor())

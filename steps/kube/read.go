@@ -59,7 +59,7 @@ func (l *lane) pages(ctx context.Context, q steps.Ask, selectors url.Values) (al
 		var page Object
 		err := decoded(f, &page)
 		all = append(all, page.Items("items")...)
-		return &metav1.List{ListMeta: metav1.ListMeta{Continue: page.Text("metadata.continue")}}, err
+		return &metav1.List{Continue: page.Text("metadata.continue")}, err
 	}).List(ctx, metav1.ListOptions{})
 	return all, err
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -95,7 +96,7 @@ func firewallRules(ctx context.Context, bridge string) ([][]string, error) {
 func parseRules(saved, bridge string) [][]string {
 	var found [][]string
 	table := ""
-	for _, line := range strings.Split(saved, "\n") {
+	for line := range strings.SplitSeq(saved, "\n") {
 		if t, ok := strings.CutPrefix(line, "*"); ok {
 			table = strings.TrimSpace(t)
 		}
@@ -103,11 +104,8 @@ func parseRules(saved, bridge string) [][]string {
 		if len(f) < 3 || f[0] != "-A" {
 			continue
 		}
-		for _, w := range f {
-			if w == bridge {
-				found = append(found, append([]string{"-t", table}, f...))
-				break
-			}
+		if slices.Contains(f, bridge) {
+			found = append(found, append([]string{"-t", table}, f...))
 		}
 	}
 	return found

@@ -181,7 +181,7 @@ func groupProcesses(groups []string) ([]int, error) {
 				// A threaded group cannot be read; its processes are in its parent.
 				return nil
 			}
-			for _, f := range strings.Fields(string(data)) {
+			for f := range strings.FieldsSeq(string(data)) {
 				if pid, err := strconv.Atoi(f); err == nil && pid > 1 {
 					pids = append(pids, pid)
 				}

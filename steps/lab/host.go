@@ -102,7 +102,7 @@ func account(root, file, user string) ([]string, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	for _, line := range strings.Split(string(data), "\n") {
+	for line := range strings.SplitSeq(string(data), "\n") {
 		if f := strings.Split(line, ":"); f[0] == user && len(f) > 6 {
 			return f, string(data), nil
 		}

@@ -18,7 +18,7 @@ func mountPoints() ([]string, error) {
 
 func parseMountinfo(text string) []string {
 	var out []string
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if f := strings.Fields(line); len(f) > 4 {
 			out = append(out, unescapeOctal(f[4]))
 		}
@@ -35,7 +35,7 @@ func mountedOverlay(target, lower, upper string) (bool, error) {
 
 func isOverlay(mountinfo, target, lower, upper string) bool {
 	is := false
-	for _, line := range strings.Split(mountinfo, "\n") {
+	for line := range strings.SplitSeq(mountinfo, "\n") {
 		place, kind, _ := strings.Cut(line, " - ")
 		f, k := strings.Fields(place), strings.Fields(kind) // kind: type, source, options
 		if len(f) > 4 && len(k) > 2 && unescapeOctal(f[4]) == target {

@@ -23,7 +23,7 @@ func offerOnly(ctx context.Context, root string, names []string) error {
 		return err
 	}
 	keep := map[string]bool{}
-	for _, line := range strings.Split(needed+"\n"+installed, "\n") {
+	for line := range strings.SplitSeq(needed+"\n"+installed, "\n") {
 		// "name", "  Depends: name", " |Depends: <virtual>", "    provider"
 		if f := strings.Fields(line); len(f) > 0 {
 			name, _, _ := strings.Cut(strings.Trim(f[len(f)-1], "<>"), ":")

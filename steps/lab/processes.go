@@ -183,7 +183,7 @@ func firstProcess(pids []int) int {
 // isFirst reads the line of /proc/PID/status with the process's number in each
 // namespace, the reader's first.
 func isFirst(status string) bool {
-	for _, line := range strings.Split(status, "\n") {
+	for line := range strings.SplitSeq(status, "\n") {
 		if f := strings.Fields(line); len(f) == 3 && f[0] == "NSpid:" {
 			return f[2] == "1"
 		}

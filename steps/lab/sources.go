@@ -28,7 +28,7 @@ func parseSources(name, text string) []source {
 		return parseDeb822(text)
 	}
 	var out []source
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		rest, ok := strings.CutPrefix(strings.TrimSpace(line), "deb ")
 		if !ok {
@@ -39,7 +39,7 @@ func parseSources(name, text string) []source {
 		if strings.HasPrefix(rest, "[") {
 			options, after, _ := strings.Cut(rest[1:], "]")
 			rest = after
-			for _, o := range strings.Fields(options) {
+			for o := range strings.FieldsSeq(options) {
 				switch key, value, _ := strings.Cut(o, "="); strings.ToLower(key) {
 				case "signed-by":
 					s.SignedBy = value
@@ -65,7 +65,7 @@ func parseDeb822(text string) []source {
 	for _, paragraph := range regexp.MustCompile(`\n[ \t]*\n`).Split(text, -1) {
 		fields := map[string]string{}
 		last := ""
-		for _, line := range strings.Split(paragraph, "\n") {
+		for line := range strings.SplitSeq(paragraph, "\n") {
 			switch {
 			case strings.HasPrefix(line, "#") || strings.TrimSpace(line) == "":
 			case line[0] == ' ' || line[0] == '\t':
@@ -191,7 +191,7 @@ func machineSources(etcApt string) ([]source, error) {
 			if err != nil {
 				return nil, err
 			}
-			for _, line := range strings.Split(string(data), "\n") {
+			for line := range strings.SplitSeq(string(data), "\n") {
 				if f := strings.Fields(line); len(f) > 0 && !strings.HasPrefix(f[0], "#") {
 					uris = append(uris, f[0])
 				}
@@ -215,7 +215,7 @@ func listOrigin(uri, suite string) string {
 		if err != nil {
 			continue
 		}
-		for _, line := range strings.Split(string(data), "\n") {
+		for line := range strings.SplitSeq(string(data), "\n") {
 			if value, ok := strings.CutPrefix(line, "Origin:"); ok {
 				return strings.TrimSpace(value)
 			}
@@ -227,7 +227,7 @@ func listOrigin(uri, suite string) string {
 // osRelease reads the KEY=value lines of /etc/os-release.
 func osRelease(text string) map[string]string {
 	out := map[string]string{}
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if key, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(key, "#") {
 			out[key] = strings.Trim(value, `"'`)
 		}
@@ -240,7 +240,7 @@ func osRelease(text string) map[string]string {
 func proxySettings(dump string) []string {
 	wanted := regexp.MustCompile(`(?i)^Acquire::(https?|ftp)::(Proxy|CaInfo|CaPath|Verify-Peer|Verify-Host|No-Cache)(::[^ ]+)? "[^"]*";$`)
 	var out []string
-	for _, line := range strings.Split(dump, "\n") {
+	for line := range strings.SplitSeq(dump, "\n") {
 		if line = strings.TrimSpace(line); wanted.MatchString(line) && !strings.HasSuffix(line, `"";`) {
 			out = append(out, line)
 		}

@@ -224,8 +224,7 @@ func asError(ctx context.Context, ds diag.List, errs ...error) error {
 	}
 	var rest []error
 	for _, err := range errs {
-		var l diag.List
-		if errors.As(err, &l) {
+		if l, ok := errors.AsType[diag.List](err); ok {
 			ds = append(ds, l...)
 		} else if err != nil {
 			rest = append(rest, err)

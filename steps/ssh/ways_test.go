@@ -353,8 +353,7 @@ func interruptedUpload(t *testing.T, s *sshd) {
 		h.(*lane).conn.Client.Conn.Close()
 	}()
 	_, err := h.Run(testContext(t), b, ignore)
-	var lost *LostError
-	if !errors.As(err, &lost) {
+	if _, ok := errors.AsType[*LostError](err); !ok {
 		t.Fatalf("%T %v", err, err)
 	}
 	if read(t, to) != "old" {

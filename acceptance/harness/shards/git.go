@@ -18,8 +18,7 @@ type Checkout string
 
 func (c Checkout) git(args ...string) (string, error) {
 	out, err := exec.Command("git", append([]string{"-C", string(c)}, args...)...).Output()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("git %s: %s", args[0], strings.TrimSpace(string(exit.Stderr)))
 	}
 	return strings.TrimSpace(string(out)), err

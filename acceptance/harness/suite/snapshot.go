@@ -26,10 +26,10 @@ func Snapshot(t *testing.T, s *lab.State, host string, times bool) string {
 // Difference lists the lines that only one of two snapshots has.
 func Difference(before, after string) string {
 	count := map[string]int{}
-	for _, l := range strings.Split(before, "\n") {
+	for l := range strings.SplitSeq(before, "\n") {
 		count[l]--
 	}
-	for _, l := range strings.Split(after, "\n") {
+	for l := range strings.SplitSeq(after, "\n") {
 		count[l]++
 	}
 	var out []string

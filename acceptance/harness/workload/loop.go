@@ -65,8 +65,7 @@ func (w *Workload) run(ctx context.Context) {
 		if errors.Is(err, errQuit) {
 			return
 		}
-		var refused *scheduler.Refused
-		if errors.As(err, &refused) {
+		if _, ok := errors.AsType[*scheduler.Refused](err); ok {
 			w.fail(err)
 			return
 		}

@@ -66,7 +66,7 @@ func checkContainerizers(log *daemon.Log, b daemon.Build, f *flags.Set) {
 	refuse := func(format string, args ...any) {
 		log.Exit("main.cpp:790", "Failed to create a containerizer: "+format, args...)
 	}
-	for _, c := range strings.Split(f.String("containerizers"), ",") {
+	for c := range strings.SplitSeq(f.String("containerizers"), ",") {
 		switch c {
 		case "mesos":
 			checkIsolation(log, b, f, refuse)

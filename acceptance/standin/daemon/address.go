@@ -69,8 +69,7 @@ func Listen(log *Log, f Flags) Address {
 
 // Reason is the operating system's own text for an error, as strerror gives it.
 func Reason(err error) string {
-	var no syscall.Errno
-	if errors.As(err, &no) {
+	if no, ok := errors.AsType[syscall.Errno](err); ok {
 		t := no.Error()
 		return strings.ToUpper(t[:1]) + t[1:]
 	}

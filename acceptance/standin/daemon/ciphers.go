@@ -40,7 +40,7 @@ func ciphers(b Build, list string) []uint16 {
 	}
 	_, curves := table.Lookup(release.Env, "LIBPROCESS_SSL_ECDH_CURVES", v)
 	var out []uint16
-	for _, name := range strings.Split(list, ":") {
+	for name := range strings.SplitSeq(list, ":") {
 		if id, ok := suites[name]; ok && (curves.Accepted() || !strings.HasPrefix(name, "ECDHE-")) {
 			out = append(out, id)
 		}

@@ -28,7 +28,7 @@ func ReadCredentials(b Build, path, flag string) (map[string]string, error) {
 		if b.AtLeast("1.11.0") {
 			return nil, err
 		}
-		for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(string(data)), "\n") {
 			f := strings.Fields(line)
 			if len(f) != 2 {
 				return nil, info.Says("Invalid credential format at line: %s (see --%s flag)", line, flag)

@@ -15,7 +15,7 @@ import (
 // Zeros returns metrics, named one per line, that are all 0.
 func Zeros(names string) map[string]info.Number {
 	out := map[string]info.Number{}
-	for _, n := range strings.Fields(names) {
+	for n := range strings.FieldsSeq(names) {
 		out[n] = 0
 	}
 	return out

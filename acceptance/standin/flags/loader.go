@@ -113,7 +113,7 @@ func (s *Set) define(o Options) map[string]string {
 			delete(s.defs, f.Name)
 		}
 	}
-	s.defs["help"] = release.Flag{Row: release.Row{Name: "help"}, Type: release.Bool}
+	s.defs["help"] = release.Flag{Name: "help", Type: release.Bool}
 	canon["help"] = "help"
 	for name, f := range s.defs {
 		def, ok := f.DefaultAt(o.Build.Parsed())

@@ -67,8 +67,7 @@ func check(t reflect.Type, v any, path string, tag reflect.StructTag, partial bo
 			return wrong("error.expected.jsobject")
 		}
 		before := string(endpoint.Encode(o))
-		for i := range t.NumField() {
-			f := t.Field(i)
+		for f := range t.Fields() {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			at := path + "/" + name
 			m, there := o[name]

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"hash/fnv"
+	"maps"
 	"path"
 	"reflect"
 	"slices"
@@ -57,9 +58,7 @@ func (m *Marathon) read(body object, id string, old *App, partial bool) (*App, e
 		merged := object{}
 		_ = json.Unmarshal(endpoint.Encode(old), &merged) // our own
 		delete(merged, "resourceLimits")                  // the real Marathon loses them, too
-		for k, v := range body {
-			merged[k] = v
-		}
+		maps.Copy(merged, body)
 		body = merged
 	}
 	delete(body, "versionInfo")

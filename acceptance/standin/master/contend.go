@@ -3,6 +3,7 @@ package master
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -123,9 +124,7 @@ func (m *Master) becomeLeader(term int64) {
 		m.log.Exit("master.cpp:1700", "Master is missing the following minimum capabilities: %s. See the following documentation for steps to safely recover from this state: http://mesos.apache.org/documentation/latest/downgrades", missing)
 	}
 	m.mu.Lock()
-	for id, a := range reg.Agents {
-		m.returning[id] = a
-	}
+	maps.Copy(m.returning, reg.Agents)
 	m.recovered = true
 	m.mu.Unlock()
 	wait := m.flags.Duration("agent_reregister_timeout")

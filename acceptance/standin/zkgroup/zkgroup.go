@@ -53,7 +53,7 @@ func Parse(s string) (URL, error) {
 	}
 	hosts, path, _ := strings.Cut(rest, "/")
 	u.Path = "/" + strings.Trim(path, "/")
-	for _, h := range strings.Split(hosts, ",") {
+	for h := range strings.SplitSeq(hosts, ",") {
 		if h == "" {
 			continue
 		}

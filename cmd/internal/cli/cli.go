@@ -13,6 +13,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -106,8 +107,8 @@ func (a *app) prepare(s *view.Stream, w io.Writer) {
 
 // env returns a variable of the environment, "" when it is not set.
 func (a *app) env(name string) string {
-	for i := len(a.Environ) - 1; i >= 0; i-- {
-		if k, v, ok := strings.Cut(a.Environ[i], "="); ok && k == name {
+	for _, v := range slices.Backward(a.Environ) {
+		if k, v, ok := strings.Cut(v, "="); ok && k == name {
 			return v
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) sshCommand() *cobra.Command {
-	f := hostFlags{loadFlags: loadFlags{hostsOnly: true}, anyway: true, apart: true}
+	f := hostFlags{hostsOnly: true, anyway: true, apart: true}
 	c := &cobra.Command{Use: "ssh HOST [DIR] [-- COMMAND...]", Short: "Opens a shell on a host",
 		Args: func(c *cobra.Command, args []string) error {
 			names := namesBeforeDash(c, args)

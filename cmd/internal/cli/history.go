@@ -8,7 +8,7 @@ import (
 )
 
 func (a *app) historyCommand() *cobra.Command {
-	f := hostFlags{loadFlags: loadFlags{hostsOnly: true}}
+	f := hostFlags{hostsOnly: true}
 	var limit []string
 	var last int
 	var expand bool

@@ -73,8 +73,8 @@ func imageWorld(t *testing.T, config string) (a *app, dir string) {
 	}
 	t.Setenv("STATE", t.TempDir())
 	var out bytes.Buffer
-	a = &app{secrets: &secret.Set{}, World: World{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out, Hosts: localHosts,
-		Environ: []string{"HOME=" + t.TempDir(), "BUILDKIT_HOST=unix://" + filepath.Join(dir, "none")}}}
+	a = &app{secrets: &secret.Set{}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out, Hosts: localHosts,
+		Environ: []string{"HOME=" + t.TempDir(), "BUILDKIT_HOST=unix://" + filepath.Join(dir, "none")}}
 	a.out, a.err = view.NewStreams(a.Stdout, a.Stderr)
 	return a, dir
 }

@@ -10,7 +10,7 @@ import (
 
 func TestLookup(t *testing.T) {
 	asked := 0
-	a := &app{World: World{Lookup: func(_ context.Context, name string) ([]netip.Addr, error) {
+	a := &app{Lookup: func(_ context.Context, name string) ([]netip.Addr, error) {
 		asked++
 		switch name {
 		case "two":
@@ -21,7 +21,7 @@ func TestLookup(t *testing.T) {
 			return nil, &net.DNSError{IsTimeout: true}
 		}
 		return nil, &net.DNSError{IsNotFound: true}
-	}}}
+	}}
 	look := a.lookup(t.Context())
 	for _, c := range []struct {
 		name, ip, refused string

@@ -14,7 +14,7 @@ import (
 
 func (a *app) verifyCommand() *cobra.Command {
 	var f hostFlags
-	t := run.Tasks{Task: scheduler.Task{CPUs: 0.1, Mem: 32}, Limits: scheduler.Limits{Start: 5 * time.Minute, Offer: time.Minute}}
+	t := run.Tasks{Task: scheduler.Task{CPUs: 0.1, Mem: 32}, Start: 5 * time.Minute, Offer: time.Minute}
 	c := &cobra.Command{Use: "verify [HOST...]", Short: "Runs a test task on every agent", Args: argsBetween(0, 1<<20, "names of hosts"),
 		Long: `Runs a small task on every Mesos agent of a configuration, or on the given hosts, all
 at the same time. It shows how long the task took to start, its cgroup limits, and

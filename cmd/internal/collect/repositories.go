@@ -72,15 +72,16 @@ func (c *collector) readRepositories(ctx context.Context, all []need) {
 		total := len(at.repos)
 		at.repos = slices.DeleteFunc(at.repos, func(r *repository) bool { return c.Near.Have(r.URI) })
 		at.part = len(at.repos) < total
-		key := fmt.Sprint(at.system, at.part)
+		var key strings.Builder
+		key.WriteString(fmt.Sprint(at.system, at.part))
 		for _, r := range at.repos {
-			key += fmt.Sprintf("\n%s %s %q", r.URI, r.Suite, r.Components)
+			key.WriteString(fmt.Sprintf("\n%s %s %q", r.URI, r.Suite, r.Components))
 		}
-		if c.catalogs[key] == nil {
-			c.catalogs[key] = at
+		if c.catalogs[key.String()] == nil {
+			c.catalogs[key.String()] = at
 		}
-		c.catalogs[key].hosts = append(c.catalogs[key].hosts, host)
-		c.of[host] = c.catalogs[key]
+		c.catalogs[key.String()].hosts = append(c.catalogs[key.String()].hosts, host)
+		c.of[host] = c.catalogs[key.String()]
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.catalogs)) {
 		c.read(ctx, c.catalogs[key])
@@ -125,7 +126,7 @@ func (c *collector) repositories(ctx context.Context, h Host, ops []need) []*rep
 	keys := map[string][]byte{} // contents of files, by path
 	add := func(entries []linux.AptEntry, at diag.Range) {
 		for _, e := range entries {
-			r := &repository{Repository: apt.Repository{URI: e.URI, Suite: e.Suite, Components: e.Components, Trusted: e.Trusted, Key: keys[e.SignedBy]}, at: at}
+			r := &repository{URI: e.URI, Suite: e.Suite, Components: e.Components, Trusted: e.Trusted, Key: keys[e.SignedBy], at: at}
 			if !slices.ContainsFunc(out, r.same) {
 				out = append(out, r)
 			}

@@ -38,13 +38,13 @@ func TestRequestsAreJudgedByTheAnswerBefore(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			next := 0
-			w := &watch{target: target{ask: func(context.Context) (int, error) {
+			w := &watch{ask: func(context.Context) (int, error) {
 				time.Sleep(time.Second)
 				if next++; c.answers[next-1] == 0 {
 					return 0, errors.New("refused")
 				}
 				return c.answers[next-1], nil
-			}}}
+			}}
 			w.begin(t.Context(), time.Second, 0)
 			for range c.answers[1:] {
 				w.askOnce(t.Context())
@@ -126,7 +126,7 @@ app "blog" {
 	failures := []time.Time{down.Add(-time.Second), down.Add(time.Second), down.Add(time.Minute), down.Add(time.Hour)}
 	for addr, want := range map[plan.Addr]int{"app.db": 0, "app.api": 2, "app.web": 2, "app.blog": 4} {
 		r, _ := providers.First(res.Desired.Resources, func(r *plan.Resource) bool { return r.Addr == addr })
-		c := &client{watches: []*watch{{target: target{app: r}, failures: failures}}}
+		c := &client{watches: []*watch{{app: r, failures: failures}}}
 		got := c.report([]planfile.Impact{{Kind: planfile.Downtime, Object: "app.db"}}, res, steps)[0]
 		if got.Unannounced != want {
 			t.Errorf("%s: %+v", addr, got)

@@ -61,7 +61,7 @@ func (f *file) isolate(ctx context.Context) error {
 		return run.HostProblems(errs)
 	}
 	listed, _ := archives.In(facts[first])
-	for _, text := range strings.Fields(listed.String()) {
+	for text := range strings.FieldsSeq(listed.String()) {
 		if u := webURL(text); u != nil {
 			s.sources = append(s.sources, mirror.Source{URL: u, Tree: true})
 		}

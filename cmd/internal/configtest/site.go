@@ -44,8 +44,8 @@ type site struct {
 func newSite(lab config.TestLab) *site {
 	return &site{lab: lab, machines: map[string]Machine{}, omitted: map[string]string{},
 		arguments: map[argument][]adaptedValue{}, addresses: map[string]hostAddress{},
-		outside: outside{aliases: map[string][]string{}, images: map[string]imageUse{}},
-		groups:  groups{roles: map[string]map[role]bool{}, apps: map[string]demand{}}}
+		aliases: map[string][]string{}, images: map[string]imageUse{},
+		roles: map[string]map[role]bool{}, apps: map[string]demand{}}
 }
 
 // adapter is the site during one evaluation.

@@ -60,14 +60,15 @@ func Compare(ctx context.Context, s *run.Session, d *Draft, survey *buildkit.Sur
 
 // risksOf says what an image with only the used files may lack.
 func risksOf(survey *buildkit.Survey) string {
-	text := "The app fails when it needs a program or a file that no probe used, or that the original gains later."
+	var text strings.Builder
+	text.WriteString("The app fails when it needs a program or a file that no probe used, or that the original gains later.")
 	if survey.Omitted != nil {
-		text += " The image also lacks these, which were added on purpose:"
+		text.WriteString(" The image also lacks these, which were added on purpose:")
 	}
 	for _, o := range survey.Omitted {
-		text += "\n    " + o.String()
+		text.WriteString("\n    " + o.String())
 	}
-	return text + "\n\nGive a probe for each feature of the app, or shrink without -used-only."
+	return text.String() + "\n\nGive a probe for each feature of the app, or shrink without -used-only."
 }
 
 func progressOf(s *run.Session, h *image.Handle) func(string) {

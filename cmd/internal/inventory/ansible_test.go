@@ -95,7 +95,7 @@ func generate(seed uint64) map[string]string {
 		for kind, names := range [][]string{groups, {"a1", "a2", "b03", "cb", "e1"}} {
 			for _, name := range names {
 				at := filepath.Join(dir, []string{"group_vars", "host_vars"}[kind], name)
-				for _, form := range strings.Fields(g.pick("", "", ".yml", ".yaml .yml", "/a.yml /b /sub/c.yaml /d.txt /.e")) {
+				for form := range strings.FieldsSeq(g.pick("", "", ".yml", ".yaml .yml", "/a.yml /b /sub/c.yaml /d.txt /.e")) {
 					g.files[at+form] = g.mapping() + "\n"
 				}
 			}

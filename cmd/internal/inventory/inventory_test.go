@@ -38,7 +38,7 @@ func TestRead(t *testing.T) {
 				}
 			}
 			var s Sources
-			for _, flag := range strings.Fields(string(a.Comment)) {
+			for flag := range strings.FieldsSeq(string(a.Comment)) {
 				name, value, _ := strings.Cut(flag, "=")
 				switch name {
 				case "-host":

@@ -35,7 +35,7 @@ func TestAdoptCitesTheFinalFile(t *testing.T) {
 	defer signals.Close()
 	dir, hosts := t.TempDir(), memory{conformance.Hosts{"h1": h}}
 	s, ds := Adopt(ctx, Options{
-		Options: eval.Options{Dir: dir, Providers: all.Providers()},
+		Dir: dir, Providers: all.Providers(),
 		Signals: signals,
 		Env:     func(string) string { return "" },
 		Hosts:   func(*eval.Result, HostOptions) (Hosts, diag.List) { return hosts, nil },

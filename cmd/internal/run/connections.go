@@ -125,7 +125,7 @@ func (e *examiner) clients(rs []*plan.Resource, d *diagnosis) *clients {
 	for _, host := range members {
 		for _, port := range e.foreign[host] {
 			address := net.JoinHostPort(e.config.Hosts[host].Address, fmt.Sprint(port))
-			c.add(connection{Server: reach.Server{Address: address, Host: host, What: "the task at " + address}})
+			c.add(connection{Address: address, Host: host, What: "the task at " + address})
 		}
 	}
 	for _, r := range rs { // apps come last, when the names of all agents are known

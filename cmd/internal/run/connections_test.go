@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -17,7 +16,7 @@ func TestFindingsOfConnections(t *testing.T) {
 		"a free port":               {connection{}, steps.TCPFact{Refused: true}, 0},
 		"a dropped free port":       {connection{}, steps.TCPFact{Error: "no connection within 2s"}, 1},
 		"a rejected task":           {connection{listens: true}, steps.TCPFact{Refused: true}, 1},
-		"a route with a login":      {connection{Server: reach.Server{Restricted: true}}, steps.HTTPFact{Status: 401}, 0},
+		"a route with a login":      {connection{Restricted: true}, steps.HTTPFact{Status: 401}, 0},
 		"an open route that denies": {connection{}, steps.HTTPFact{Status: 403}, 1},
 		"a silent route":            {connection{}, steps.HTTPFact{Late: true}, 2},
 		"an app without HEAD":       {connection{}, steps.HTTPFact{Status: 501}, 1},
@@ -32,7 +31,7 @@ func TestFindingsOfConnections(t *testing.T) {
 // A run that moves tasks excuses a route without tasks, but not one whose tasks are silent.
 func TestSilentRouteIsAFaultIfItHasTasks(t *testing.T) {
 	for symptom, apps := range map[plan.Symptom][]plan.Addr{plan.TasksMissing: nil, plan.Fault: {"app.web"}} {
-		route := connection{Server: reach.Server{Apps: apps}}
+		route := connection{Apps: apps}
 		if got := route.findings(steps.HTTPFact{Late: true})[0].Symptom; got != symptom {
 			t.Errorf("with the apps %v: got the symptom %v", apps, got)
 		}

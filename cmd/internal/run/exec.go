@@ -89,9 +89,10 @@ func (s *Session) RunOnHosts(ctx context.Context, hosts, command []string, paral
 	if ds != nil {
 		return ds
 	}
-	line := "sh -c " + steps.Quote(untilHangup) + " sh"
+	var line strings.Builder
+	line.WriteString("sh -c " + steps.Quote(untilHangup) + " sh")
 	for _, word := range command {
-		line += " " + steps.Quote(word)
+		line.WriteString(" " + steps.Quote(word))
 	}
 	slots := make(chan struct{}, parallelism)
 	statuses, errs := atOnce(hosts, func(host string) (int, error) {
@@ -100,7 +101,7 @@ func (s *Session) RunOnHosts(ctx context.Context, hosts, command []string, paral
 		if ctx.Err() != nil {
 			return 0, context.Cause(ctx)
 		}
-		return s.runOnHost(ctx, on, host, line, tell)
+		return s.runOnHost(ctx, on, host, line.String(), tell)
 	})
 	var failed []string
 	for _, host := range slices.Sorted(maps.Keys(statuses)) {

@@ -161,8 +161,8 @@ func (t *taskLogs) read(s *taskStream, last bool) (logs [][]view.LogLine, err er
 	for i, task := range s.tasks {
 		cut := first && len(written[i]) > t.request.Bytes
 		if first {
-			s.files = append(s.files, logFile{cut: cut, LogLine: view.LogLine{Task: task.ID, Container: task.Container,
-				Host: t.host(task.Host), PlatformHost: task.Host, File: s.name}})
+			s.files = append(s.files, logFile{cut: cut, Task: task.ID, Container: task.Container,
+				Host: t.host(task.Host), PlatformHost: task.Host, File: s.name})
 		}
 		lines := s.files[i].lines(string(written[i]))
 		if last {

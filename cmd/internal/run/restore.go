@@ -126,13 +126,14 @@ func (s *Session) planRestore(ctx context.Context, f *backupfile.File, r backup.
 		return p, ds
 	}
 	age := view.Age(r.Begun.Sub(f.Created))
-	text := fmt.Sprintf("The backup is %s old: %s made it at %s. The daemons are down during the restore, "+
-		"and tasks on other hosts keep running meanwhile.", age, f.By, f.Created.Format(time.RFC3339))
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("The backup is %s old: %s made it at %s. The daemons are down during the restore, "+
+		"and tasks on other hosts keep running meanwhile.", age, f.By, f.Created.Format(time.RFC3339)))
 	all := backup.Of(s.config.Desired)
 	for _, name := range slices.Sorted(maps.Keys(r.Copies)) {
-		text += "\n\n" + name + ": " + all[name][0].Loses
+		text.WriteString("\n\n" + name + ": " + all[name][0].Loses)
 	}
-	s.view.Diagnostics(diag.Warnf(diag.Range{}, "Changes since the backup will be lost", "%s", text))
+	s.view.Diagnostics(diag.Warnf(diag.Range{}, "Changes since the backup will be lost", "%s", text.String()))
 	if !how.Approved && !how.DryRun {
 		ds = how.Confirm(ctx, "Restore this backup, and lose the changes of the last "+age+"?")
 		s.view.Diagnostics(ds)

@@ -55,7 +55,7 @@ func open(t *testing.T) (*Session, *bytes.Buffer) {
 	t.Cleanup(signals.Close)
 	hosts := memory{conformance.Hosts{"h1": conformance.NewHost(), "h2": conformance.NewHost()}}
 	s, ds := Open(ctx, Options{
-		Options: eval.Options{Dir: dir, Providers: all.Providers()}, Signals: signals, Env: func(string) string { return "" },
+		Dir: dir, Providers: all.Providers(), Signals: signals, Env: func(string) string { return "" },
 		Hosts: func(*eval.Result, HostOptions) (Hosts, diag.List) { return hosts, nil },
 		View:  func(*eval.Result) view.Run { return view.NewHuman(out, errs, nil) },
 	})

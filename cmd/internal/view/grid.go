@@ -42,13 +42,13 @@ func (s *Stream) grid(headers []string, rows []gridRow) string {
 	}
 	var b strings.Builder
 	for _, row := range append([]gridRow{{headers, bold}}, rows...) {
-		line := ""
+		var line strings.Builder
 		for i, cell := range row.cells {
 			if widths[i] > 0 {
-				line += pad(s.clipped(cell, widths[i]), widths[i]+2)
+				line.WriteString(pad(s.clipped(cell, widths[i]), widths[i]+2))
 			}
 		}
-		b.WriteString(s.paint(row.style, strings.TrimRight(line, " ")) + "\n")
+		b.WriteString(s.paint(row.style, strings.TrimRight(line.String(), " ")) + "\n")
 	}
 	return b.String()
 }

@@ -128,10 +128,11 @@ func (s *Stream) PrintHistory(runs []*PastRun, expand, asJSON bool) {
 			s.object(r.object())
 			continue
 		}
-		text := s.paint(bold, oneLine(r.heading()))
+		var text strings.Builder
+		text.WriteString(s.paint(bold, oneLine(r.heading())))
 		for _, line := range r.details(most) {
-			text += "\n  " + oneLine(line)
+			text.WriteString("\n  " + oneLine(line))
 		}
-		s.Println(text)
+		s.Println(text.String())
 	}
 }

@@ -38,14 +38,14 @@ func TestLinesFitTheirSchema(t *testing.T) {
 	out := view.NewStream(&written)
 	view.NewJSON(out, nil, "0.1.0", "plan").Images([]view.Image{{Addr: "image.web", Digest: "sha256:0", Ref: "r@sha256:0", Outputs: []view.ImageOutput{{Kind: "registry", Where: "r:1"}}}})
 	now := time.Now()
-	view.List(out, []view.Row{view.AppLog{File: "stdout"}, view.Job{History: app.History{Next: now}},
+	view.List(out, []view.Row{view.AppLog{File: "stdout"}, view.Job{Next: now},
 		view.JobRun{Finished: now}, view.BundleItem{},
 		view.Lock{State: plan.LockState{Held: true}}, view.LogLevel{},
 		view.LogLine{Daemon: "docker", Time: now}, view.LogLine{Task: "web.1", File: "stderr"},
 		view.ExecOutput{Stream: "stdout"}, view.ExecResult{}}, true)
-	moved := report.Outlook{Kind: app.Apps, Findings: []app.Finding{{Setting: app.Setting{Fit: app.Differs}}},
+	moved := report.Outlook{Kind: app.Apps, Findings: []app.Finding{{Fit: app.Differs}},
 		Calls: []report.Call{{}}}
-	out.PrintMove(view.Move{Report: report.Report{Outlooks: []report.Outlook{moved}}}, true)
+	out.PrintMove(view.Move{Outlooks: []report.Outlook{moved}}, true)
 	out.PrintBackup("", "", backupfile.Manifest{Entries: []backupfile.Entry{{Kind: backupfile.Data}}}, true)
 	view.Reports(out, "check",
 		[]plan.Report{{Findings: []plan.Finding{{}}, Facts: []plan.ReportField{{Name: "n", Value: 1}}}},

@@ -192,15 +192,16 @@ func (s *Stream) PrintMove(m Move, asJSON bool) {
 
 // task returns its advice, and below each of its reasons the settings.
 func (s *Stream) task(t report.Task) string {
-	text := wrap(headOf(t), s.width(), "  ")
+	var text strings.Builder
+	text.WriteString(wrap(headOf(t), s.width(), "  "))
 	for _, cases := range reasonsOf(t) {
 		if t.Advice != "" {
-			text += wrap(cases[0].Says, s.width(), "    ")
+			text.WriteString(wrap(cases[0].Says, s.width(), "    "))
 		}
 		lines := providers.Map(cases, func(c report.Case) string { return string(c.Addr) + ": " + placeOf(c.Finding) })
-		text += wrap(strings.Join(lines, "\n"), 0, "      ")
+		text.WriteString(wrap(strings.Join(lines, "\n"), 0, "      "))
 	}
-	return text
+	return text.String()
 }
 
 func (s *Stream) printMoveJSON(m Move) {

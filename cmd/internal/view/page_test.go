@@ -68,11 +68,11 @@ func reviewed() *planfile.Outline {
 func summarized() *planfile.Outline {
 	p := reviewed()
 	line := func(a plan.Action, field, before, after string, hosts ...string) planfile.Line {
-		return planfile.Line{Action: a, Delta: plan.Delta{Field: field, Before: before, After: after}, Hosts: hosts}
+		return planfile.Line{Action: a, Field: field, Before: before, After: after, Hosts: hosts}
 	}
 	mesos := planfile.Block{Addr: "mesos.prod", Source: src(31), Notes: []planfile.Note{{Text: "12 tasks run there"}},
 		Lines: []planfile.Line{line(plan.Update, "masters.quorum", "1", "2"), line(plan.Delete, "agents", "", "", "a2"),
-			{Action: plan.Update, Delta: plan.Delta{Field: "secret", Secret: true}, Remark: "rotates"}}}
+			{Action: plan.Update, Field: "secret", Secret: true, Remark: "rotates"}}}
 	for i := range 5 {
 		mesos.Lines = append(mesos.Lines, line(plan.Create, "rack", "", itoa(i), "a"+itoa(i)))
 	}
@@ -132,7 +132,7 @@ func TestPageColoursFollowTheOutcome(t *testing.T) {
 		Risk: plan.Risk{Level: plan.Drains, Tasks: 6}}}
 	alone := []rollout.Step{{N: 1, Groups: []rollout.GroupStep{{Group: "service.db", Down: []string{"m1"}, Size: 1}}}}
 	group := []rollout.Start{{Group: "service.db", Members: []string{"m1"},
-		Apps: []rollout.AppCost{{App: rollout.App{Name: "/db"}}}}}
+		Apps: []rollout.AppCost{{Name: "/db"}}}}
 	for _, c := range []struct {
 		name       string
 		plan       planfile.Outline
@@ -202,9 +202,9 @@ func everywhere(v reflect.Value, text string) {
 			everywhere(v.Elem(), text)
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if v.Field(i).CanSet() {
-				everywhere(v.Field(i), text)
+		for _, field := range v.Fields() {
+			if field.CanSet() {
+				everywhere(field, text)
 			}
 		}
 	case reflect.Slice:

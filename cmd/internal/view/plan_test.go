@@ -116,7 +116,7 @@ func TestPlanJSON(t *testing.T) {
 	j := NewJSON(s, nil, "0.1.0", "plan")
 	j.Plan(samplePlan(), PlanOptions{})
 	golden(t, "plan.jsonl", buf.String())
-	for _, line := range bytes.Split(bytes.TrimSpace(buf.Bytes()), []byte("\n")) {
+	for line := range bytes.SplitSeq(bytes.TrimSpace(buf.Bytes()), []byte("\n")) {
 		var o map[string]any
 		if err := json.Unmarshal(line, &o); err != nil {
 			t.Errorf("%v: %s", err, line)

@@ -63,14 +63,15 @@ type Journal struct {
 
 // details is what went wrong, for people.
 func (r TestResult) details(s *Stream) string {
-	text := s.diagnostics(r.Diagnostics, r.Sources)
+	var text strings.Builder
+	text.WriteString(s.diagnostics(r.Diagnostics, r.Sources))
 	for _, j := range r.Journals {
-		text += "\nJournal of " + j.Host + ":\n"
+		text.WriteString("\nJournal of " + j.Host + ":\n")
 		for _, l := range j.Lines {
-			text += "    " + oneLine(l) + "\n"
+			text.WriteString("    " + oneLine(l) + "\n")
 		}
 	}
-	return text
+	return text.String()
 }
 
 // testCounts counts results.

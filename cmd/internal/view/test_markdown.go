@@ -62,15 +62,16 @@ func (m *TestsMarkdown) Text() []byte {
 }
 
 func (m *TestsMarkdown) table(rows []gridRow) string {
-	text := "| " + strings.ToLower(strings.Join(trafficHeaders, " | ")) + " |\n" +
-		strings.Repeat("|---", len(trafficHeaders)) + "|\n"
+	var text strings.Builder
+	text.WriteString("| " + strings.ToLower(strings.Join(trafficHeaders, " | ")) + " |\n" +
+		strings.Repeat("|---", len(trafficHeaders)) + "|\n")
 	for _, row := range rows {
 		for _, cell := range row.cells {
-			text += "| " + strings.ReplaceAll(m.code(cell), "|", `\|`) + " "
+			text.WriteString("| " + strings.ReplaceAll(m.code(cell), "|", `\|`) + " ")
 		}
-		text += "|\n"
+		text.WriteString("|\n")
 	}
-	return text
+	return text.String()
 }
 
 func (m *TestsMarkdown) code(text string) string {

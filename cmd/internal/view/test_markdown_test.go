@@ -19,7 +19,7 @@ func TestMarkdownOfTests(t *testing.T) {
 	m.Note("The hosts are isolated.")
 	m.Result(view.TestResult{Name: "the `change`", Status: view.TestFail, Plan: &planfile.Summary{Change: 1},
 		Edits: []planfile.Block{{Addr: "app.web", Lines: []planfile.Line{
-			{Action: plan.Update, Delta: plan.Delta{Field: "cpus", Before: "1", After: "2"}}}}},
+			{Action: plan.Update, Field: "cpus", Before: "1", After: "2"}}}},
 		Traffic:     []view.Traffic{{App: `app.web["a|b"]`, Via: "port 80", Requests: 9}},
 		Diagnostics: diag.List{{Summary: "Assertion failed", Detail: "``` <b>sesame</b>"}}})
 	m.Result(view.TestResult{Name: "later", Status: view.TestSkip, Rest: true})

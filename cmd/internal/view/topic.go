@@ -13,13 +13,14 @@ type Topic struct {
 func (s *Stream) PrintTopic(t Topic) { s.Print(s.topic(t, "")) }
 
 func (s *Stream) topic(t Topic, indent string) string {
-	text := indent + s.paint(bold, t.Name) + "  " + s.paint(dim, strings.Join(t.Traits, ", ")) + "\n"
-	text += s.paragraph(t.Doc, indent+"    ")
+	var text strings.Builder
+	text.WriteString(indent + s.paint(bold, t.Name) + "  " + s.paint(dim, strings.Join(t.Traits, ", ")) + "\n")
+	text.WriteString(s.paragraph(t.Doc, indent+"    "))
 	if t.Parts != nil {
-		text += "\n"
+		text.WriteString("\n")
 	}
 	for _, part := range t.Parts {
-		text += s.topic(part, indent+"  ")
+		text.WriteString(s.topic(part, indent+"  "))
 	}
-	return text
+	return text.String()
 }

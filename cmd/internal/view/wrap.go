@@ -13,14 +13,14 @@ import (
 func wrap(text string, width int, prefix string) string {
 	var b strings.Builder
 	room := width - runewidth.StringWidth(prefix)
-	for _, line := range strings.Split(strings.TrimRight(text, "\n"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
 		if width <= 0 || strings.HasPrefix(line, " ") || strings.HasPrefix(line, "\t") {
 			writeLine(&b, prefix, line)
 			continue
 		}
 		at := 0
 		var cur strings.Builder
-		for _, word := range strings.Fields(line) {
+		for word := range strings.FieldsSeq(line) {
 			w := runewidth.StringWidth(word)
 			if at > 0 && at+1+w > room {
 				writeLine(&b, prefix, cur.String())

@@ -43,7 +43,7 @@ var anything = cty.DynamicPseudoType
 // of are parameters of one type, by their names with spaces between them.
 func of(t cty.Type, names string) []function.Parameter {
 	var out []function.Parameter
-	for _, n := range strings.Fields(names) {
+	for n := range strings.FieldsSeq(names) {
 		out = append(out, function.Parameter{Name: n, Type: t})
 	}
 	return out

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -28,9 +29,7 @@ import (
 func environ(t *testing.T, more map[string]string) func(string) string {
 	t.Helper()
 	env := map[string]string{"HOME": t.TempDir(), "XDG_CACHE_HOME": t.TempDir(), "PATH": t.TempDir()}
-	for k, v := range more {
-		env[k] = v
-	}
+	maps.Copy(env, more)
 	return func(name string) string { return env[name] }
 }
 

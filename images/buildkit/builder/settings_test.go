@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -55,9 +56,7 @@ func TestEngines(t *testing.T) {
 		"with TLS":           {map[string]string{"DOCKER_HOST": "tcp://h:1", "DOCKER_TLS_VERIFY": "1"}, engine{host: "tcp://h:1", certs: dir}},
 	} {
 		env := map[string]string{"DOCKER_CONFIG": dir}
-		for k, v := range c.env {
-			env[k] = v
-		}
+		maps.Copy(env, c.env)
 		if got := finder(t, images.Builder{}, env).engines()[0]; got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
@@ -110,9 +109,7 @@ func TestBuildx(t *testing.T) {
 		{"buildx://none", nil, "has no such builder"},
 	} {
 		env := map[string]string{"DOCKER_CONFIG": dir, "PATH": filepath.Join(dir, "bin")}
-		for k, v := range c.env {
-			env[k] = v
-		}
+		maps.Copy(env, c.env)
 		conn, err := finder(t, images.Builder{Address: c.address}, env).Connect(t.Context(), nil)
 		if conn != nil {
 			conn.Close()

@@ -142,8 +142,8 @@ func (f Image) put(img v1.Image, to *store.Store) (none ocispecs.Descriptor, err
 		return none, err
 	}
 	m := ocispecs.Manifest{MediaType: ocispecs.MediaTypeImageManifest, Annotations: f.Annotations,
-		Layers: make([]ocispecs.Descriptor, len(layers))}
-	m.SchemaVersion = 2
+		Layers:        make([]ocispecs.Descriptor, len(layers)),
+		SchemaVersion: 2}
 	for i, layer := range layers {
 		id := digest.Digest(config.RootFS.DiffIDs[i].String())
 		if m.Layers[i], err = to.PutArchive(id, layer.Uncompressed); err != nil {

@@ -20,8 +20,8 @@ func (x *Outputs) writeArchive(ctx context.Context, to io.Writer, o images.Outpu
 	if err != nil {
 		return err
 	}
-	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex, Manifests: []ocispecs.Descriptor{entry(o, blobs[len(blobs)-1])}}
-	idx.SchemaVersion = 2
+	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex, Manifests: []ocispecs.Descriptor{entry(o, blobs[len(blobs)-1])},
+		SchemaVersion: 2}
 	index, err := json.MarshalIndent(idx, "", "  ")
 	if err != nil {
 		return err

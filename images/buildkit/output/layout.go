@@ -84,8 +84,8 @@ func (x *Outputs) fill(ctx context.Context, dir string, o images.Output, blobs [
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex}
-	idx.SchemaVersion = 2
+	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex,
+		SchemaVersion: 2}
 	switch b, err := limits.ReadLarge(filepath.Join(dir, ocispecs.ImageIndexFile)); {
 	case err == nil:
 		if err := json.Unmarshal(b, &idx); err != nil {

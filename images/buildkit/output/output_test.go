@@ -16,8 +16,8 @@ import (
 func TestSingle(t *testing.T) {
 	img := made(t)
 	idx := mutate.AppendManifests(empty.Index,
-		mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: "s390x"}}},
-		mutate.IndexAddendum{Add: made(t), Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "unknown", Architecture: "unknown"}}})
+		mutate.IndexAddendum{Add: img, Platform: &v1.Platform{OS: "linux", Architecture: "s390x"}},
+		mutate.IndexAddendum{Add: made(t), Platform: &v1.Platform{OS: "unknown", Architecture: "unknown"}})
 	got, err := Single(idx)
 	if err != nil {
 		t.Fatal(err)

@@ -326,8 +326,7 @@ func (r *Client) Explain(ref string, err error) error {
 		}
 		return fmt.Errorf("the registry %s answered %d for %s: %s", h, te.StatusCode, ref, said)
 	}
-	var ce *credentialsError
-	if errors.As(err, &ce) {
+	if ce, ok := errors.AsType[*credentialsError](err); ok {
 		return fmt.Errorf("the credentials for the registry %s are unavailable: %w. Correct Docker's config.json (in DOCKER_CONFIG or ~/.docker), or set username and password in a registry block of the builder", h, ce.error)
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {

@@ -205,7 +205,7 @@ func evaluate(ctx stdcontext.Context, gw gateway.Client, files llb.State, p ocis
 func look(ctx stdcontext.Context, ref gateway.Reference, to string) ([]*fsutil.Stat, error) {
 	var way []*fsutil.Stat
 	dir := "/"
-	for _, name := range strings.Split(strings.Trim(to, "/"), "/") {
+	for name := range strings.SplitSeq(strings.Trim(to, "/"), "/") {
 		list, err := ref.ReadDir(ctx, gateway.ReadDirRequest{Path: dir})
 		if err != nil {
 			return nil, err

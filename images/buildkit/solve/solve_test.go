@@ -3,6 +3,7 @@ package solve
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,9 +22,7 @@ import (
 func solver(t *testing.T, more map[string]string) *Solver {
 	t.Helper()
 	env := map[string]string{"HOME": t.TempDir(), "PATH": t.TempDir()}
-	for k, v := range more {
-		env[k] = v
-	}
+	maps.Copy(env, more)
 	return &Solver{Env: func(name string) string { return env[name] }}
 }
 

@@ -66,14 +66,14 @@ func (x *trial) run(ctx context.Context, t images.Test, name string, files llb.S
 	case t.Traced && status == images.Disturbed:
 		return untraced(name+", without tracing", "the app fails while it is traced, as setuid programs and debuggers do")
 	case t.IsWatched() && status == images.Unsettled:
-		return run{test: t, name: name, Start: images.Start{Unsettled: true}}, nil
+		return run{test: t, name: name, Unsettled: true}, nil
 	case status != "":
 		return run{}, &failedTest{name: name, at: t.At, cause: err}
 	case err != nil:
 		return run{}, err
 	}
 	// A test has passed even if a remote cache no longer has its files.
-	got := run{test: t, name: name, Start: images.Start{Output: textOf(ctx, ref, images.TestOutput)}}
+	got := run{test: t, name: name, Output: textOf(ctx, ref, images.TestOutput)}
 	if t.URL != "" {
 		got.answer = textOf(ctx, ref, images.TestAnswer)
 	}

@@ -115,8 +115,8 @@ func (s *Store) Content() (content.Store, error) {
 }
 
 func (s *Store) index() (ocispecs.Index, error) {
-	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex}
-	idx.SchemaVersion = 2
+	idx := ocispecs.Index{MediaType: ocispecs.MediaTypeImageIndex,
+		SchemaVersion: 2}
 	b, err := limits.ReadLarge(filepath.Join(s.Dir, ocispecs.ImageIndexFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return idx, nil
@@ -178,8 +178,8 @@ func (s *Store) Add(addr string, in images.Input, d ocispecs.Descriptor) error {
 		idx.Manifests = append(idx.Manifests, d)
 		// The last few images of each block stay, so that going back needs no build.
 		kept := 0
-		for i := len(idx.Manifests) - 1; i >= 0; i-- {
-			if blockOf(idx.Manifests[i]) != own {
+		for i, v := range slices.Backward(idx.Manifests) {
+			if blockOf(v) != own {
 				continue
 			}
 			if kept++; kept > keptOfEach {

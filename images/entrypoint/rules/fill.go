@@ -1,5 +1,9 @@
 package rules
 
+import "slices"
+
+import "strings"
+
 // FileSuffix follows the name of a variable in that of another one, which names a file with its value.
 const FileSuffix = "_FILE"
 
@@ -54,18 +58,14 @@ func (t Template) Fill(text []byte, c Container) ([]byte, *Failure) {
 }
 
 func contains(names []string, name string) bool {
-	for _, n := range names {
-		if n == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(names, name)
 }
 
 func join(names []string) string {
-	s := names[0]
+	var s strings.Builder
+	s.WriteString(names[0])
 	for _, n := range names[1:] {
-		s += ", " + n
+		s.WriteString(", " + n)
 	}
-	return s
+	return s.String()
 }

@@ -1,5 +1,7 @@
 package rules
 
+import "slices"
+
 import "bytes"
 
 // Quoting names the syntax of a rendered file, so that a value stays one value in it, with the same text.
@@ -27,10 +29,8 @@ const (
 var Quotings = []Quoting{JSON, YAML, Shell, XML, TOML, Properties, Env, EnvExpand, JavaScript, URL, None}
 
 func (q Quoting) valid() bool {
-	for _, known := range Quotings {
-		if q == known {
-			return true
-		}
+	if slices.Contains(Quotings, q) {
+		return true
 	}
 	return q == ""
 }

@@ -232,7 +232,7 @@ func FuzzScanners(f *testing.F) {
 
 func TestQuotedBytes(t *testing.T) {
 	own := func(q rules.Quoting) []rules.Variable {
-		return []rules.Variable{{Name: "V", Quoting: q}, {Name: "W", Default: text("a: b")}}
+		return []rules.Variable{{Name: "V", Quoting: q}, {Name: "W", Default: new("a: b")}}
 	}
 	for _, c := range []struct {
 		template          rules.Template

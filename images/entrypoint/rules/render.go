@@ -62,7 +62,7 @@ func substitute(text []byte, variables []Variable, lookup func(string) (string, 
 		if value == "" && v.Default != nil {
 			value, set = *v.Default, true
 		}
-		r.listed[v.Name] = &state{reference: reference{name: v.Name, value: value, quoting: v.Quoting}, set: set}
+		r.listed[v.Name] = &state{name: v.Name, value: value, quoting: v.Quoting, set: set}
 	}
 	r.run()
 	for _, v := range variables {

@@ -10,13 +10,14 @@ import (
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
 )
 
-func text(s string) *string { return &s }
+//go:fix inline
+func text(s string) *string { return new(s) }
 
 func TestSpecSurvivesItsEncoding(t *testing.T) {
 	spec := rules.Spec{Templates: []rules.Template{
 		{Name: "server.properties", Source: "/.clusterform/0", Target: "/etc/app/server.properties", Variables: []rules.Variable{
-			{Name: "BIND_ADDRESS"}, {Name: "PORT", Default: text("80")}, {Name: "EMPTY", Default: text("")},
-			{Name: "ODD", Default: text(" a\\n\n\\\r\xff \"'$X\n")},
+			{Name: "BIND_ADDRESS"}, {Name: "PORT", Default: new("80")}, {Name: "EMPTY", Default: new("")},
+			{Name: "ODD", Default: new(" a\\n\n\\\r\xff \"'$X\n")},
 		}},
 		{Name: "two words\nand a line", Source: "/a b", Target: "/c\\d\ne", Mode: 0o640, Owner: "app:staff"},
 		{Name: "q", Source: "/q", Target: "/r", Quoting: rules.YAML, Variables: []rules.Variable{
@@ -86,7 +87,7 @@ func TestValidate(t *testing.T) {
 		`"_cf_x" cannot be the name of a variabl`: func(t *rules.Template) { t.Variables = []rules.Variable{{Name: "_cf_x"}} },
 		"variable A is listed twice":              func(t *rules.Template) { t.Variables = []rules.Variable{{Name: "A"}, {Name: "A"}} },
 		"NUL byte": func(t *rules.Template) {
-			t.Variables = []rules.Variable{{Name: "A", Default: text("\x00")}}
+			t.Variables = []rules.Variable{{Name: "A", Default: new("\x00")}}
 		},
 	} {
 		template := good()

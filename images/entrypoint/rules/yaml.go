@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -145,11 +146,12 @@ func (b block) write(value string) (text, problem string) {
 	if !verbatim(value, allowed) || b.leading && value != "" && among(value[0], blanks) {
 		return "", needsEscapes
 	}
-	lineBreak := "\n"
+	var lineBreak strings.Builder
+	lineBreak.WriteString("\n")
 	for range b.margin {
-		lineBreak += " "
+		lineBreak.WriteString(" ")
 	}
-	return replaced(value, '\n', lineBreak), ""
+	return replaced(value, '\n', lineBreak.String()), ""
 }
 
 func singleQuotedYAML(value string) (text, problem string) {

@@ -91,7 +91,7 @@ func adoptMovesIt(_ *testing.T, name, value string) bool {
 	type app struct {
 		Env providers.Attr[map[string]string] `cf:"env"`
 	}
-	found := providers.Found{NestedBlock: providers.NestedBlock{Type: "app", Labels: []string{"shop"}}}
+	found := providers.Found{Type: "app", Labels: []string{"shop"}}
 	found.Body.SetMap("env", map[string]string{name: value}, "")
 	ssh := providers.SchemaOf(providers.SSH{})
 	files := write.Configuration{Name: "test", Blocks: []providers.Found{found},

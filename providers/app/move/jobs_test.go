@@ -54,8 +54,8 @@ func TestMovedJobFindsAnEmptyDirectory(t *testing.T) {
 		world.Hosts[host] = &providers.Host{Name: host}
 		q.Known[host] = plan.Facts{askContents(v.AsVolume()).Key(): steps.OutputFact{Stdout: []byte(contents)}}
 	}
-	job := app.JobResource{Job: placedJob{}, Volumes: []app.JobVolume{v}}
-	job.Written = &app.Declaration{In: providers.Instance{World: world}}
+	job := app.JobResource{Job: placedJob{}, Volumes: []app.JobVolume{v},
+		Written: &app.Declaration{In: providers.Instance{World: world}}}
 
 	got := otherJobFiles{job}.Effects(q, "")
 	if len(got) != 1 || got[0].Object != "the files in /srv/in on a1" || got[0].Needs != plan.AllowDataLoss {

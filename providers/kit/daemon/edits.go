@@ -186,7 +186,7 @@ func ExplainFile(attribute string) plan.Explainer {
 // ExplainCredential explains a file with the secret of the principal that an attribute names.
 func ExplainCredential(attribute, principal string) plan.Explainer {
 	return ExplainContent(func(in plan.Input, _ plan.Delta) ([]plan.Edit, bool) {
-		edit := plan.Edit{Delta: plan.Delta{Field: attribute, After: principal}, Public: in.Owned == nil}
+		edit := plan.Edit{Field: attribute, After: principal, Public: in.Owned == nil}
 		return []plan.Edit{edit}, true
 	})
 }

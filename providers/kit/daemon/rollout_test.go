@@ -214,7 +214,7 @@ func TestKilledRollout(t *testing.T) {
 
 // A run was killed after the restart, before it saw the result of the check.
 func TestInterruptedWait(t *testing.T) {
-	s := daemon.Service{Service: linux.Service{Name: "web", Running: linux.On()}, Check: daemon.Check{Command: "false"}}
+	s := daemon.Service{Name: "web", Running: linux.On(), Check: daemon.Check{Command: "false"}}
 	h := conformance.NewHost()
 	h.Services["web"] = conformance.Service{Active: "active", Enabled: "enabled"}
 	for interrupted, want := range map[bool]int{false: 0, true: 1} {

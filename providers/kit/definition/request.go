@@ -64,11 +64,12 @@ func On(api steps.API, c plan.Claim) bool {
 
 // Declared implements app.Workload.Declared.
 func Declared(def JSON, hidden map[string]secret.Text) string {
-	out := string(Encoded(def))
+	var out strings.Builder
+	out.WriteString(string(Encoded(def)))
 	for _, name := range slices.Sorted(maps.Keys(hidden)) {
-		out += "\n" + name + "=" + hidden[name].Reveal()
+		out.WriteString("\n" + name + "=" + hidden[name].Reveal())
 	}
-	return out
+	return out.String()
 }
 
 // Owner returns the configuration that a definition is labelled for, "" for none.

@@ -1,6 +1,7 @@
 package distro
 
 import (
+	"slices"
 	"testing"
 
 	version "github.com/hashicorp/go-version"
@@ -42,12 +43,7 @@ func TestOf(t *testing.T) {
 // TestRows checks that every row is complete, and that no host fits two.
 func TestRows(t *testing.T) {
 	in := func(s string, all ...string) bool {
-		for _, a := range all {
-			if a == s {
-				return true
-			}
-		}
-		return false
+		return slices.Contains(all, s)
 	}
 	for i, r := range Rows() {
 		if r.Name == "" || r.Source == "" || len(r.IDs) == 0 || !in(r.Enables, "yes", "no", "") {

@@ -284,7 +284,7 @@ func (s *Software) found(v *providers.Survey, own func(*Running, *providers.Body
 }
 
 func (s *Software) block(v *providers.Survey, all []*Running, label string, own func(*Running, *providers.Body, string)) providers.Found {
-	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
+	out := providers.Found{Labels: []string{label}}
 	b, r := &out.Body, all[0]
 	at := r.Host + ":" + s.EnvironmentPath()
 	var hosts []string

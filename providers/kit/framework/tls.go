@@ -62,18 +62,19 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 // treats a stopped JVM as failed. PermissionsStartOnly is the only way to run a single command
 // as root in old versions of systemd.
 func (f *Framework) dropIn(i Instance) string {
-	text := made + "[Service]\nEnvironmentFile=" + f.SecretsPath() + "\nSuccessExitStatus=143\nLimitNOFILE=16384\n"
+	var text strings.Builder
+	text.WriteString(made + "[Service]\nEnvironmentFile=" + f.SecretsPath() + "\nSuccessExitStatus=143\nLimitNOFILE=16384\n")
 	quoted := strings.NewReplacer("%", "%%", `\`, `\\`, `"`, `\"`)
 	own := map[string]string{f.variable("hostname"): i.hostname}
 	maps.Copy(own, i.own())
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		if _, set := f.variables[name]; !set {
-			text += fmt.Sprintf("Environment=\"%s=%s\"\n", name, quoted.Replace(own[name]))
+			text.WriteString(fmt.Sprintf("Environment=\"%s=%s\"\n", name, quoted.Replace(own[name])))
 		}
 	}
 	if s := f.stores[i.Host.Name]; s != nil {
 		from := strings.ReplaceAll(quoted.Replace(s.Path), "$", "$$")
-		text += fmt.Sprintf("RuntimeDirectory=%s\nPermissionsStartOnly=true\nExecStartPre=/usr/bin/install -m 0400 -o %[2]s -g %[2]s \"%[3]s\" %[4]s\n", path.Base(path.Dir(f.runStore())), f.user(), from, f.runStore())
+		text.WriteString(fmt.Sprintf("RuntimeDirectory=%s\nPermissionsStartOnly=true\nExecStartPre=/usr/bin/install -m 0400 -o %[2]s -g %[2]s \"%[3]s\" %[4]s\n", path.Base(path.Dir(f.runStore())), f.user(), from, f.runStore()))
 	}
-	return text
+	return text.String()
 }

@@ -154,7 +154,7 @@ func checkBatches(t *testing.T, name string, n int, r Policy, racks int) {
 
 func TestOrderAgents(t *testing.T) {
 	up := func(names string) (out []Server) {
-		for _, n := range strings.Fields(names) {
+		for n := range strings.FieldsSeq(names) {
 			out = append(out, Server{Lane: n, Serving: true, Changing: true})
 		}
 		return out

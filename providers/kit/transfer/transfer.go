@@ -36,11 +36,12 @@ func (p Place) Overlaps(other Place) bool {
 }
 
 func (p Place) script(command string, arguments ...string) string {
-	line := command + " " + steps.Quote(p.Dir)
+	var line strings.Builder
+	line.WriteString(command + " " + steps.Quote(p.Dir))
 	for _, a := range arguments {
-		line += " " + steps.Quote(a)
+		line.WriteString(" " + steps.Quote(a))
 	}
-	return commands + line
+	return commands + line.String()
 }
 
 func (p Place) query(command string, arguments ...string) steps.Output {

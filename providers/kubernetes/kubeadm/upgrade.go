@@ -143,7 +143,7 @@ func (handEdits) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 		return []plan.Effect{editsAreOverwritten.On("any edits of kubeadm's files", "they are unknown: "+why, "").
 			Assumed(silence(f, editedFiles))}
 	}
-	for _, file := range strings.Fields(text) {
+	for file := range strings.FieldsSeq(text) {
 		effects = append(effects, editsAreOverwritten.On("the edits of "+file,
 			"somebody has changed or deleted it since kubeadm wrote it",
 			"Declare the settings that must stay in the kubeadm block. Unless an early release wrote the "+

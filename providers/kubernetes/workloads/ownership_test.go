@@ -132,7 +132,7 @@ func TestGoingBackKeepsClaims(t *testing.T) {
 	live.Set("spec.replicas", 2.0)
 	for policy, want := range map[string]int{"Retain": 1, "Delete": 2} {
 		live.Set("spec.persistentVolumeClaimRetentionPolicy.whenScaled", policy)
-		if got := (change{goal: app.GoBack, State: app.State{Wanted: 1}}).replicas(live); got != want {
+		if got := (change{goal: app.GoBack, Wanted: 1}).replicas(live); got != want {
 			t.Errorf("%s: %d replicas, want %d", policy, got, want)
 		}
 	}

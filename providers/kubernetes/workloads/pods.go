@@ -154,7 +154,7 @@ func (a App) Observe(o app.Observer) (seen app.Observation, err error) {
 				seen.Incomplete = seen.Incomplete || c.Int("restartCount") > 1
 				seen.Failures = append(seen.Failures, app.Failure{Task: task,
 					Started: timeOf(end.Text("startedAt")), Ended: timeOf(end.Text("finishedAt")),
-					Reason: app.Reason{Text: fmt.Sprintf("%s, status %d", end.Text("reason"), end.Int("exitCode"))}})
+					Text: fmt.Sprintf("%s, status %d", end.Text("reason"), end.Int("exitCode"))})
 			}
 		}
 		listed := app.LiveTask{ID: task.ID, Host: task.Host, State: strings.ToLower(pod.Text("status.phase")),

@@ -34,7 +34,7 @@ func (a App) Undeclared(f plan.Facts, next app.Successor) (fields []string, ok b
 
 // write makes the definition of a block, and reports whether it is valid.
 func (p Platform) write(in *providers.Instance, s *app.Spec) (*writer, bool) {
-	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: s, p: p}
+	w := &writer{In: in, Kind: "app", s: s, p: p}
 	for _, step := range []func(){w.define, w.check, w.validate} {
 		if step(); w.Diags.HasErrors() {
 			return w, false

@@ -54,7 +54,7 @@ func TestOmittedAppsAreNamed(t *testing.T) {
 		{"1.10.26", "<html>", "all apps of marathon.main: its answer is unreadable", 200, 0},
 	} {
 		s := providers.NewSurvey(&providers.World{}, nil)
-		of := &providers.Found{NestedBlock: providers.NestedBlock{Type: "marathon", Labels: []string{"main"}}}
+		of := &providers.Found{Type: "marathon", Labels: []string{"main"}}
 		defs := declarable(s, of, handle(c.version), steps.HTTPFact{Status: c.status, Body: []byte(c.body)})
 		if len(defs) != c.declared || !strings.HasPrefix(strings.Join(s.Omitted, "\n"), c.want) {
 			t.Errorf("%d are declared, and named are %q; want %s", len(defs), s.Omitted, c.want)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNeighboursRunOnTheSameHost(t *testing.T) {
-	a := App{Platform: Platform{Handle: handle("1.10.26"), seen: &Marathons{}}, id: "/upload"}
+	a := App{Handle: handle("1.10.26"), seen: &Marathons{}, id: "/upload"}
 	volume := object{"hostPath": "/srv/up", "containerPath": "/up", "mode": "RO"}
 	var all []object
 	for id, host := range map[string]string{"/upload": "a1", "/gallery": "a1", "/far": "a2"} {

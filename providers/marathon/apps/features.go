@@ -67,9 +67,9 @@ type describer struct {
 
 // describe implements app.Kind.Describe.
 func describe(in *providers.Instance) ([]app.Setting, diag.List) {
-	w := &writer{Writer: definition.Writer{In: in, Kind: "app"}, s: &app.Spec{},
+	w := &writer{In: in, Kind: "app", s: &app.Spec{},
 		p: Platform{Handle: &marathon.Handle{Version: allFields}}}
-	d := &describer{Describer: definition.Describer{Writer: &w.Writer, Own: in.Body}, shared: new(podNetwork)}
+	d := &describer{Writer: &w.Writer, Own: in.Body, shared: new(podNetwork)}
 	w.Native("marathon", readOnly)
 	if len(d.Blocks("container")) > 0 && !isPod(w.Def) {
 		w.Def["containers"] = object{}

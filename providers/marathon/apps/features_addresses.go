@@ -60,8 +60,8 @@ var mentions = []app.Mention{
 	// The first of these two rows finds the callee. The second stays a finding even if a proxy keeps its usual name.
 	{Pattern: lazy.Compile(`([\w.-]*\w\.marathon)\.[\w.-]*\w`), Except: usualDomain, Keys: nameKeys,
 		Keep: setDomain},
-	{Pattern: lazy.Compile(`[\w.-]*\w\.marathon\.[\w.-]*\w`), Except: usualDomain, Equal: app.Equal{
-		Fit: app.Differs, Says: "It has a name that may come from a Mesos-DNS with its own domain.", Advice: setDomain}},
+	{Pattern: lazy.Compile(`[\w.-]*\w\.marathon\.[\w.-]*\w`), Except: usualDomain,
+		Fit: app.Differs, Says: "It has a name that may come from a Mesos-DNS with its own domain.", Advice: setDomain},
 	{Pattern: lazy.Compile(`([\w-]+)(?:\._tcp)?\.service\.(?:[\w-]+\.)?consul\b`),
 		Keys: func(m []string) []string { return []string{consulKey(strings.TrimPrefix(m[1], "_"))} },
 		Equal: app.Work("It has a name of Consul, which works only if the new platform resolves that zone.",
@@ -78,9 +78,9 @@ var mentions = []app.Mention{
 		`^/(?:var/lib|tmp)/(?:mesos|dcos)/?$|^/\S*/mesos/(?:slaves?|agent|meta)(?:/\S*)?$|^/\S*/libmesos\S*\.so$`),
 		Equal: app.Work("It uses files of Mesos or DC/OS, which the new nodes lack.",
 			app.Advise("Replace what it needs from the files of Mesos, and remove the path."))},
-	{Pattern: lazy.Compile(`\bspark-(?:submit|shell)\b`), Equal: app.Equal{Fit: app.Differs,
+	{Pattern: lazy.Compile(`\bspark-(?:submit|shell)\b`), Fit: app.Differs,
 		Says:   "It starts Spark. If Spark's master is Mesos, its runs fail without Mesos.",
-		Advice: app.Remind("Give Spark another master than Mesos.")}},
+		Advice: app.Remind("Give Spark another master than Mesos.")},
 	{Pattern: lazy.Compile(`(?://[^/\s]*|/marathon)/v2/artifacts/`),
 		Equal: app.Work("It uses Marathon's artifact store, which ends with Marathon.",
 			app.Advise("Serve the artifact from another server, and change its URL."))},
@@ -98,20 +98,20 @@ var mentions = []app.Mention{
 		Keys: func(m []string) []string { return []string{vipKey(m[0])} }},
 	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(\d{2,5})\b`), Keys: portKeys},
 	// Marathon assigns service ports from 10000 upwards (--local_port_min).
-	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Equal: app.Equal{Fit: app.Differs,
+	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(10\d\d\d)\b`), Keys: portKeys, Fit: app.Differs,
 		Says:   "It has a port that may be a service port of Marathon, which ends when the app behind it moves.",
-		Advice: app.Advise("Give the app behind the service port a route with listen.")}},
+		Advice: app.Advise("Give the app behind the service port a route with listen.")},
 	// Agents offer the ports from 31000 to 32000 by default.
 	{Pattern: lazy.Compile(`([\w.-]*[\w}]):(31\d\d\d|32000)\b`), Keys: portKeys,
 		Except: lazy.Compile(`^0\.0\.0\.0:|\.(marathon|mesos|thisdcos\.directory|consul):`),
-		Equal: app.Equal{Fit: app.Differs, Says: "It has an address that may be that of a task on an agent, which " +
+		Fit:    app.Differs, Says: "It has an address that may be that of a task on an agent, which " +
 			"ends when that task's app moves.",
-			Advice: app.Advise("Give the app of that task a route with listen, and use the route instead.")}},
+		Advice: app.Advise("Give the app of that task a route with listen, and use the route instead.")},
 	// Early versions of Docker used 172.17.42.1.
-	{Pattern: lazy.Compile(`\b172\.17\.(?:0|42)\.1\b`), Equal: app.Equal{Fit: app.Differs,
+	{Pattern: lazy.Compile(`\b172\.17\.(?:0|42)\.1\b`), Fit: app.Differs,
 		Says: "It has the default address of Docker's bridge, which leads to the task's own agent. The new nodes may " +
 			"lack that address, or the program behind it.",
-		Advice: app.Advise("Replace the address of the bridge by a name that the new nodes can reach.")}},
+		Advice: app.Advise("Replace the address of the bridge by a name that the new nodes can reach.")},
 	{Pattern: lazy.Compile(`\bMARATHON_APP_VERSION\b`),
 		Equal: app.Work("It uses MARATHON_APP_VERSION, which other platforms don't set.",
 			app.Advise("Replace MARATHON_APP_VERSION by a variable of your own in env."))},

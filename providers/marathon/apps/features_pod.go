@@ -11,7 +11,6 @@ import (
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -100,7 +99,7 @@ func (d *describer) container(name string) []app.Setting {
 	delete(d.Def, "instances")
 	w := *d.Writer
 	w.Def = c
-	one := &describer{Describer: definition.Describer{Writer: &w, Below: at + ".", Spellings: podSpellings},
+	one := &describer{Writer: &w, Below: at + ".", Spellings: podSpellings,
 		shared: d.shared}
 	for _, n := range d.Blocks("container") {
 		if n.Labels[0] == name {

@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"github.com/clusterform/clusterform/providers/app"
-	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/marathon"
 )
@@ -25,7 +24,7 @@ func upgradeAnswer(def object) {
 	if size(def["storeUrls"]) == 0 {
 		delete(def, "storeUrls")
 	}
-	w := writer{Writer: definition.Writer{Def: def}, s: &app.Spec{}, p: Platform{Handle: &marathon.Handle{}}}
+	w := writer{Def: def, s: &app.Spec{}, p: Platform{Handle: &marathon.Handle{}}}
 	w.moderniseNetwork()
 	if hostNetwork(def) {
 		delete(member(def, "container"), "portMappings")

@@ -126,7 +126,7 @@ func essential(p Platform, have object, called ...int) object {
 func blockOf(p Platform, have object, platform string, labels map[string]bool, called ...int) providers.Found {
 	id := fmt.Sprint(have["id"])
 	label := definition.LabelFor("app", id, labels)
-	out := providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}}}
+	out := providers.Found{Labels: []string{label}}
 	b := &out.Body
 	r := definition.Reader{Def: essential(p, have, called...), Body: b, At: p.Hosts[0] + ":/v2/apps"}
 	b.Set("platform", providers.RefTo(platform), "")

@@ -39,7 +39,7 @@ type record struct {
 
 func recordOf(def object) (r record) {
 	text, _ := member(def, "labels")[replacesLabel].(string)
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		switch name, v, named := strings.Cut(word, "="); {
 		case !named:
 			r.replaces = word

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
@@ -93,7 +92,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 	id, _ := def["id"].(string)
 	n := int(number(def["instances"], 1))
 	out := workload.App{
-		App: rollout.App{Name: id, Wanted: n}, Tasks: tasks, UsesAgentAPI: isPod(def),
+		Name: id, Wanted: n, Tasks: tasks, UsesAgentAPI: isPod(def),
 		Runtime:  runtimeOf(def),
 		Prefix:   taskPrefix(id),
 		Portable: s.seen.app(s.Platform, id).portable,

@@ -14,7 +14,7 @@ func TestOwnerOfAStrayTask(t *testing.T) {
 	const instance = "shop.instance-0b7e5c3a-1111-2222-3333-444455556666"
 	task := daemon.Task{ID: instance + "._app.1", Framework: "marathon"}
 	own := &daemon.Scheduler{Name: "marathon.main"}
-	stray := strayTasks{App{Platform: Platform{Handle: &marathon.Handle{Scheduler: own}}}}
+	stray := strayTasks{App{Handle: &marathon.Handle{Scheduler: own}}}
 	for name, c := range map[string]struct {
 		block, cluster, lists string // "" doesn't answer
 		owned                 bool

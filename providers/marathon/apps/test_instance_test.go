@@ -14,7 +14,7 @@ func TestTestInstance(t *testing.T) {
 	if describedApps(t, `{"id":"/web"}`, "")[0].Try != nil {
 		t.Error("an app is copied although no block allows that")
 	}
-	a := App{Platform: Platform{Handle: handle("1.10.26")}, id: "/web"}
+	a := App{Handle: handle("1.10.26"), id: "/web"}
 	x := a.testInstance(object{"cmd": "serve", "instances": 3.0, "labels": object{"HAPROXY_GROUP": "external"},
 		"portDefinitions": []any{object{"port": 10001.0, "labels": object{"VIP_0": "web:80"}}}}, "a1")
 	move := func(status int, fields string) steps.Move {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/workload"
@@ -102,7 +101,7 @@ func (oneApp) TaskBudget(string, int) (n int, exempt bool) { return 0, false }
 // agentWithTask returns the agent S1 of the host a1, whose task has written to a mount, and the facts of that host.
 // Only S1 has the attribute db, which pins the task.
 func agentWithTask(c datatest.Case) (State, plan.Facts) {
-	db := oneApp{workload.App{App: rollout.App{Name: "/db", Wanted: 1}, Prefix: "db.",
+	db := oneApp{workload.App{Name: "/db", Wanted: 1, Prefix: "db.",
 		Tasks: []workload.Task{{ID: "db.1", Agent: "S1"}},
 		Room: func(agents []workload.Agent) int {
 			fits := func(g workload.Agent) bool { return !c.Pinned || g.Attributes["db"] == "yes" }

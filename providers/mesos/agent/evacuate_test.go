@@ -76,7 +76,7 @@ func TestUndrainWithoutAMarker(t *testing.T) {
 
 func TestUndrainBringsAMachineUp(t *testing.T) {
 	w, own := Window{Host: "a1"}, Machine{Hostname: "a1.example", IP: "10.0.0.21"}
-	c := w.takeOver("id", standing{View: View{Machine: own}, mode: machineDown}, nil)
+	c := w.takeOver("id", standing{Machine: own, mode: machineDown}, nil)
 	if len(c.Effects) != 1 || c.Effects[0].Needs != plan.AllowTakeover || len(c.Ops) != 1 {
 		t.Fatalf("got %+v", c)
 	}

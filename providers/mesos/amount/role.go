@@ -15,7 +15,7 @@ func IsRole(role string) bool {
 	if role == "*" {
 		return true
 	}
-	for _, p := range strings.Split(role, "/") {
+	for p := range strings.SplitSeq(role, "/") {
 		if !rolePart.MatchString(p) || p == "." || p == ".." || p == "*" {
 			return false
 		}

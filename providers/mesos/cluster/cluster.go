@@ -206,9 +206,8 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def process.Origi
 func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, def process.Origin) diag.List {
 	p, ds := port(a.Port, 5051)
 	add := func(more diag.List) { ds = append(ds, more...) }
-	g := &Group{name: a.Group, Principal: a.Credential.V, companions: a.companions, disks: a.Disks, Daemons: Daemons{
-		Of: release.Agent, At: a.Range, WorkDir: a.WorkDir.Or(process.DefaultWorkDir), environment: c.variables(a.Environment.V), Start: startTimeout(a.StartTimeout),
-	}}
+	g := &Group{name: a.Group, Principal: a.Credential.V, companions: a.companions, disks: a.Disks,
+		Of: release.Agent, At: a.Range, WorkDir: a.WorkDir.Or(process.DefaultWorkDir), environment: c.variables(a.Environment.V), Start: startTimeout(a.StartTimeout)}
 	g.Part, g.Given = `agents "`+a.Group+`"`, a.Flags.V
 	c.Groups = append(c.Groups, g)
 	var more diag.List

@@ -54,7 +54,7 @@ func TestCheckPorts(t *testing.T) {
 	h := &providers.Host{Name: "h"}
 	b := &Block{Agents: []agentsBlock{{Group: "a", Range: attrtest.At(7)}}}
 	for port, want := range map[int][]string{5051: nil, 5050: {"7 error Port conflict: port 5050"}} {
-		c := &Cluster{Masters: Masters{Daemons: Daemons{Nodes: []Node{{Host: h, Port: 5050}}}}, Groups: []*Group{{Daemons: Daemons{Nodes: []Node{{Host: h, Port: port}}}}}}
+		c := &Cluster{Masters: Masters{Daemons: Daemons{Nodes: []Node{{Host: h, Port: 5050}}}}, Groups: []*Group{{Nodes: []Node{{Host: h, Port: port}}}}}
 		attrtest.Expect(t, c.checkPorts(b), want...)
 	}
 }

@@ -71,7 +71,7 @@ func TestOfferedTo(t *testing.T) {
 		{map[string]string{"cpus(prod)": "2"}, "prod", "prod"},
 		{map[string]string{"cpus(prod)": "2", "mem(dev)": "1024"}, "", "*"},
 	} {
-		g := &Group{resources: c.resources, Daemons: Daemons{Flags: settings.Flags{}}}
+		g := &Group{resources: c.resources, Flags: settings.Flags{}}
 		if c.role != "" {
 			g.Flags.Set("default_role", c.role)
 		}

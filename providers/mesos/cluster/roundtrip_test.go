@@ -226,7 +226,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 // it stands, and \' is a quote.
 func variables(text string) map[string]string {
 	out := map[string]string{}
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		name, value, ok := strings.Cut(line, "=")
 		if !ok || strings.HasPrefix(name, "#") {
 			continue

@@ -132,7 +132,7 @@ func TestInContainer(t *testing.T) {
 		if c.image != "" {
 			flags["docker_mesos_image"] = c.image
 		}
-		g := &Group{name: "a", Daemons: Daemons{Of: release.Agent, From: process.Origin{Source: c.from}}}
+		g := &Group{name: "a", Of: release.Agent, From: process.Origin{Source: c.from}}
 		s, _ := (&Cluster{Version: v, TLS: TLS{On: c.tls}}).settle(&g.Daemons, attrtest.Map(9, flags))
 		c.block.Range = attrtest.At(7)
 		s.inContainer(&c.block, g)

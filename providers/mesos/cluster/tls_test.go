@@ -99,7 +99,7 @@ func TestCiphersSuitTheCertificate(t *testing.T) {
 	} {
 		b := &Block{SSL: &sslBlock{Certificate: attrtest.Of(7, providers.PlainText(c.cert)), Key: attrtest.Of(8, providers.PlainText(""))}}
 		cl := &Cluster{Version: version.Must(version.NewVersion(c.version)), TLS: TLS{On: true, block: b.SSL}}
-		cl.Masters.environment, cl.Groups = cl.variables(c.masters), []*Group{{Daemons: Daemons{environment: cl.variables(c.agents)}}}
+		cl.Masters.environment, cl.Groups = cl.variables(c.masters), []*Group{{environment: cl.variables(c.agents)}}
 		attrtest.Expect(t, cl.checkCurves(b), c.want...)
 	}
 }

@@ -54,13 +54,13 @@ func (c *Cluster) byTrustStore(d *Daemons) *process.TrustStore {
 		}
 		return &process.TrustStore{InImage: true}
 	}
-	var store string
+	var store strings.Builder
 	for _, name := range []string{"SSL_CERT_DIR", "SSL_CERT_FILE"} {
 		if v := d.environment[name]; v != "" {
-			store += name + "=" + steps.Quote(v) + " "
+			store.WriteString(name + "=" + steps.Quote(v) + " ")
 		}
 	}
-	return &process.TrustStore{Ask: process.AskTrust(pemOf(chain...), pemOf(chain[0]), store)}
+	return &process.TrustStore{Ask: process.AskTrust(pemOf(chain...), pemOf(chain[0]), store.String())}
 }
 
 // checkAuthorities refuses authorities of which none signed the daemons' certificate.

@@ -34,7 +34,7 @@ func TestSilentMasterRestartsOnlyIfItHangs(t *testing.T) {
 	facts := plan.Facts{m.Metrics.Key(): steps.HTTPFact{Late: true, Taken: true, Error: "no answer"}}
 	for hung, refused := range map[string]bool{"": true, process.MasterService: false} {
 		c := plan.Change{Action: plan.Update}
-		m.Weigh(process.Daemon{}, &c, process.Running{ProcessFact: steps.ProcessFact{PID: 1}}, plan.Input{Facts: facts, Hung: hung})
+		m.Weigh(process.Daemon{}, &c, process.Running{PID: 1}, plan.Input{Facts: facts, Hung: hung})
 		if (c.Refusal != nil) != refused {
 			t.Errorf("with the hung service %q: %+v", hung, c.Refusal)
 		}

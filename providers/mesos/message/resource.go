@@ -134,18 +134,19 @@ func (r *Resource) reservedFor() string {
 // Key tells resources apart that an agent does not add up: by name, role and disk,
 // as in disk(prod) at /data/1.
 func (r *Resource) Key() string {
-	key := r.Name
+	var key strings.Builder
+	key.WriteString(r.Name)
 	if role := r.reservedFor(); role != "" {
-		key += "(" + role + ")"
+		key.WriteString("(" + role + ")")
 	}
 	if r.Disk != nil && r.Disk.Source != nil {
 		for _, root := range []*Root{r.Disk.Source.Mount, r.Disk.Source.Path} {
 			if root != nil {
-				key += " at " + root.Root
+				key.WriteString(" at " + root.Root)
 			}
 		}
 	}
-	return key
+	return key.String()
 }
 
 // ParseResources reads the flag resources.
@@ -171,7 +172,7 @@ func ParsePairs(s string) map[string]amount.Value {
 		out["resources"] = amount.Value{Kind: amount.Text, Text: strings.TrimSpace(s)}
 		return out
 	}
-	for _, pair := range strings.Split(s, ";") {
+	for pair := range strings.SplitSeq(s, ";") {
 		name, value, ok := strings.Cut(strings.TrimSpace(pair), ":")
 		if ok {
 			out[strings.TrimSpace(name)] = amount.Parse(strings.TrimSpace(value))

@@ -276,7 +276,7 @@ func (s FlagDir) wrongFamily(in plan.Input) string {
 func ownedFiles(c *plan.Claim) map[string]bool {
 	out := map[string]bool{}
 	if c != nil {
-		for _, f := range strings.Split(c.Data["files"], "\n") {
+		for f := range strings.SplitSeq(c.Data["files"], "\n") {
 			out[f] = true
 		}
 	}

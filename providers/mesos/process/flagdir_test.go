@@ -59,9 +59,9 @@ func TestFlagDirLeavesNoEmptyDirectory(t *testing.T) {
 func TestFlagDirNamesWhatOthersSet(t *testing.T) {
 	const dir = "/etc/mesos-slave"
 	s := FlagDir{Dir: dir, Values: settings.Flags{"switch_user": {Value: "false"}, "max_completed_executors_per_framework": {Value: "10"}},
-		Sub: map[string]map[string]string{"attributes": {}}}
-	s.Reader = Reader{Of: release.Agent, Version: version.Must(version.NewVersion("1.11.0")),
-		Want: map[string]string{"switch_user": "false", "max_completed_executors_per_framework": "10", "port": "5051", "quiet": ""}}
+		Sub: map[string]map[string]string{"attributes": {}},
+		Reader: Reader{Of: release.Agent, Version: version.Must(version.NewVersion("1.11.0")),
+			Want: map[string]string{"switch_user": "false", "max_completed_executors_per_framework": "10", "port": "5051", "quiet": ""}}}
 	for _, c := range []struct {
 		name, why, before string
 		meant             bool

@@ -118,7 +118,7 @@ func (s Daemon) Return(past plan.Snapshot) (daemon.Role, string) {
 		s.WasTLS = &tls
 	}
 	s.Hidden = map[string]bool{}
-	for _, name := range strings.Split(past.Noted[NotedSecrets]+","+past.Noted[notedUnread], ",") {
+	for name := range strings.SplitSeq(past.Noted[NotedSecrets]+","+past.Noted[notedUnread], ",") {
 		if name != "" {
 			s.Hidden[name] = true
 		}

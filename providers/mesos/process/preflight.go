@@ -95,7 +95,7 @@ func (p *Preflight) docker() string {
 }
 
 func (p *Preflight) isolators() (out []release.Isolator) {
-	for _, n := range strings.Split(p.Want["isolation"], ",") {
+	for n := range strings.SplitSeq(p.Want["isolation"], ",") {
 		if row := release.Isolation().Isolators.Get(n); row.Name != "" {
 			out = append(out, row)
 		}

@@ -86,7 +86,7 @@ func (t *Table) Required(c Component, v *version.Version) []Flag {
 // The Flag is the row of that name whenever there is one, even when the finding
 // is NotYet or Removed; it is the zero Flag when the finding is Unknown.
 func (t *Table) Lookup(c Component, name string, v *version.Version) (Flag, Finding) {
-	at := Finding{Row: Row{Name: name}, Component: c, Version: v}
+	at := Finding{Name: name, Component: c, Version: v}
 	rows := t.byName[c][t.key(c, name)]
 	if len(rows) == 0 {
 		at.Status = Unknown

@@ -179,8 +179,7 @@ func parseJSON(value string) (json.RawMessage, error) {
 	var out json.RawMessage
 	if err := dec.Decode(&out); err != nil || dec.More() {
 		at := int(dec.InputOffset())
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			at = max(0, min(int(syntax.Offset)-1, len(value)))
 		}
 		line := 1 + strings.Count(value[:at], "\n")

@@ -70,7 +70,7 @@ func (c Cluster) Tasks(ask app.Ask) (out []Task, err error) {
 		at := func(i int) time.Time { return time.UnixMicro(int64(t.Statuses[i].Timestamp * 1e6)) }
 		last := len(t.Statuses) - 1
 		out = append(out, Task{Framework: t.Framework.Value, Started: at(0), Changed: at(last),
-			Instance: app.Instance{ID: t.ID.Value, Host: agent.Hostname, Node: agent.ID, State: state, Failure: failure},
+			ID: t.ID.Value, Host: agent.Hostname, Node: agent.ID, State: state, Failure: failure,
 			Finished: t.State == "TASK_FINISHED", Reason: t.Statuses[last].Reason})
 	}
 	for i, t := range out {

@@ -96,7 +96,7 @@ func rateProblem(v string) string {
 }
 
 func weightsProblem(v string) string {
-	for _, one := range strings.Split(v, ",") {
+	for one := range strings.SplitSeq(v, ",") {
 		role, weight, ok := strings.Cut(one, "=")
 		w, err := strconv.ParseFloat(weight, 64)
 		if !ok || role == "" || err != nil || w <= 0 {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -18,9 +19,7 @@ func TestRefusals(t *testing.T) {
 	}
 	res := func(change args, volumes ...string) string {
 		a := args{"role": str("db"), "hosts": hostObject("a1"), "resources": object1("cpus", "1", "disk", "1GB")}
-		for k, v := range change {
-			a[k] = v
-		}
+		maps.Copy(a, change)
 		return nestedBlock("reservation", "db", a, volumes...)
 	}
 	vol := func(kv ...string) string {

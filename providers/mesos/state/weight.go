@@ -29,7 +29,7 @@ func (c Cluster) checkWeight(r roleBlock) diag.List {
 	case r.Weight.V <= 0:
 		return diag.Errorf(r.Weight.At, "Weight is not positive", "A weight must be greater than 0, such as 2 or 0.5; this is %g.", r.Weight.V)
 	case ok:
-		for _, w := range strings.Split(flag, ",") {
+		for w := range strings.SplitSeq(flag, ",") {
 			if name, _, _ := strings.Cut(strings.TrimSpace(w), "="); name == r.Role {
 				return diag.Errorf(r.Weight.At, "Weight in two places", "The masters' flag weights also sets %q. The flag only applies to roles without a weight; remove %[1]q from the flag.", r.Role)
 			}

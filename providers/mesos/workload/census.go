@@ -325,7 +325,8 @@ func (a App) on(agent string) []Task {
 
 // state describes the tasks of the app to somebody who waits for them.
 func (a App) state() string {
-	text := fmt.Sprintf("%s: %d of %d serve", a.Name, a.Serving, a.Wanted)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("%s: %d of %d serve", a.Name, a.Serving, a.Wanted))
 	for _, part := range []struct {
 		n    int
 		what string
@@ -335,8 +336,8 @@ func (a App) state() string {
 		{a.Wanted - len(a.Tasks), "without an agent"},
 	} {
 		if part.n > 0 {
-			text += fmt.Sprintf(", %d %s", part.n, part.what)
+			text.WriteString(fmt.Sprintf(", %d %s", part.n, part.what))
 		}
 	}
-	return text
+	return text.String()
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -153,7 +152,7 @@ func (m *model) answers() plan.Facts {
 	var tasks, frameworks []any
 	var apps []App
 	for _, a := range m.apps {
-		x := App{App: rollout.App{Name: a.name, Wanted: a.wanted, Budget: a.budget}, Prefix: a.name + ".",
+		x := App{Name: a.name, Wanted: a.wanted, Budget: a.budget, Prefix: a.name + ".",
 			Room: func(agents []Agent) int { return min(a.wanted, len(agents)*a.perAgent) },
 			End:  func(task string) steps.Ask { return steps.Ask{Path: task} }}
 		if x.Runtime = Docker; a.overlaps {

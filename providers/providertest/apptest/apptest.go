@@ -66,7 +66,7 @@ func Run(t *testing.T, target Target) {
 			return
 		}
 		s := &suite{Target: target, dir: t.TempDir(),
-			block: block{kind: kind, owner: "apptest", platform: platform, name: "apptest", secret: secretText}}
+			kind: kind, owner: "apptest", platform: platform, name: "apptest", secret: secretText}
 		for _, c := range slices.Concat([]testCase{{"abilities", (*suite).hasAbilities}}, cases) {
 			if target.NoHosts && slices.Contains(needTasks, c.name) {
 				continue
@@ -325,7 +325,7 @@ func (s *suite) connect() live {
 	s.absent = false
 	c := s.open()
 	s.Cleanup(c.hosts.Close)
-	l := live{Console: app.Console{Ask: s.asking(c), Shell: c.hosts.Shell}, do: func(ops ...plan.Operation) {
+	l := live{Ask: s.asking(c), Shell: c.hosts.Shell, do: func(ops ...plan.Operation) {
 		out, err := s.lane(c).Run(s.Context(), plan.Batch{Steps: []plan.Step{{Ops: ops}}}, func(plan.Progress) {})
 		s.check(err)
 		s.check(out[0].Err)

@@ -146,7 +146,7 @@ var appCases = []testCase{
 	}},
 	{"remove", remove},
 	{"rollback of the removal", func(s *suite) {
-		s.must("create", options{Options: plan.Options{Rollback: true}})
+		s.must("create", options{Rollback: true})
 		s.serves("moved", 2)
 		s.hasSecret()
 		remove(s)

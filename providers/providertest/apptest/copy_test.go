@@ -54,7 +54,7 @@ type copyHistory struct {
 
 func newCopyHistory(t *testing.T) *copyHistory {
 	h := &copyHistory{memory: &Memory{map[query]record{}, map[string][]byte{}}, disk: disk{orders: map[string]int{}},
-		suite: &suite{T: t, dir: t.TempDir(), block: block{kind: app.Apps, owner: "a", name: "x", instances: 1}}}
+		suite: &suite{T: t, dir: t.TempDir(), kind: app.Apps, owner: "a", name: "x", instances: 1}}
 	h.Providers = dataProviders
 	h.Config = "host \"m1\" { address = \"10.0.0.1\" }\nsource \"main\" {}\nkeeper \"main\" {}\n"
 	h.Connect = func(res *eval.Result) Hosts {
@@ -148,5 +148,5 @@ func TestNoRollbackOfACopy(t *testing.T) {
 	h := newCopyHistory(t)
 	h.take(stepBack, -1)
 	h.take(stepMove, -1)
-	h.fails(options{Options: plan.Options{Rollback: true}}, "moved this app with its data")
+	h.fails(options{Rollback: true}, "moved this app with its data")
 }

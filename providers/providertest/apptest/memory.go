@@ -352,11 +352,12 @@ func (w workload) Exec(c app.Console, in app.Instance, command []string) (int, e
 	if err != nil {
 		return 0, err
 	}
-	line := "TOKEN=" + steps.Quote(t.Token.Reveal())
+	var line strings.Builder
+	line.WriteString("TOKEN=" + steps.Quote(t.Token.Reveal()))
 	for _, word := range command {
-		line += " " + steps.Quote(word)
+		line.WriteString(" " + steps.Quote(word))
 	}
-	return c.Shell([]string{t.Host}, line)
+	return c.Shell([]string{t.Host}, line.String())
 }
 
 func (w workload) Pause() plan.Operation {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
@@ -13,18 +12,18 @@ func TestMemory(t *testing.T) { Run(t, NewMemory()) }
 // A rollback doesn't bring back an app that moved: its successor would have to go at the same time.
 func TestRollbackAfterMove(t *testing.T) {
 	s := &suite{T: t, Target: NewMemory(), dir: t.TempDir(),
-		block: block{kind: app.Apps, owner: "a", platform: "memory.one", name: "x", version: "one", instances: 1}}
+		kind: app.Apps, owner: "a", platform: "memory.one", name: "x", version: "one", instances: 1}
 	s.apply("create")
 	s.platform = s.Second
 	s.apply("create delete")
-	r := s.must("", options{Options: plan.Options{Rollback: true}, planOnly: true})
+	r := s.must("", options{Rollback: true, planOnly: true})
 	s.contains(r.text(), "The rollback is incomplete")
 }
 
 // An app that was never healthy stays as it failed, and its output can still be read.
 func TestNeverHealthy(t *testing.T) {
 	s := &suite{T: t, Target: NewMemory(), dir: t.TempDir(),
-		block: block{kind: app.Apps, owner: "a", platform: "memory.one", name: "x", version: "broken", instances: 1}}
+		kind: app.Apps, owner: "a", platform: "memory.one", name: "x", version: "broken", instances: 1}
 	s.fails(options{}, "Last lines of stderr of the task on m1:\n  err-broken\n", "no earlier version")
 	s.exists(true)
 	s.contains(s.output(app.LogOptions{Stream: app.Stdout}), "out-broken")

@@ -22,8 +22,8 @@ type watched struct {
 }
 
 func newWatched(t *testing.T, more string) *watched {
-	w := &watched{writes: -1, suite: &suite{T: t, Target: NewMemory(), dir: t.TempDir(), block: block{
-		kind: app.Apps, owner: "a", platform: "memory.one", name: "x", version: "one", instances: 2, more: more}}}
+	w := &watched{writes: -1, suite: &suite{T: t, Target: NewMemory(), dir: t.TempDir(),
+		kind: app.Apps, owner: "a", platform: "memory.one", name: "x", version: "one", instances: 2, more: more}}
 	connect := w.Connect
 	w.Connect = func(res *eval.Result) Hosts {
 		h := connect(res)
@@ -167,9 +167,9 @@ func TestKilledMoves(t *testing.T) {
 func TestNoOverlap(t *testing.T) {
 	w := newWatched(t, "overlap = false")
 	w.platform = "memory.two"
-	w.fails(options{Options: plan.Options{Targets: []string{"app.x"}}}, "must never run twice")
+	w.fails(options{Targets: []string{"app.x"}}, "must never run twice")
 	w.contains(fmt.Sprint(w.apply("delete create").Items[0].Change.Downtime), "no task runs")
-	w.must("", options{Options: plan.Options{Rollback: true}, planOnly: true})
+	w.must("", options{Rollback: true, planOnly: true})
 }
 
 // An app without data may move with -target. The old one runs until a whole plan removes it.
@@ -215,8 +215,8 @@ func TestOverrides(t *testing.T) {
 // With -target, a job would run on both schedules.
 func TestJobDoesNotMoveWithTarget(t *testing.T) {
 	s := &suite{T: t, Target: NewMemory(), dir: t.TempDir(),
-		block: block{kind: app.Jobs, owner: "a", platform: "memory.one", name: "x", version: "one"}}
+		kind: app.Jobs, owner: "a", platform: "memory.one", name: "x", version: "one"}
 	s.apply("create")
 	s.platform = "memory.two"
-	s.fails(options{Options: plan.Options{Targets: []string{"job.x"}}}, "It replaces memory.one:x")
+	s.fails(options{Targets: []string{"job.x"}}, "It replaces memory.one:x")
 }

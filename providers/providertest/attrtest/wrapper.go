@@ -16,7 +16,7 @@ func Wrap(h *conformance.Host, service string) []string {
 	read := func(p string) string { return strings.TrimRight(h.Files[p].Content, "\n") }
 	args := []string{"/usr/sbin/" + service}
 	for _, p := range []string{"/etc/default/mesos", "/etc/default/" + service} {
-		for _, line := range strings.Split(read(p), "\n") {
+		for line := range strings.SplitSeq(read(p), "\n") {
 			name, value, _ := strings.Cut(line, "=")
 			if value == "`cat /etc/mesos/zk`" {
 				value = read("/etc/mesos/zk")

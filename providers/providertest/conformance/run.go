@@ -191,11 +191,12 @@ func (s *scenario) desired() (*plan.Desired, diag.List) {
 // and their addresses. It writes the configuration to dir, where relative paths start.
 func Evaluate(t *testing.T, dir string, ps []providers.Provider, hosts map[string]string, blocks ...string) (*eval.Result, diag.List) {
 	t.Helper()
-	world := "clusterform {\n  name = \"test\"\n}\n"
+	var world strings.Builder
+	world.WriteString("clusterform {\n  name = \"test\"\n}\n")
 	for _, n := range slices.Sorted(maps.Keys(hosts)) {
-		world += fmt.Sprintf("host %q {\n  address = %q\n}\n", n, hosts[n])
+		world.WriteString(fmt.Sprintf("host %q {\n  address = %q\n}\n", n, hosts[n]))
 	}
-	for name, text := range map[string]string{"hosts.cf.hcl": world, "blocks.cf.hcl": strings.Join(blocks, "\n")} {
+	for name, text := range map[string]string{"hosts.cf.hcl": world.String(), "blocks.cf.hcl": strings.Join(blocks, "\n")} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

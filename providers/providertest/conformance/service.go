@@ -40,7 +40,7 @@ func (h *Host) unitFiles(name string) []string {
 // installs are the targets that a unit's [Install] section names.
 func (h *Host) installs(name string) []string {
 	_, section, _ := strings.Cut(h.Files[unitDir+name+".service"].Content, "[Install]\n")
-	for _, line := range strings.Split(section, "\n") {
+	for line := range strings.SplitSeq(section, "\n") {
 		if v, ok := strings.CutPrefix(line, "WantedBy="); ok {
 			return strings.Fields(v)
 		}

@@ -216,7 +216,7 @@ func (c change) successor(v view, want object, paths []string) object {
 	case c.service.restores == "": // a copy keeps its own, so that each rollback goes further back
 		labels[previousLabel] = healthy
 	}
-	labels[deployedLabel] = view{service: service{ID: v.ID, Spec: want}}.version()
+	labels[deployedLabel] = view{ID: v.ID, Spec: want}.version()
 	return want
 }
 

@@ -191,7 +191,7 @@ func (a App) Removal(f plan.Facts) (_ app.Ending, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
 	removal := transition{app: a, before: v.Spec}
 	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{removal, f}, fewerTasks{v.Spec})
-	return app.Ending{Consequences: plan.Consequences{Finders: finders, Transition: removal},
+	return app.Ending{Finders: finders, Transition: removal,
 		IfKept: []plan.EffectFinder{keptData{a}}}, false
 }
 

@@ -295,7 +295,7 @@ func TestAdoptedServiceStaysAsASecondWriter(t *testing.T) {
 		adopted, shares bool
 	}{{"true", true, true}, {"true", false, false}, {"false", true, false}} {
 		next := declare(t, "name = \"renamed\"\noverlap = "+c.overlap+"\nswarm {\n"+orders+onS1+"\n}")
-		old := plan.Orphan{Claim: plan.Claim{Adopted: c.adopted, Data: map[string]string{nameKey: "plain"}}}
+		old := plan.Orphan{Adopted: c.adopted, Data: map[string]string{nameKey: "plain"}}
 		q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
 		var effects []plan.Effect
 		for _, finder := range e.state(next, plan.Input{Predecessors: []plan.Orphan{old}}).Finders {

@@ -85,7 +85,7 @@ func blockOf(spec object, platform, at string) providers.Found {
 		r.own.Set("spec", written(nil, rest), at)
 	}
 	r.app.Block("swarm", r.own)
-	return providers.Found{NestedBlock: providers.NestedBlock{Labels: []string{label}, Body: r.app}}
+	return providers.Found{Labels: []string{label}, Body: r.app}
 }
 
 func isHealth(b providers.NestedBlock) bool { return b.Type == "health" }

@@ -16,7 +16,7 @@ func TestEditsBesideANewName(t *testing.T) {
 	r, _ := providers.First(res.Desired.Resources, func(r *plan.Resource) bool { return r.Addr == "app.web" })
 	next := r.Spec.(app.Resource)
 	facts, _ := e.ask(next.Queries()...)
-	old := plan.Orphan{Claim: plan.Claim{ID: app.PlatformOf(next.ID) + ":plain"}, Removal: &plan.Resource{}}
+	old := plan.Orphan{ID: app.PlatformOf(next.ID) + ":plain", Removal: &plan.Resource{}}
 	got, complete := next.Since(plan.Input{Facts: facts}, old)
 	want := []plan.Delta{{Field: "env.MARATHON_APP_ID", Before: "/plain", After: "/renamed"},
 		{Field: "instances", Before: "2", After: "1"}}

@@ -172,7 +172,7 @@ port "gossip" {
   host = 7000
 }`)
 	env := as[[]string](get(a.spec(), variables))
-	for _, want := range strings.Fields(`MARATHON_APP_ID=/shop/web MARATHON_APP_RESOURCE_MEM=32.0 HOST=0.0.0.0
+	for want := range strings.FieldsSeq(`MARATHON_APP_ID=/shop/web MARATHON_APP_RESOURCE_MEM=32.0 HOST=0.0.0.0
 		MARATHON_APP_LABEL_A_B={{"{{"}}x}} TEXT={{"{{"}}.Node.ID}} MESOS_TASK_ID={{.Task.ID}} PORT=10001 PORT0=10001
 		PORT_HTTP=10001 PORT1=10000 PORT_70=7000 PORTS=10001,10000,7000`) {
 		if !slices.Contains(env, want) || a.Name() != "shop-web" {
@@ -381,7 +381,7 @@ func TestOldTasksKeepTheirReservations(t *testing.T) {
 
 func TestSuccessorGetsThePortOfAStoppedApp(t *testing.T) {
 	const body = "port \"a\" { host = 8080 }\nswarm { constraints = [\"node.hostname==s1\"] }\n"
-	in := plan.Input{Predecessors: []plan.Orphan{{Claim: plan.Claim{Data: map[string]string{nameKey: "plain"}}}}}
+	in := plan.Input{Predecessors: []plan.Orphan{{Data: map[string]string{nameKey: "plain"}}}}
 	for overlap, fits := range map[string]bool{"false": true, "true": false} {
 		why := captured(t).state(declare(t, body+"overlap = "+overlap), in).Impossible
 		if (why == "") != fits || !fits && !strings.Contains(why, "Set overlap = false") {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -68,7 +69,7 @@ func (a App) Observe(o app.Observer) (seen app.Observation, err error) {
 			seen.AddRunning(task, t.Serves())
 		case (state == "failed" || state == "rejected") && !v.outdated[t.ID]:
 			seen.Failures = append(seen.Failures, app.Failure{Task: app.Instance{ID: t.ID, Host: v.host(t)},
-				Started: t.CreatedAt, Ended: t.Status.Timestamp, Reason: app.Reason{Text: cmp.Or(t.Status.Err, state)}})
+				Started: t.CreatedAt, Ended: t.Status.Timestamp, Text: cmp.Or(t.Status.Err, state)})
 		case t.DesiredState == "running":
 			seen.Tasks = append(seen.Tasks, task)
 		}
@@ -219,13 +220,14 @@ func (a App) Exec(c app.Console, in app.Instance, command []string) (int, error)
 	} else if at < 0 {
 		return 0, fmt.Errorf("the task %s has ended", in.ID)
 	}
-	line := "docker exec -i "
+	var line strings.Builder
+	line.WriteString("docker exec -i ")
 	if c.Terminal {
-		line += "-t "
+		line.WriteString("-t ")
 	}
-	line += steps.Quote(v.tasks[at].Status.ContainerStatus.ContainerID)
+	line.WriteString(steps.Quote(v.tasks[at].Status.ContainerStatus.ContainerID))
 	for _, word := range command {
-		line += " " + steps.Quote(word)
+		line.WriteString(" " + steps.Quote(word))
 	}
 	host := []string{in.Host, v.nodes[in.Node].Address()}
 	for _, n := range a.swarm.Nodes {
@@ -234,5 +236,5 @@ func (a App) Exec(c app.Console, in app.Instance, command []string) (int, error)
 			break
 		}
 	}
-	return c.Shell(host, line)
+	return c.Shell(host, line.String())
 }

@@ -127,7 +127,7 @@ func TestSameAsOpenSSH(t *testing.T) {
 					t.Fatalf("ssh -G %s: %v", host, err)
 				}
 				want := map[string][]string{}
-				for _, l := range strings.Split(string(out), "\n") {
+				for l := range strings.SplitSeq(string(out), "\n") {
 					k, v, _ := strings.Cut(l, " ")
 					want[k] = append(want[k], v)
 				}
@@ -345,7 +345,7 @@ func TestMistakesNameTheLine(t *testing.T) {
 // Splitting never panics, and joining the quoted words gives them back.
 func FuzzLine(f *testing.F) {
 	for _, text := range files {
-		for _, l := range strings.Split(text, "\n") {
+		for l := range strings.SplitSeq(text, "\n") {
 			f.Add(l)
 		}
 	}

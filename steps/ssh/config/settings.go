@@ -189,7 +189,7 @@ func (r *resolver) settings() (*Settings, error) {
 // separated by commas, the first hop first.
 func ParseJumps(v string) ([]Jump, error) {
 	var out []Jump
-	for _, part := range strings.Split(v, ",") {
+	for part := range strings.SplitSeq(v, ",") {
 		orig := part
 		part = strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(part), "ssh://"), "/")
 		var j Jump

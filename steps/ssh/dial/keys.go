@@ -302,7 +302,7 @@ func (d *Dialer) identity(ctx context.Context, h *host, path string, held []key,
 		return key{&lazy{ctx, d.keys, f, h.Passphrase, pub}, f.path, f.locked && !h.Passphrase.IsSet() && d.prompt == nil}
 	}
 	if f.public {
-		if private := strings.TrimSuffix(path, ".pub"); private != path {
+		if private, ok := strings.CutSuffix(path, ".pub"); ok {
 			if p := d.keys.file(private); p.err == nil {
 				return lazily(p, f.pub), ""
 			}

@@ -20,7 +20,7 @@ import (
 func TestSilentHost(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errTimeout)
-	a := &attempt{connected: true, h: &host{Spec: Spec{Name: "m1"}, set: &config.Settings{HostName: "m1", Port: 22}, timeout: time.Second}}
+	a := &attempt{connected: true, h: &host{Name: "m1", set: &config.Settings{HostName: "m1", Port: 22}, timeout: time.Second}}
 	if text := a.explain(t.Context(), ctx, errTimeout).Error(); !strings.Contains(text, "accepts connections, but no SSH server answered within 20s") {
 		t.Error(text)
 	}

@@ -36,8 +36,8 @@ func (d *Dialer) borrowAt(ctx context.Context, h *host, path string) *Conn {
 	conn.Borrowed = true
 	c, chans, reqs, err := ssh.NewClientConn(conn.wire, h.addr(), &ssh.ClientConfig{
 		// Nothing leaves this program here, so the fastest method does.
-		Config: ssh.Config{KeyExchanges: []string{ssh.KeyExchangeCurve25519}},
-		User:   h.user(), HostKeyCallback: ssh.FixedHostKey(key)})
+		KeyExchanges: []string{ssh.KeyExchangeCurve25519},
+		User:         h.user(), HostKeyCallback: ssh.FixedHostKey(key)})
 	if err != nil {
 		raw.Close()
 		return nil

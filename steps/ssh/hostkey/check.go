@@ -164,7 +164,7 @@ func choose(setting string, all []string) []string {
 		mode, setting = setting[0], setting[1:]
 	}
 	var named []string
-	for _, p := range strings.Split(setting, ",") {
+	for p := range strings.SplitSeq(setting, ",") {
 		for _, a := range slices.Concat(all, []string{ssh.KeyAlgoRSA, ssh.CertAlgoRSAv01}) {
 			if pattern.Match(a, p) && !slices.Contains(named, a) {
 				named = append(named, a)

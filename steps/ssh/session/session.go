@@ -340,7 +340,7 @@ func clean(text string, markers ...string) string {
 		text = strings.ReplaceAll(text, m, "")
 	}
 	var out []string
-	for _, l := range strings.Split(strings.ToValidUTF8(text, "?"), "\n") {
+	for l := range strings.SplitSeq(strings.ToValidUTF8(text, "?"), "\n") {
 		if l = strings.TrimSpace(l); l != "" && l != ":h" {
 			out = append(out, l)
 		}

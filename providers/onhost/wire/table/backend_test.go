@@ -40,7 +40,7 @@ func TestStoppedAppOfACopyAsksForNoLogin(t *testing.T) {
 	}{{"/db", 0, 0}, {"/db", 1, 1}, {"/other", 0, 1}, {"", 0, 1}} {
 		old := shop("/db", 0, map[string]string{"HAPROXY_0_AUTH": "staff:ann:$6$old"})
 		old.Wanted = c.wanted
-		compiler := Compiler{Settings: Settings{Groups: []string{"external"}},
+		compiler := Compiler{Groups: []string{"external"},
 			App: func(Backend) feed.App { return feed.App{} }}
 		compiler.Declare(Route{Hosts: []string{"shop"}, Login: []string{"staff", "ann", "$6$new"},
 			Backends: []Backend{{Platform: "s", App: "db", Share: 100, Formerly: c.formerly}}})

@@ -22,7 +22,7 @@ func FuzzLabels(f *testing.F) {
 			name, value, _ := strings.Cut(line, "=")
 			a.Labels[name] = value
 		}
-		c := Compiler{Settings: Settings{Groups: []string{"external"}}, App: func(Backend) feed.App { return a }}
+		c := Compiler{Groups: []string{"external"}, App: func(Backend) feed.App { return a }}
 		c.Labelled("marathon.main", a)
 		refusal := c.ReadLabels(a.Labels, 0, 10000).Refusal()
 		for _, r := range c.Routes() {

@@ -109,7 +109,7 @@ var harmlessLabels = map[string]*regexp.Regexp{
 
 // ReadLabels reads the labels of an app for the port with this index and service port.
 func (s Settings) ReadLabels(all map[string]string, index, servicePort int) Labels {
-	l := Labels{Route: Route{Listen: servicePort, OpenPort: true}}
+	l := Labels{Listen: servicePort, OpenPort: true}
 	traefik := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if strings.HasPrefix(name, LabelPrefix) {

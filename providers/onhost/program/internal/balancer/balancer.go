@@ -83,7 +83,7 @@ func (b *balancer) read(ctx context.Context, file string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var list []*server
-	for _, address := range strings.Fields(string(text)) {
+	for address := range strings.FieldsSeq(string(text)) {
 		if at := slices.IndexFunc(b.servers, func(s *server) bool { return s.address == address }); at >= 0 {
 			list = append(list, b.servers[at])
 			continue

@@ -389,7 +389,7 @@ func TestWeightsFollowSharesNotTasks(t *testing.T) {
 		share        float64
 		tasks, other int
 	}{{1, 1, 1}, {1, 100, 2}, {10, 3, 50}, {50, 1, 200}, {99, 200, 1}} {
-		sides := []side{{Backend: table.Backend{Share: c.share}}, {Backend: table.Backend{Share: 100 - c.share}}}
+		sides := []side{{Share: c.share}, {Share: 100 - c.share}}
 		for i := range c.tasks + c.other {
 			s := &sides[min(1, i/c.tasks)]
 			s.ready = append(s.ready, fmt.Sprint(i))

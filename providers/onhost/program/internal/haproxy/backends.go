@@ -40,7 +40,7 @@ type rule struct {
 }
 
 func rulesOf(r table.Route) []rule {
-	rules := []rule{{Guard: table.Guard{Login: r.Login, HTTPSOnly: r.HTTPSOnly, Moved: r.Moved, Closed: r.Closed}}}
+	rules := []rule{{Login: r.Login, HTTPSOnly: r.HTTPSOnly, Moved: r.Moved, Closed: r.Closed}}
 	if r.OpenPort {
 		rules[0].condition = forHost
 	}

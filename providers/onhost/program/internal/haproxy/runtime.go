@@ -198,19 +198,19 @@ func (w Worker) Enforce(c Config) (map[string]map[string]Server, error) {
 	if len(commands) == 0 {
 		return have, err
 	}
-	answers := ""
+	var answers strings.Builder
 	for some := range slices.Chunk(commands, 15) { // these fit into HAProxy's buffer
 		answer, err := w.ask(some...)
 		if err != nil {
 			return have, err
 		}
-		answers += answer
+		answers.WriteString(answer)
 	}
 	// Answers have no status, so the effect counts. A server that isn't deleted does no harm.
 	have, err = w.Servers()
 	for _, command := range c.commands(have) {
 		if !strings.HasPrefix(command, "del ") {
-			return have, fmt.Errorf("HAProxy didn't carry out %q: %.200q", command, strings.TrimSpace(answers))
+			return have, fmt.Errorf("HAProxy didn't carry out %q: %.200q", command, strings.TrimSpace(answers.String()))
 		}
 	}
 	return have, err

@@ -8,8 +8,8 @@ import (
 
 func TestCheckOnAnotherPort(t *testing.T) {
 	a := app{Labels: map[string]string{"HAPROXY_0_BACKEND_HEALTHCHECK_PORT_INDEX": "2",
-		"HAPROXY_1_BACKEND_HEALTHCHECK_PORT_INDEX": "0"}}
-	a.HealthChecks = []check{{Protocol: "MESOS_HTTP"}}
+		"HAPROXY_1_BACKEND_HEALTHCHECK_PORT_INDEX": "0"},
+		HealthChecks: []check{{Protocol: "MESOS_HTTP"}}}
 	if a.isHTTP(0) || !a.isHTTP(1) || a.isHTTP(2) {
 		t.Error("only the port that borrows this check is for HTTP")
 	}

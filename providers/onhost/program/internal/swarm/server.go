@@ -194,7 +194,7 @@ func appsOf(taskList, serviceList, nodeList []byte) (apps []service, err error) 
 		byService[t.ServiceID] = append(byService[t.ServiceID], t)
 	}
 	for _, s := range services {
-		a := service{App: feed.App{Name: s.Spec.Name, Labels: s.Spec.Labels, Wanted: len(byService[s.ID])}}
+		a := service{Name: s.Spec.Name, Labels: s.Spec.Labels, Wanted: len(byService[s.ID])}
 		a.Created = s.CreatedAt
 		if r := s.Spec.Mode.Replicated; r != nil {
 			a.Wanted = r.Replicas
