@@ -17,9 +17,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/blakesmith/ar"
 	ocireg "github.com/google/go-containerregistry/pkg/registry"
 
 	"github.com/clusterform/clusterform/examples"
@@ -30,6 +28,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/all"
+	"github.com/clusterform/clusterform/providers/providertest/arfile"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
@@ -223,18 +222,7 @@ func deb(t *testing.T, name, version string) string {
 	check(err)
 	check(tw.Close())
 	check(z.Close())
-	var out bytes.Buffer
-	w := ar.NewWriter(&out)
-	check(w.WriteGlobalHeader())
-	for _, m := range []struct {
-		name string
-		data []byte
-	}{{"debian-binary", []byte("2.0\n")}, {"control.tar.gz", archive.Bytes()}} {
-		check(w.WriteHeader(&ar.Header{Name: m.name, Size: int64(len(m.data)), Mode: 0o644, ModTime: time.Unix(0, 0)}))
-		_, err := w.Write(m.data)
-		check(err)
-	}
 	file := filepath.Join(t.TempDir(), name+".deb")
-	check(os.WriteFile(file, out.Bytes(), 0o600))
+	check(os.WriteFile(file, arfile.Deb(arfile.Member{Name: "control.tar.gz", Content: archive.Bytes()}), 0o600))
 	return file
 }

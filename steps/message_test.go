@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -382,6 +383,24 @@ func TestQuotingThroughShells(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The expected words are those of Python's shlex.split, with comments.
+func TestSplit(t *testing.T) {
+	for line, want := range map[string][]string{
+		"":                                    nil,
+		` a  "b c"	'd e'f g\ h "" # i`:        {"a", "b c", "d ef", "g h", ""},
+		`pass=a$b;c&d|e tags=(1,2) <x> {a,b}`: {"pass=a$b;c&d|e", "tags=(1,2)", "<x>", "{a,b}"},
+		`~/key web[01:50] * ` + "`id` $(id)":  {"~/key", "web[01:50]", "*", "`id`", "$(id)"},
+		`"a\"b\\c\d" '\' if ! é`:              {`a"b\c\d`, `\`, "if", "!", "é"},
+	} {
+		if got, err := Split(line); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, %v", line, got, err)
+		}
+	}
+	if got, err := Split(`a "b`); err == nil {
+		t.Errorf("an open quote gives %q", got)
+	}
 }
 
 func FuzzQuoting(f *testing.F) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
+	"mvdan.cc/sh/v3/shell"
 )
 
 // word renders s as one word of shell, quoted only where it must be.
@@ -26,6 +27,28 @@ func words(ss []string) string {
 // Quote renders s in single quotes, also when it would need none. It is shorter
 // than word for text with many quotes.
 func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+
+// Split returns the words of a line. Quotes, backslashes and comments count as in a shell, but nothing is expanded and
+// there are no operators. That is how Ansible and systemd read their lines.
+func Split(line string) ([]string, error) {
+	// While the shell's parser reads the line, its special characters are moved to a plane for private use.
+	const special, private = "$`~{};&|<>()", 0xF0000
+	words, err := shell.Fields(strings.Map(func(r rune) rune {
+		if strings.ContainsRune(special, r) {
+			return r + private
+		}
+		return r
+	}, line), nil)
+	for i, w := range words {
+		words[i] = strings.Map(func(r rune) rune {
+			if strings.ContainsRune(special, r-private) {
+				return r - private
+			}
+			return r
+		}, w)
+	}
+	return words, err
+}
 
 // emit renders a command that prints exactly these bytes. Builtins do it, except
 // for content with many NUL bytes, which goes through base64.

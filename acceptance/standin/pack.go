@@ -15,8 +15,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/blakesmith/ar"
 	"github.com/google/rpmpack"
+
+	"github.com/clusterform/clusterform/providers/providertest/arfile"
 )
 
 const maintainer = "clusterform <noreply@clusterform.invalid>"
@@ -101,18 +102,8 @@ func (l layout) deb(o Options, entries []entry, scripts map[string][]byte) ([]by
 	if err != nil {
 		return nil, err
 	}
-	var out bytes.Buffer
-	w := ar.NewWriter(&out)
-	add := func(name string, content []byte) error {
-		err := w.WriteHeader(&ar.Header{Name: name, Mode: 0o644, Size: int64(len(content)), ModTime: epoch})
-		if err == nil {
-			_, err = w.Write(content)
-		}
-		return err
-	}
-	err = errors.Join(w.WriteGlobalHeader(),
-		add("debian-binary", []byte("2.0\n")), add("control.tar.gz", control), add("data.tar.gz", data))
-	return out.Bytes(), err
+	return arfile.Deb(arfile.Member{Name: "control.tar.gz", Content: control},
+		arfile.Member{Name: "data.tar.gz", Content: data}), nil
 }
 
 const controlFormat = `Package: %s

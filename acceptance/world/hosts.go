@@ -15,8 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/shlex"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/kit/framework"
@@ -166,7 +164,7 @@ var (
 
 // script does what a shell would do with the commands of the providers.
 func (m *machine) script(c steps.Command) {
-	word := func(text string) string { words, _ := shlex.Split(text); return strings.Join(words, " ") }
+	word := func(text string) string { words, _ := steps.Split(text); return strings.Join(words, " ") }
 	if found := writesNote.FindStringSubmatch(c.Script); found != nil {
 		m.put(word(found[2]), regular(word(found[1])+"\n"))
 	} else if found := removes.FindStringSubmatch(c.Script); found != nil {
@@ -213,7 +211,7 @@ func (m *machine) variables(paths ...string) map[string]string {
 			if name, value, ok := strings.Cut(line, "="); ok && line[0] != '#' {
 				value = strings.ReplaceAll(value, "`cat /etc/mesos/zk`", m.Files["/etc/mesos/zk"].Content)
 				value = strings.ReplaceAll(value, "$"+name, out[name])
-				words, _ := shlex.Split(value) // a wrong one leaves the variable empty
+				words, _ := steps.Split(value) // a wrong one leaves the variable empty
 				out[strings.TrimPrefix(name, "export ")] = strings.Join(words, " ")
 			}
 		}

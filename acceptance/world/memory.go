@@ -18,8 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/shlex"
-
 	"github.com/clusterform/clusterform/cmd/inprocess"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
@@ -208,7 +206,7 @@ var download = regexp.MustCompile(`^echo (\w+); exec tail -c \+1 (\S+)$`)
 
 // Execute sends a file, as a backup asks for it.
 func (s *session) Execute(_ context.Context, host, line string, t ssh.Terminal) (int, error) {
-	words, _ := shlex.Split(line) // nothing matches after an error
+	words, _ := steps.Split(line) // nothing matches after an error
 	found := download.FindStringSubmatch(words[len(words)-1])
 	if found == nil {
 		s.w.unknown("the command %s", line)

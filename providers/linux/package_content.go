@@ -10,7 +10,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/blakesmith/ar"
 	"github.com/cavaliergopher/cpio"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
@@ -29,8 +28,8 @@ func PackageFileContent(file, name string) ([]byte, error) {
 		return nil, unreadable(file, err)
 	}
 	defer f.Close()
-	r := bufio.NewReader(f)
 	if strings.HasSuffix(file, ".rpm") {
+		r := bufio.NewReader(f)
 		if _, err := readRPM(r); err != nil {
 			return nil, err
 		}
@@ -41,7 +40,7 @@ func PackageFileContent(file, name string) ([]byte, error) {
 		files := cpio.NewReader(io.LimitReader(plain, contentMost))
 		return find(name, files, files.Next, func(h *cpio.Header) string { return h.Name })
 	}
-	files, err := debMember(ar.NewReader(r), "data.tar")
+	files, err := debMember(f, "data.tar")
 	if err != nil {
 		return nil, err
 	}

@@ -6,13 +6,14 @@ import (
 	"compress/gzip"
 	"testing"
 
-	"github.com/blakesmith/ar"
 	"github.com/google/rpmpack"
+
+	"github.com/clusterform/clusterform/providers/providertest/arfile"
 )
 
 func TestPackageFileContent(t *testing.T) {
 	const name, text = "/usr/bin/mesos-init-wrapper", "#!/bin/sh\n"
-	var data, out bytes.Buffer
+	var data bytes.Buffer
 	z := gzip.NewWriter(&data)
 	w := tar.NewWriter(z)
 	for n, body := range map[string]string{"./etc/x": "x", "." + name: text} {
@@ -26,19 +27,8 @@ func TestPackageFileContent(t *testing.T) {
 	if w.Close() != nil || z.Close() != nil {
 		t.Fatal("the archive cannot be written")
 	}
-	a := ar.NewWriter(&out)
-	if err := a.WriteGlobalHeader(); err != nil {
-		t.Fatal(err)
-	}
-	for n, body := range map[string][]byte{"debian-binary": []byte("2.0\n"), "data.tar.gz": data.Bytes()} {
-		if err := a.WriteHeader(&ar.Header{Name: n, Mode: 0o644, Size: int64(len(body))}); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := a.Write(body); err != nil {
-			t.Fatal(err)
-		}
-	}
-	files := map[string]string{"deb": write(t, "x.deb", out.Bytes())}
+	packed := arfile.Deb(arfile.Member{Name: "data.tar.gz", Content: data.Bytes()})
+	files := map[string]string{"deb": write(t, "x.deb", packed)}
 	for _, kind := range []string{"gzip", "xz", "zstd"} {
 		r, err := rpmpack.NewRPM(rpmpack.RPMMetaData{Name: "mesos", Version: "1.11.0", Release: "1", Arch: "x86_64", Compressor: kind})
 		if err != nil {

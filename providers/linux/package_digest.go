@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/blakesmith/ar"
 	"github.com/clusterform/clusterform/plan"
 )
 
@@ -21,10 +20,10 @@ import (
 // debScripts are the scripts of a package that dpkg keeps (deb-preinst(5) and so on).
 var debScripts = []string{"preinst", "postinst", "prerm", "postrm"}
 
-// debContents returns the digest of a .deb, from the files of its control member. members is at
-// what follows them. The checksums of many packages leave out the configuration files, so these
+// debContents returns the digest of a .deb, from the files of its control member.
+// The checksums of many packages leave out the configuration files, so these
 // are read. It returns "" for a package without checksums: dpkg makes some of its own.
-func debContents(control map[string][]byte, members *ar.Reader) string {
+func debContents(control map[string][]byte, f io.ReaderAt) string {
 	if control["md5sums"] == nil {
 		return ""
 	}
@@ -41,7 +40,7 @@ func debContents(control map[string][]byte, members *ar.Reader) string {
 	if len(missing) == 0 {
 		return plan.Hash(all)
 	}
-	files, err := debMember(members, "data.tar")
+	files, err := debMember(f, "data.tar")
 	if err != nil {
 		return ""
 	}

@@ -5,9 +5,8 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/blakesmith/ar"
-
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/providertest/arfile"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -47,23 +46,9 @@ func TestContentsOfDeb(t *testing.T) {
 		{"missing configuration file", archive(t, append(control, conffiles...)...), archive(t, "./etc/b.conf", "b"), false, false},
 		{"without checksums", archive(t, control[:2]...), archive(t), false, false},
 	} {
-		var b bytes.Buffer
-		w := ar.NewWriter(&b)
-		if err := w.WriteGlobalHeader(); err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range []struct {
-			name string
-			body []byte
-		}{{"debian-binary", []byte("2.0\n")}, {"control.tar", c.control}, {"data.tar", c.data}} {
-			if err := w.WriteHeader(&ar.Header{Name: m.name, Mode: 0o644, Size: int64(len(m.body))}); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := w.Write(m.body); err != nil {
-				t.Fatal(err)
-			}
-		}
-		m, err := ReadPackageFile(write(t, "a.deb", b.Bytes()))
+		packed := arfile.Deb(arfile.Member{Name: "control.tar", Content: c.control},
+			arfile.Member{Name: "data.tar", Content: c.data})
+		m, err := ReadPackageFile(write(t, "a.deb", packed))
 		if err != nil || (m.Contents == installed) != c.same || (m.Contents != "") != c.known {
 			t.Errorf("%s: %+v, %v", c.name, m, err)
 		}

@@ -10,15 +10,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
-	"github.com/blakesmith/ar"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
+	"pault.ag/go/debian/deb"
 )
 
 // PackageMeta is what a package file says about itself; Version is as the
@@ -44,12 +45,11 @@ func ReadPackageFile(file string) (PackageMeta, error) {
 }
 
 // ReadPackage is ReadPackageFile for a file that is open. Its name says what it is.
-func ReadPackage(f io.Reader, file string) (m PackageMeta, err error) {
-	r := bufio.NewReader(f)
+func ReadPackage(f io.ReaderAt, file string) (m PackageMeta, err error) {
 	if strings.HasSuffix(file, ".rpm") {
-		m, err = readRPM(r)
+		m, err = readRPM(bufio.NewReader(io.NewSectionReader(f, 0, math.MaxInt64)))
 	} else {
-		m, err = readDeb(r)
+		m, err = readDeb(f)
 	}
 	if err == nil && (m.Name == "" || m.Version == "") {
 		err = errors.New("it has no package name or version")
@@ -61,11 +61,10 @@ func ReadPackage(f io.Reader, file string) (m PackageMeta, err error) {
 }
 
 // readDeb reads the control file in the control member (deb(5)), and what Contents is made of.
-func readDeb(r io.Reader) (PackageMeta, error) {
-	members := ar.NewReader(r)
-	files, err := debMember(members, "control.tar")
+func readDeb(f io.ReaderAt) (PackageMeta, error) {
+	files, err := debMember(f, "control.tar")
 	if err != nil {
-		return PackageMeta{}, fmt.Errorf("it has no control member: %w", err)
+		return PackageMeta{}, err
 	}
 	parts := map[string][]byte{}
 	for {
@@ -86,13 +85,13 @@ func readDeb(r io.Reader) (PackageMeta, error) {
 	m := PackageMeta{Control: strings.TrimSuffix(string(parts["control"]), "\n") + "\n"}
 	fields, _ := providers.First(stanzas(m.Control), func(f map[string]string) bool { return f != nil })
 	m.Name, m.Version, m.Arch = fields["package"], fields["version"], fields["architecture"]
-	m.Contents = debContents(parts, members)
+	m.Contents = debContents(parts, f)
 	return m, nil
 }
 
-// debMember goes on to the archive that is the member with that prefix.
-func debMember(members *ar.Reader, prefix string) (*tar.Reader, error) {
-	plain, err := plainMember(members, prefix)
+// debMember returns the archive that is the member with that prefix.
+func debMember(f io.ReaderAt, prefix string) (*tar.Reader, error) {
+	plain, err := plainMember(f, prefix)
 	if err != nil {
 		return nil, err
 	}
@@ -100,14 +99,19 @@ func debMember(members *ar.Reader, prefix string) (*tar.Reader, error) {
 }
 
 // plainMember is debMember without a limit, before the archive is read.
-func plainMember(members *ar.Reader, prefix string) (io.Reader, error) {
+func plainMember(f io.ReaderAt, prefix string) (io.Reader, error) {
+	members, err := deb.LoadAr(f)
+	if err != nil {
+		return nil, errors.New("it doesn't start like a Debian package")
+	}
 	for {
-		h, err := members.Next()
-		if err != nil {
-			return nil, err
-		}
-		if name := strings.TrimSuffix(strings.TrimSpace(h.Name), "/"); strings.HasPrefix(name, prefix) {
-			return decompress(name, members)
+		switch m, err := members.Next(); {
+		case errors.Is(err, io.EOF):
+			return nil, fmt.Errorf("it has no %s", prefix)
+		case err != nil, m.Size < 0:
+			return nil, errors.New("a header is damaged")
+		case strings.HasPrefix(m.Name, prefix):
+			return decompress(m.Name, bufio.NewReader(m.Data))
 		}
 	}
 }

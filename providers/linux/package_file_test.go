@@ -10,14 +10,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/blakesmith/ar"
 	"github.com/google/rpmpack"
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
+
+	"github.com/clusterform/clusterform/providers/providertest/arfile"
 )
 
 // deb makes a package whose control member is compressed in one way.
-func deb(t *testing.T, member string, compress func(io.Writer) io.WriteCloser) string {
+func debFile(t *testing.T, member string, compress func(io.Writer) io.WriteCloser) string {
 	t.Helper()
 	var control bytes.Buffer
 	z := compress(&control)
@@ -36,23 +37,7 @@ func deb(t *testing.T, member string, compress func(io.Writer) io.WriteCloser) s
 			t.Fatal(err)
 		}
 	}
-	var out bytes.Buffer
-	a := ar.NewWriter(&out)
-	if err := a.WriteGlobalHeader(); err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range []struct {
-		name string
-		body []byte
-	}{{"debian-binary", []byte("2.0\n")}, {member, control.Bytes()}} {
-		if err := a.WriteHeader(&ar.Header{Name: m.name, Mode: 0o644, Size: int64(len(m.body))}); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := a.Write(m.body); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return write(t, "x.deb", out.Bytes())
+	return write(t, "x.deb", arfile.Deb(arfile.Member{Name: member, Content: control.Bytes()}))
 }
 
 func write(t *testing.T, name string, content []byte) string {
@@ -87,7 +72,7 @@ func TestReadDeb(t *testing.T) {
 			return z
 		},
 	} {
-		m, err := ReadPackageFile(deb(t, member, compress))
+		m, err := ReadPackageFile(debFile(t, member, compress))
 		want := PackageMeta{Name: "mesos", Version: "1:1.11.0-2.0.1", Arch: "amd64", Control: m.Control}
 		if err != nil || m != want || !strings.Contains(m.Control, "Package: mesos") {
 			t.Errorf("%s: %+v, %v", member, m, err)
@@ -123,6 +108,7 @@ func TestReadRPM(t *testing.T) {
 
 func FuzzReadPackage(f *testing.F) {
 	f.Add([]byte("!<arch>\ndebian-binary   0           0     0     100644  4         `\n2.0\n"), false)
+	f.Add([]byte("!<arch>\ndebian-binary   0           0     0     100644  -60       `\n"), false)
 	f.Add(append([]byte{0xed, 0xab, 0xee, 0xdb}, make([]byte, 200)...), true)
 	f.Fuzz(func(t *testing.T, content []byte, rpm bool) {
 		name := "x.deb"

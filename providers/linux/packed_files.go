@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 
-	"github.com/blakesmith/ar"
 	"github.com/cavaliergopher/cpio"
 )
 
@@ -27,7 +26,7 @@ func WalkPacked(file string, visit func(PackedFile) bool) error {
 		return unreadable(file, err)
 	}
 	defer f.Close()
-	next, err := packedFiles(bufio.NewReader(f), file)
+	next, err := packedFiles(f, file)
 	if err != nil {
 		return err
 	}
@@ -44,15 +43,15 @@ func WalkPacked(file string, visit func(PackedFile) bool) error {
 }
 
 // packedFiles returns the function that goes on to the next entry.
-func packedFiles(r *bufio.Reader, file string) (next func() (PackedFile, error), err error) {
+func packedFiles(f *os.File, file string) (next func() (PackedFile, error), err error) {
 	var plain io.Reader
 	switch path.Ext(file) {
 	case ".rpm":
-		return rpmFiles(r)
+		return rpmFiles(bufio.NewReader(f))
 	case ".deb":
-		plain, err = plainMember(ar.NewReader(r), "data.tar")
+		plain, err = plainMember(f, "data.tar")
 	default:
-		plain, err = decompress(file, r)
+		plain, err = decompress(file, bufio.NewReader(f))
 	}
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 
 // parts are the descriptors of an image that name its content: the image itself, and everything
 // below it.
-func parts(d ocispec.Descriptor, open func(sum string) (io.ReadCloser, error)) ([]ocispec.Descriptor, error) {
+func parts[R io.ReadCloser](d ocispec.Descriptor, open func(sum string) (R, error)) ([]ocispec.Descriptor, error) {
 	out := []ocispec.Descriptor{d}
 	if d.MediaType != ocispec.MediaTypeImageIndex && d.MediaType != ocispec.MediaTypeImageManifest &&
 		d.MediaType != "application/vnd.docker.distribution.manifest.v2+json" && d.MediaType != "application/vnd.docker.distribution.manifest.list.v2+json" {

@@ -72,11 +72,22 @@ func (m *Maker) Size(sum string) (int64, bool) {
 	return n, err == nil
 }
 
+// Blob is content that is open for reading.
+type Blob interface {
+	io.ReadCloser
+	io.ReaderAt
+}
+
+// section is a Blob in the existing bundle, whose file stays open.
+type section struct{ *io.SectionReader }
+
+func (section) Close() error { return nil }
+
 // Open reads content that was collected.
-func (m *Maker) Open(sum string) (io.ReadCloser, error) {
+func (m *Maker) Open(sum string) (Blob, error) {
 	if m.old != nil {
 		if r, err := m.old.Open(sum); err == nil {
-			return io.NopCloser(r), nil
+			return section{r}, nil
 		}
 	}
 	return os.Open(filepath.Join(m.dir, sum))

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clusterform/clusterform/acceptance/harness/kernel"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -155,7 +154,7 @@ func (a *Agent) removeOrphans(recovered []*executor) {
 	for name := range strings.FieldsSeq(string(names)) {
 		id, ofMesos := strings.CutPrefix(name, containerOf(""))
 		owns := func(e *executor) bool { return e.hello.Container == id }
-		if ofMesos && uuid.Validate(id) == nil && !slices.ContainsFunc(recovered, owns) {
+		if _, err := uuid.Parse(id); ofMesos && err == nil && !slices.ContainsFunc(recovered, owns) {
 			a.engine().remove(id)
 		}
 	}

@@ -14,8 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -44,7 +43,7 @@ func (a *Agent) run(in wire.Run) {
 	}
 	f.info = in.Framework
 	e := &executor{framework: f, info: in.Task, task: task.New(fid, in.Task), hello: wire.Hello{Framework: fid,
-		Executor: id, Container: uuid.NewString()}}
+		Executor: id, Container: uuid.New().String()}}
 	f.executors[id] = e
 	runs := filepath.Join("slaves", a.info.ID.Value, "frameworks", fid, "executors", id, "runs")
 	e.dir = filepath.Join(a.flags.String("work_dir"), runs, e.hello.Container)

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"

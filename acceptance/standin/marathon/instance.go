@@ -7,8 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clusterform/clusterform/acceptance/standin/info"
 	"github.com/clusterform/clusterform/acceptance/standin/task"
@@ -62,7 +61,7 @@ func (m *Marathon) staying(app string) []*instance {
 
 // schedule adds an instance, which waits for an offer.
 func (m *Marathon) schedule(a *App) {
-	id, _ := uuid.NewUUID() // the clock is there
+	id := uuid.NewV7()
 	i := &instance{ID: strings.ReplaceAll(a.ID[1:], "/", "_") + ".instance-" + id.String(), App: a.ID, Version: a.Version, Spec: a}
 	if at := slices.IndexFunc(m.stopped, func(old *instance) bool { return old.App == a.ID }); at >= 0 {
 		i.ID, i.Attempt = m.stopped[at].ID, m.stopped[at].Attempt

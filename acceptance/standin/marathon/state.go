@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // Group is a directory of apps.
@@ -182,7 +181,7 @@ func (m *Marathon) commit(next *state, version string, force bool, restarted ...
 		return "", err
 	}
 	todo := steps(m.state, next, func(id string) bool { return slices.Contains(restarted, id) })
-	d := &deployment{ID: uuid.NewString(), Version: version, Steps: todo}
+	d := &deployment{ID: uuid.New().String(), Version: version, Steps: todo}
 	var locks []*deployment
 	stops := true
 	for _, a := range d.actions() {

@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clusterform/clusterform/acceptance/standin/daemon"
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
@@ -66,7 +65,7 @@ func Main(build daemon.Build, argv0 string, args, environ []string, stdout, stde
 }
 
 func newInfo(build daemon.Build, at daemon.Address) Info {
-	i := Info{ID: uuid.NewString(), PID: fmt.Sprintf("master@%s:%d", at.IP, at.Port), Port: at.Port,
+	i := Info{ID: uuid.New().String(), PID: fmt.Sprintf("master@%s:%d", at.IP, at.Port), Port: at.Port,
 		Hostname: at.Hostname, Version: build.Version, Address: Address{at.Hostname, at.IP, at.Port}}
 	for _, name := range build.Since(capabilities) {
 		i.Capabilities = append(i.Capabilities, task.Capability{Type: name})

@@ -6,8 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/clusterform/clusterform/acceptance/standin/endpoint"
 	"github.com/clusterform/clusterform/acceptance/standin/info"
@@ -173,7 +172,7 @@ func (m *Master) schedulerCall(w http.ResponseWriter, r *http.Request, principal
 		if c.Subscribe.Framework.Principal == "" {
 			c.Subscribe.Framework.Principal = principal
 		}
-		s := &stream{id: uuid.NewString()}
+		s := &stream{id: uuid.New().String()}
 		m.subscribe(s, c.Subscribe.Framework)
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Mesos-Stream-Id", s.id)

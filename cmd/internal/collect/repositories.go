@@ -49,6 +49,8 @@ func (r *repository) same(o *repository) bool {
 // store gets files of repositories.
 type store struct{ *bundle.Maker }
 
+func (s store) Open(sum string) (io.ReadCloser, error) { return s.Maker.Open(sum) }
+
 func (store) Missing(err error) bool { return bundle.Gone(err) }
 
 // readRepositories reads the repositories of all hosts that install packages.

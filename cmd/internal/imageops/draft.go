@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/distribution/reference"
-	"github.com/google/shlex"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/cmd/internal/run"
@@ -21,6 +20,7 @@ import (
 	"github.com/clusterform/clusterform/images/take"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Shrinking says which image to make small, and how to exercise it.
@@ -107,7 +107,7 @@ func (d *Draft) setTests(s Shrinking) diag.List {
 		probes = append(probes, "url = "+quoted(url))
 	}
 	for i, line := range append(s.Args[:len(s.Args):len(s.Args)], s.Commands...) {
-		words, err := shlex.Split(line)
+		words, err := steps.Split(line)
 		switch isArgs := i < len(s.Args); {
 		case err != nil:
 			return run.Problem("Invalid flag value", "%q has an unclosed quote, or ends with a backslash.", line)

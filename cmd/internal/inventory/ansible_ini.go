@@ -3,9 +3,8 @@ package inventory
 import (
 	"strings"
 
-	"github.com/google/shlex"
-
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/steps"
 )
 
 var (
@@ -50,7 +49,7 @@ func (a *ansible) ini(s source, text []byte) {
 			continue
 		}
 		words := uncommented.FindString(bare)
-		fields, err := shlex.Split(words)
+		fields, err := steps.Split(words)
 		if err != nil || len(fields) == 0 || len(words) < len(bare) && bare[len(words)] != '#' {
 			a.errorf(at, "This line has an unclosed quotation mark.")
 			continue

@@ -7,10 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/shlex"
-
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // connect reads the variables by which Ansible reaches a host, and its labels. Of two names for one
@@ -122,7 +121,7 @@ var optionValue = lazy.Compile(`^(\w+)[\s=]+(.*)$`)
 
 // sshOptions splits arguments of ssh into options and other words.
 func sshOptions(text string) (options []sshOption, rest []string, ok bool) {
-	words, err := shlex.Split(text)
+	words, err := steps.Split(text)
 	for i := 0; i < len(words); i++ {
 		flags, isFlag := strings.CutPrefix(words[i], "-")
 		if !isFlag {

@@ -106,7 +106,7 @@ var collectionDocs = []Doc{
 var encodingDocs = []Doc{
 	{Name: "base64decode", Text: "Decodes base64 to a string.", Example: `base64decode("aGVsbG8=")`, Result: `"hello"`},
 	{Name: "base64encode", Text: "Encodes a string as base64.", Example: `base64encode("hello")`, Result: `"aGVsbG8="`},
-	{Name: "base64gzip", Text: "Compresses a string with gzip and encodes it as base64.", Example: `length(base64gzip("hello")) > 20`, Result: `true`},
+	{Name: "base64gzip", Text: "Compresses a string with gzip and encodes it as base64. Another release of clusterform may compress it differently.", Example: `length(base64gzip("hello")) > 20`, Result: `true`},
 	{Name: "csvdecode", Text: "Parses CSV into a list of objects; the first line names their attributes.", Example: `csvdecode("name,disk\na1,ssd")`, Result: `tolist([{ name = "a1", disk = "ssd" }])`},
 	{Name: "jsondecode", Text: "Parses JSON.", Example: `jsondecode("{\"a\": [1, true]}")`, Result: `{ a = [1, true] }`},
 	{Name: "jsonencode", Text: "Encodes a value as JSON.", Example: `jsonencode({ a = [1, true] })`, Result: `"{\"a\":[1,true]}"`},

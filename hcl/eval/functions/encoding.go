@@ -3,7 +3,6 @@ package functions
 import (
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -14,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/uuid"
+	"github.com/klauspost/compress/gzip"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 )
@@ -37,7 +37,8 @@ var (
 	})
 	base64GzipFunc = text("string", func(a []string) (string, error) {
 		var b bytes.Buffer
-		z := gzip.NewWriter(&b) // writes no time, so the bytes are always the same
+		// Go's own compressor would make the result depend on the Go that built clusterform.
+		z := gzip.NewWriter(&b)
 		_, err := z.Write([]byte(a[0]))
 		err = cmp.Or(err, z.Close())
 		return base64.StdEncoding.EncodeToString(b.Bytes()), err

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/shlex"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -131,7 +129,7 @@ func (o overrides) placed(file string, settings setting.List) setting.List {
 
 func (o overrides) flagsOf(command string) (out setting.List) {
 	given := Running{Flags: map[string]string{}}
-	words, _ := shlex.Split(command) // systemd also rejects an open quote
+	words, _ := steps.Split(command) // systemd also rejects an open quote
 	given.arguments(ownArguments(words))
 	for _, name := range slices.Sorted(maps.Keys(given.Flags)) {
 		flag := o.f.flagSetting(name, given.Flags[name])

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/shlex"
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Assigned returns the settings in a variable: its options for Java, or else the variable itself.
@@ -182,7 +182,7 @@ func Unit(text string) (out List) {
 }
 
 func unitVariables(text string) (out List) {
-	words, err := shlex.Split(text)
+	words, err := steps.Split(text)
 	if err != nil {
 		return List{Variable("Environment", text)}
 	}
