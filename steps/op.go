@@ -42,16 +42,8 @@ type Upload struct {
 	Size   int64
 	// Content, when not nil, is read instead of the file Local, such as its decrypted content.
 	Content io.ReaderAt `json:"-"`
-	// Program, when not nil, is what the lane loads as Content. Local then only names it.
+	// Program, when not nil, is loaded by the lane; see Built. Until then, Local only names it, and Digest is its ID.
 	Program *programs.Program `json:"-"`
-}
-
-// ProgramOf returns the one of clusterform's own programs that an operation uploads, or nil.
-func ProgramOf(op plan.Operation) *programs.Program {
-	if w, ok := op.(WriteFile); ok && w.Upload != nil {
-		return w.Upload.Program
-	}
-	return nil
 }
 
 // Open returns what At and Size refer to, and the function that closes it.

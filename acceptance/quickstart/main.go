@@ -15,12 +15,19 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
+	"github.com/clusterform/clusterform/acceptance/images/rig"
+	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/plan/programs"
+	"github.com/clusterform/clusterform/providers/onhost"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -30,10 +37,11 @@ type quickstart struct {
 	full bool
 	packages
 
-	docker bool   // agents run images
-	source string // the directory of clusterform's source
-	state  *lab.State
-	began  time.Time
+	docker  bool     // agents run images
+	source  string   // the directory of clusterform's source
+	busybox v1.Image // the base of the app's image
+	state   *lab.State
+	began   time.Time
 }
 
 func main() {
@@ -73,12 +81,40 @@ func (q *quickstart) run(ctx context.Context) (err error) {
 		fmt.Println(text)
 	}
 	q.docker = q.clusterD || lab.HasCgroup1()
+	if err := q.equip(ctx); err != nil {
+		return fmt.Errorf("no host was made, because this machine lacks something:\n\n%w", err)
+	}
 	if err := q.prepare(ctx); errors.Is(err, errNoHosts) && ctx.Err() == nil {
 		return errors.Join(err, q.preview(ctx, nil))
 	} else if err != nil {
 		return err
 	}
 	return q.tour(ctx)
+}
+
+// equip gets what the later steps need on this machine, and returns all that it lacks. The lab installs its own tools.
+func (q *quickstart) equip(ctx context.Context) (lacks error) {
+	if !q.hasApp() {
+		return nil
+	}
+	for _, p := range q.ownPrograms() {
+		if lacks == nil { // the remedy is the same for all
+			lacks = p.Check(ctx)
+		}
+	}
+	if q.docker {
+		var err error
+		if q.busybox, err = rig.Busybox(ctx); err != nil {
+			return errors.Join(lacks, fmt.Errorf("apt can't download busybox-static, for the app's image: %w", err))
+		}
+	}
+	return lacks
+}
+
+// ownPrograms are those of clusterform that the proxy and the image need.
+func (q *quickstart) ownPrograms() []*programs.Program {
+	all := []*programs.Program{onhost.Program.For(runtime.GOARCH), entrypoint.Renderer.For(runtime.GOARCH)}
+	return slices.DeleteFunc(all, func(p *programs.Program) bool { return p == nil || !q.hasApp() })
 }
 
 // hosts gives the agents of ClusterD only cgroups v2, and those of Apache's Mesos v1 if the machine has them.

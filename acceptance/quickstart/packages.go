@@ -38,6 +38,9 @@ func (p *packages) choose(ctx context.Context) (err error) {
 	return err
 }
 
+// hasApp reports whether there is a Marathon: a real Mesos needs a real one.
+func (p *packages) hasApp() bool { return !p.real || p.realMarathon }
+
 // buildStandIns writes the packages that the user didn't give into dir.
 func (p *packages) buildStandIns(ctx context.Context, dir string) (err error) {
 	if p.real {

@@ -5,19 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 
 	"github.com/clusterform/clusterform/acceptance/images/rig"
-	"github.com/clusterform/clusterform/providers/onhost"
 )
 
 // tour takes the reader through the four steps.
 func (q *quickstart) tour(ctx context.Context) error {
-	// The proxy's program is built at its first use. Meanwhile, the first step mostly waits for apt.
+	// The second step would build these programs. The first one mostly waits for apt, so they are built beside it.
 	var building sync.WaitGroup
-	building.Go(func() { _, _ = onhost.Program.For(runtime.GOARCH).Bytes(ctx, func(string) {}) }) // apply reports errors
+	building.Go(func() {
+		for _, p := range q.ownPrograms() {
+			_, _ = p.Bytes(ctx, func(string) {}) // apply reports errors
+		}
+	})
 	if err := q.installCluster(ctx); err != nil {
 		return err
 	}
@@ -73,7 +75,7 @@ func (q *quickstart) showFlags(ctx context.Context, host, dir string) error {
 }
 
 func (q *quickstart) deployApp(ctx context.Context) error {
-	if q.marathon == "" {
+	if !q.hasApp() {
 		q.say("2. The app is left out: a real Mesos needs a real Marathon, from -marathon-deb")
 		return nil
 	}
@@ -87,7 +89,7 @@ func (q *quickstart) deployApp(ctx context.Context) error {
 		q.say("2. An image from two stages and a template, as an app behind a proxy")
 		busybox := q.state.Hosts[0].Address.String() + ":5000/busybox:latest"
 		variables += fmt.Sprintf("busybox = %q\n", busybox)
-		if err := rig.PushBusybox(ctx, busybox); err != nil {
+		if err := rig.Push(ctx, busybox, q.busybox); err != nil {
 			return err
 		}
 	}
@@ -120,7 +122,7 @@ func (q *quickstart) rollOut(ctx context.Context) error {
 		return err
 	}
 	reports := []func() string{schedule}
-	if q.marathon != "" {
+	if q.hasApp() {
 		fmt.Println("Meanwhile, a client asks the app for its page.")
 		reports = append(reports, keepAsking(ctx, q.url()))
 	}
@@ -140,7 +142,7 @@ func (q *quickstart) showStatus(ctx context.Context) error {
 // conclude says what to do next.
 func (q *quickstart) conclude() {
 	edit := "sed -i 's/Good morning/Good evening/' app.cf.hcl"
-	if q.marathon == "" {
+	if !q.hasApp() {
 		edit = "sed -i 's/3days/4days/' mesos.auto.cfvars.hcl"
 	}
 	q.say("Done")

@@ -3,15 +3,11 @@ package entrypoint
 import (
 	"embed"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/programs"
 )
-
-// MaxSize is the most bytes the program may have on any platform.
-const MaxSize = 1_500_000
 
 var (
 	//go:embed program/*.go program/*.s rules/*.go
@@ -20,17 +16,18 @@ var (
 	testerSource embed.FS
 
 	// Renderer is the program at ProgramPath.
-	Renderer = &programs.Source{Name: "entrypoint", Tree: rendererSource, Dir: "images/entrypoint", Main: "program"}
+	Renderer = &programs.Source{Name: "entrypoint", Tree: rendererSource, Dir: "images/entrypoint", Main: "program",
+		Architectures: []string{"386", "amd64", "arm", "arm64", "ppc64le", "riscv64", "s390x"}}
 	// Tester runs a test inside an image. It never becomes part of one.
-	Tester = &programs.Source{Name: "image tester", Tree: testerSource, Dir: "images/entrypoint", Main: "tester"}
+	Tester = &programs.Source{Name: "image tester", Tree: testerSource, Dir: "images/entrypoint", Main: "tester",
+		Architectures: []string{"amd64", "arm64"}}
 )
 
-// Platforms lists those of a program, sorted, as in linux/arm64.
+// Platforms lists those of a program, as in linux/arm64.
 func Platforms(s *programs.Source) (all []string) {
-	for arch := range s.Lock().Files {
+	for _, arch := range s.Architectures {
 		all = append(all, "linux/"+arch)
 	}
-	slices.Sort(all)
 	return all
 }
 

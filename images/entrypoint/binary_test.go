@@ -17,7 +17,6 @@ import (
 
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/plan/sample"
 )
 
@@ -39,7 +38,7 @@ var plainBuild = sync.OnceValues(func() ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "program"))
 })
 
-// bytesFor returns the locked program. The sample of the tests takes a plain build instead.
+// bytesFor returns the program that images get. The sample of the tests takes a plain build instead.
 func bytesFor(t testing.TB, platform string) []byte {
 	t.Helper()
 	if platform == own() && !sample.All() {
@@ -50,26 +49,27 @@ func bytesFor(t testing.TB, platform string) []byte {
 		return program
 	}
 	program, err := entrypoint.For(entrypoint.Renderer, platform).Bytes(t.Context(), func(text string) { t.Log(text) })
-	if errors.Is(err, programs.ErrToolchain) {
-		t.Skip(programs.ErrToolchain)
-	} else if err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	return program
 }
+
+// maxSize is the most bytes that the program may add to an image.
+const maxSize = 2_000_000
 
 func TestBinaries(t *testing.T) {
 	if len(entrypoint.Platforms(entrypoint.Renderer)) != len(machines) {
 		t.Errorf("platforms: %v", entrypoint.Platforms(entrypoint.Renderer))
 	}
 	for _, platform := range entrypoint.Platforms(entrypoint.Renderer) {
-		if size := entrypoint.For(entrypoint.Renderer, platform).Size; size > entrypoint.MaxSize {
-			t.Errorf("%s: %d bytes, more than %d", platform, size, entrypoint.MaxSize)
-		}
 		if !sample.All() || platform != own() && !sample.Long() {
-			continue // each locked build compiles Go's own packages again
+			continue // each such build compiles Go's own packages again
 		}
 		program := bytesFor(t, platform)
+		if len(program) > maxSize {
+			t.Errorf("%s: %d bytes, more than %d", platform, len(program), maxSize)
+		}
 		file, err := elf.NewFile(bytes.NewReader(program))
 		if err != nil {
 			t.Errorf("%s: %v", platform, err)
@@ -113,7 +113,7 @@ func TestPlatforms(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, variant := range []string{"linux/arm/v5", "linux/arm/v6", "linux/arm/v7"} {
-		if got, err := entrypoint.Binary(variant); err != nil || got.File != arm.File {
+		if got, err := entrypoint.Binary(variant); err != nil || got.ID != arm.ID {
 			t.Errorf("%s: %v", variant, err)
 		}
 	}

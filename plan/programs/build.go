@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
+	"go/version"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -21,80 +19,64 @@ import (
 	"github.com/clusterform/clusterform/plan/limits"
 )
 
-// ErrToolchain says that Go is installed, but may not use the locked toolchain.
-var ErrToolchain = errors.New("GOTOOLCHAIN rules out the version of Go that it needs")
+// minimumGo is the version in the project's go.mod.
+const minimumGo = "1.27"
 
-// Build compiles the program, and fails unless the result is the locked one.
+// Build compiles the program with the installed Go.
 func (p *Program) Build(ctx context.Context) ([]byte, error) {
-	if p.source.Digest() != p.lock.Source {
-		return nil, errors.New(`its source was changed without "go run ./cmd/internal/generate -lock"`)
-	}
-	content, err := p.source.Compile(ctx, p.lock, p.arch)
+	out, err := os.MkdirTemp("", "clusterform-program-")
 	if err != nil {
 		return nil, err
 	}
-	if got := FileOf(content); got != p.File {
-		return nil, fmt.Errorf("the result has the SHA-256 %.12s instead of %.12s; this Go may be a modified one",
-			got.Digest, p.Digest)
+	defer os.RemoveAll(out)
+	file := filepath.Join(out, "result")
+	if err := p.runGo(ctx, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", file); err != nil {
+		return nil, err
 	}
-	return content, nil
-}
-
-// Digest hashes the files that are compiled.
-func (s *Source) Digest() string {
-	sum := sha256.New()
-	_ = fs.WalkDir(s.Tree, ".", func(name string, _ fs.DirEntry, _ error) error { // embedded files can always be read
-		if ext := path.Ext(name); ext == ".s" || ext == ".go" && !strings.HasSuffix(name, "_test.go") {
-			text, _ := fs.ReadFile(s.Tree, name)
-			fmt.Fprintf(sum, "%s %d\n%s", name, len(text), text)
-		}
-		return nil
-	})
-	return fmt.Sprintf("%x", sum.Sum(nil))
-}
-
-// Compile builds the source with the toolchain and the modules of a lock. It sets everything that may change the
-// bytes, so they are the same on every machine.
-func (s *Source) Compile(ctx context.Context, l Lock, arch string) ([]byte, error) {
-	dir, err := os.MkdirTemp("", "clusterform-program-")
+	executable, err := limits.ReadLarge(file)
 	if err != nil {
 		return nil, err
+	}
+	return p.seal(executable), nil
+}
+
+// runGo runs a command of Go on the main package, in a module of its own. It takes only ownSettings from the user,
+// so one version of Go gives the same bytes on every machine.
+func (p *Program) runGo(ctx context.Context, args ...string) error {
+	dir, err := os.MkdirTemp("", "clusterform-source-")
+	if err != nil {
+		return err
 	}
 	defer os.RemoveAll(dir)
-	command, settings, err := findGo(ctx, dir, l.Toolchain)
-	if err != nil {
-		return nil, err
+	if err := p.source.writeModule(dir); err != nil {
+		return err
 	}
-	if err := s.writeModule(dir, l); err != nil {
-		return nil, err
+	command, settings, err := findGo(ctx, dir)
+	if err != nil {
+		return err
 	}
 	// With more memory, the compiler needs a quarter less time.
-	env := []string{"GOGC=400", "CGO_ENABLED=0", "GOOS=linux", "GOARCH=" + arch,
+	env := []string{"GOGC=400", "CGO_ENABLED=0", "GOOS=linux", "GOARCH=" + p.arch,
 		// The oldest processors of each kind, so that one program does for all variants of a platform.
 		"GOAMD64=v1", "GO386=sse2", "GOARM=5", "GOARM64=v8.0", "GOPPC64=power8", "GORISCV64=rva20u64",
 		"GOENV=off", "GOEXPERIMENT=", "GODEBUG=", "GOFIPS140=off"}
 	for _, name := range ownSettings {
 		env = append(env, name+"="+settings[name])
 	}
-	_, err = runGo(ctx, command, dir, env,
-		"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", "result", "./"+s.Package())
-	if err != nil {
-		return nil, err
-	}
-	return limits.ReadLarge(filepath.Join(dir, "result"))
+	_, err = run(ctx, command, dir, env, append(args, "./"+p.source.Package())...)
+	return err
 }
 
-func (s *Source) writeModule(dir string, l Lock) error {
-	var module strings.Builder
-	module.WriteString("module github.com/clusterform/clusterform\ngo " + strings.TrimPrefix(l.Toolchain, "go") + "\n")
-	for _, line := range l.Modules {
-		if version, _, found := strings.Cut(line, "/go.mod "); found {
-			module.WriteString("require " + version + "\n")
+func (s *Source) writeModule(dir string) error {
+	module := []byte("module github.com/clusterform/clusterform\ngo " + minimumGo + "\n")
+	for line := range strings.Lines(s.Modules) {
+		if required, _, found := strings.Cut(line, "/go.mod "); found {
+			module = fmt.Appendf(module, "require %s\n", required)
 		}
 	}
 	return errors.Join(
-		os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module.String()), 0o600),
-		os.WriteFile(filepath.Join(dir, "go.sum"), []byte(strings.Join(l.Modules, "\n")+"\n"), 0o600),
+		os.WriteFile(filepath.Join(dir, "go.mod"), module, 0o600),
+		os.WriteFile(filepath.Join(dir, "go.sum"), []byte(s.Modules), 0o600),
 		os.CopyFS(filepath.Join(dir, s.Dir), s.Tree))
 }
 
@@ -102,48 +84,30 @@ func (s *Source) writeModule(dir string, l Lock) error {
 var ownSettings = []string{"GOTOOLCHAIN", "GOPROXY", "GONOPROXY", "GOSUMDB", "GONOSUMDB", "GOINSECURE", "GOAUTH",
 	"GOPATH", "GOMODCACHE", "GOCACHE", "GOTMPDIR"}
 
-// findGo returns a go command, and the ownSettings with which it runs a toolchain. It prefers one that needs no
-// download. Source: go.dev/doc/toolchain.
-func findGo(ctx context.Context, dir, toolchain string) (command string, settings map[string]string, err error) {
+// findGo returns a go command that can build the module in dir, and its ownSettings. It is the one in PATH, or else
+// the one that built clusterform, because sudo resets PATH.
+func findGo(ctx context.Context, dir string) (command string, settings map[string]string, err error) {
 	err = errors.New("there is no go in PATH")
-	for _, candidate := range goCommands() {
-		var own map[string]string
-		question := append([]string{"env", "-json", "GOVERSION"}, ownSettings...)
-		out, failure := runGo(ctx, candidate, dir, nil, question...)
-		if err = cmp.Or(failure, json.Unmarshal(out, &own)); err != nil {
+	//lint:ignore SA1019 The place at build time is what is wanted.
+	for _, name := range []string{"go", filepath.Join(runtime.GOROOT(), "bin", "go")} {
+		if command, _ = exec.LookPath(name); !filepath.IsAbs(command) {
 			continue
 		}
-		switch rule := own["GOTOOLCHAIN"]; {
-		case own["GOVERSION"] == toolchain:
-			return candidate, own, nil
-		case command != "": // the first one downloads
-		case strings.HasSuffix(rule, "auto"):
-			command, settings, own["GOTOOLCHAIN"] = candidate, own, toolchain
-		case strings.HasSuffix(rule, "path"):
-			command, settings, own["GOTOOLCHAIN"] = candidate, own, toolchain+"+path"
-		default:
-			err = fmt.Errorf("%w: %s is %s, with GOTOOLCHAIN=%s", ErrToolchain, candidate, own["GOVERSION"], rule)
+		out, failure := run(ctx, command, dir, nil, append([]string{"env", "-json", "GOVERSION"}, ownSettings...)...)
+		if err = cmp.Or(failure, json.Unmarshal(out, &settings)); err != nil {
+			continue
 		}
+		// Distributions and experiments add words to the version. A development build has none to compare.
+		have, _, _ := strings.Cut(settings["GOVERSION"], " ")
+		if !version.IsValid(have) || version.Compare(have, "go"+minimumGo) >= 0 {
+			return command, settings, nil
+		}
+		err = fmt.Errorf("%s is only %s", command, have)
 	}
-	if command == "" {
-		return "", nil, err
-	}
-	return command, settings, nil
+	return "", nil, err
 }
 
-// goCommands returns the go in PATH, and the one that built this program: sudo resets PATH.
-func goCommands() (found []string) {
-	//lint:ignore SA1019 The place at build time is what is wanted.
-	root := runtime.GOROOT()
-	for _, name := range []string{"go", filepath.Join(root, "bin", "go")} {
-		if command, err := exec.LookPath(name); err == nil && filepath.IsAbs(command) {
-			found = append(found, command)
-		}
-	}
-	return slices.Compact(found)
-}
-
-func runGo(ctx context.Context, command, dir string, env []string, args ...string) ([]byte, error) {
+func run(ctx context.Context, command, dir string, env []string, args ...string) ([]byte, error) {
 	var said bytes.Buffer
 	cmd := exec.CommandContext(ctx, command, args...)
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = dir, &said, 10*time.Second

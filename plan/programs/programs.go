@@ -1,19 +1,23 @@
 // Package programs provides the executables that clusterform puts on hosts and into images. Git has only their
-// source, and a lock file with their digests. Plans need no more than that; cmd/internal/generate writes it.
+// source. A program is known by the digest of that source, so plans are the same whichever Go compiles it.
 //
 // The package imports only leaves. Start reading at Program.Bytes.
 package programs
 
 import (
+	"bytes"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
+	"embed"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/user"
 	"path"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,67 +26,97 @@ import (
 	"github.com/clusterform/clusterform/plan/limits"
 )
 
+// built has the programs after go generate.
+//
+//go:embed built
+var built embed.FS
+
 // Source is the embedded source of a program.
 type Source struct {
 	Name string // for messages
 	Tree fs.FS
-	Dir  string // of Tree in the project. The bytes depend on the import paths.
+	Dir  string // of Tree in the project
 	Main string // the main package in Tree
+	// Modules are the lines of the project's go.sum that it needs.
+	Modules       string
+	Architectures []string // as Go names them
 
-	found sync.Map // bytes by digest, so that all hosts share them
+	hashed sync.Once
+	digest string
+	found  sync.Map // bytes by ID, so that all hosts share them
 }
 
-// Package is the directory of the main package in the project, and its key in the lock file.
+// Package is the directory of the main package in the project.
 func (s *Source) Package() string { return path.Join(s.Dir, s.Main) }
 
-// Lock returns the program's part of the lock file.
-func (s *Source) Lock() Lock { return locks()[s.Package()] }
-
 // For returns the program for Linux on an architecture, or nil if there is none.
-func (s *Source) For(arch string) *Program { return s.Locked(s.Lock(), arch) }
-
-// Locked is For with another lock.
-func (s *Source) Locked(l Lock, arch string) *Program {
-	if f, exists := l.Files[arch]; exists {
-		return &Program{File: f, source: s, lock: l, arch: arch}
+func (s *Source) For(arch string) *Program {
+	if !slices.Contains(s.Architectures, arch) {
+		return nil
 	}
-	return nil
+	return &Program{ID: hash([]byte(s.Digest() + arch)), source: s, arch: arch}
 }
+
+// Digest hashes the modules and the files that are compiled.
+func (s *Source) Digest() string {
+	s.hashed.Do(func() {
+		all := []byte(s.Modules)
+		_ = fs.WalkDir(s.Tree, ".", func(name string, _ fs.DirEntry, _ error) error { // embedded files can always be read
+			if ext := path.Ext(name); ext == ".s" || ext == ".go" && !strings.HasSuffix(name, "_test.go") {
+				text, _ := fs.ReadFile(s.Tree, name)
+				all = fmt.Appendf(all, "%s %d\n%s", name, len(text), text)
+			}
+			return nil
+		})
+		s.digest = hash(all)
+	})
+	return s.digest
+}
+
+func hash(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
 // Program is an executable that may not have been built yet.
 type Program struct {
-	File
+	// ID is the SHA-256 of its source and architecture, in hex. Its bytes also depend on the version of Go.
+	ID     string
 	source *Source
-	lock   Lock
 	arch   string
 }
 
 func (p *Program) String() string { return fmt.Sprintf("%s (linux/%s)", p.source.Name, p.arch) }
 
 // Packed is where go generate puts the compressed program, relative to this package.
-func (p *Program) Packed() string { return "built/" + p.Digest + ".gz" }
+func (p *Program) Packed() string { return "built/" + p.ID + ".gz" }
 
-// FileOf identifies an executable.
-func FileOf(content []byte) File {
-	return File{Digest: fmt.Sprintf("%x", sha256.Sum256(content)), Size: int64(len(content))}
+// seal appends the ID to an executable, and then the SHA-256 of both. So each copy says which program it is, and
+// whether it has changed since it was built. cf_program in steps/lib/read.sh reads that on hosts.
+func (p *Program) seal(executable []byte) []byte {
+	named := slices.Concat(executable, []byte(p.ID))
+	return append(named, hash(named)...)
+}
+
+// is reports whether content is an unchanged build of the program.
+func (p *Program) is(content []byte) bool {
+	end := len(content) - len(p.ID) - 2*sha256.Size
+	return end > 0 && bytes.Equal(content, p.seal(content[:end]))
 }
 
 // Bytes returns the program: the embedded one, the one in the user's cache, or a new build, which it announces
-// with say. The result always has the locked digest. Callers must not change it.
+// with say. Callers must not change it.
 func (p *Program) Bytes(ctx context.Context, say func(string)) (content []byte, err error) {
-	if known, ok := p.source.found.Load(p.Digest); ok {
+	if known, ok := p.source.found.Load(p.ID); ok {
 		return known.([]byte), nil
 	}
-	if content = p.unpack(built); FileOf(content) != p.File {
+	if content = p.unpack(built); !p.is(content) {
 		if content, err = p.cachedOrBuilt(ctx, say); err != nil {
 			return nil, p.missing(err)
 		}
 	}
-	p.source.found.Store(p.Digest, content)
+	p.source.found.Store(p.ID, content)
 	return content, nil
 }
 
-// Check returns the error that Bytes would have for lack of Go. It builds nothing.
+// Check returns the error that Bytes would have for lack of Go or of a module. It compiles nothing.
 func (p *Program) Check(ctx context.Context) error {
 	if _, err := fs.Stat(built, p.Packed()); err == nil {
 		return nil
@@ -90,7 +124,7 @@ func (p *Program) Check(ctx context.Context) error {
 	if _, err := os.Stat(p.cacheFile()); err == nil {
 		return nil
 	}
-	if _, _, err := findGo(ctx, os.TempDir(), p.lock.Toolchain); err != nil {
+	if err := p.runGo(ctx, "list", "-deps"); err != nil {
 		return p.missing(err)
 	}
 	return nil
@@ -98,11 +132,11 @@ func (p *Program) Check(ctx context.Context) error {
 
 func (p *Program) missing(cause error) error {
 	return fmt.Errorf("clusterform was installed without its %s, and can't build it: %w.\n\n"+
-		"That needs %s in PATH, and its modules or a network. Otherwise use a release, or run "+
-		"\"GOTOOLCHAIN=auto go generate ./cmd/clusterform\" before \"go install\"", p, cause, p.lock.Toolchain)
+		"Install Go %s or later; the program for hosts also needs its modules or a network. "+
+		"Or use a release, which includes all programs", p, cause, minimumGo)
 }
 
-func (p *Program) cacheFile() string { return filepath.Join(CacheDir(os.Getenv), "programs", p.Digest) }
+func (p *Program) cacheFile() string { return filepath.Join(CacheDir(os.Getenv), "programs", p.ID) }
 
 // unpack returns what it can read of the packed program.
 func (p *Program) unpack(from fs.FS) []byte {
@@ -119,12 +153,12 @@ func (p *Program) unpack(from fs.FS) []byte {
 	return content
 }
 
-// cachedOrBuilt ignores the errors of the cache, which only saves time. A damaged or half-written file there has
-// another digest.
+// cachedOrBuilt ignores the errors of the cache, which only saves time. A damaged or half-written file there doesn't
+// match its seal.
 func (p *Program) cachedOrBuilt(ctx context.Context, say func(string)) ([]byte, error) {
 	file := p.cacheFile()
 	dir := filepath.Dir(file)
-	if content, _ := limits.ReadLarge(file); FileOf(content) == p.File {
+	if content, _ := limits.ReadLarge(file); p.is(content) {
 		return content, nil
 	}
 	say(fmt.Sprintf("Building the %s with Go, once.", p))
@@ -133,7 +167,7 @@ func (p *Program) cachedOrBuilt(ctx context.Context, say func(string)) ([]byte, 
 	defer turn.Close()
 	_ = os.MkdirAll(dir, 0o700)
 	_, _ = turn.TryLockContext(ctx, 100*time.Millisecond)
-	if content, _ := limits.ReadLarge(file); FileOf(content) == p.File {
+	if content, _ := limits.ReadLarge(file); p.is(content) {
 		return content, nil
 	}
 	content, err := p.Build(ctx)

@@ -35,7 +35,7 @@ const (
 type Item struct {
 	Kind    Kind
 	Name    string // for people: the name of a package, a URL without credentials
-	Version string // of a package
+	Version string // of a package; the pin of a module; the ID of a program for hosts
 	System  string // kind of host that it is for (SystemFact.Kind); "" for any
 	URL     string // where package managers ask for it, without credentials
 	Digest  string // SHA-256, hex

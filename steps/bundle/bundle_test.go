@@ -52,7 +52,8 @@ func save(t *testing.T, file, configuration, url string, texts ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		items = append(items, Item{Kind: Download, Name: url + "/" + text, Digest: got, Size: size})
+		items = append(items, Item{Kind: Download, Name: url + "/" + text, Version: "id of " + text,
+			Digest: got, Size: size})
 	}
 	if _, err := m.Save(t.Context(), configuration, Content{Items: items}); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"pault.ag/go/debian/version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -52,10 +53,15 @@ func (b *File) Of(configuration string) *Content {
 }
 
 // Module returns a module of any configuration by its pin, a commit or a digest.
-func (b *File) Module(pin string) (Item, bool) {
+func (b *File) Module(pin string) (Item, bool) { return b.find(Module, pin) }
+
+// Program returns a build of one of clusterform's own programs for hosts.
+func (b *File) Program(p *programs.Program) (Item, bool) { return b.find(Download, p.ID) }
+
+func (b *File) find(kind Kind, version string) (Item, bool) {
 	for _, name := range b.Configurations() {
 		for _, it := range b.Of(name).Items {
-			if it.Kind == Module && it.Version == pin {
+			if it.Kind == kind && it.Version == version {
 				return it, true
 			}
 		}

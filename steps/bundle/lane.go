@@ -83,8 +83,12 @@ func (l *Lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 				}
 				st.Ops[j] = steps.WriteFile{Path: o.Path, Mode: o.Mode, Backup: o.Backup, Upload: up}
 			case steps.WriteFile:
-				if p := steps.ProgramOf(o); p != nil && l.File.Has(p.Digest) {
-					if o.Upload, err = l.File.Upload(p.Digest); err != nil {
+				p := steps.ProgramOf(o)
+				if p == nil {
+					continue
+				}
+				if it, has := l.File.Program(p); has {
+					if o.Upload, err = l.File.Upload(it.Digest); err != nil {
 						return nil, err
 					}
 					st.Ops[j] = o

@@ -94,7 +94,7 @@ func TestLane(t *testing.T) {
 		steps.Fetch{URL: site + "/one", Path: "/etc/one", Digest: sum("one"), Mode: 0o600, Backup: true},
 		steps.Fetch{URL: "http://near.example/two", Path: "/etc/two", Digest: sum("two")},
 		steps.Install{Packages: []steps.PackageSpec{{Name: "a"}}},
-		steps.WriteFile{Upload: &steps.Upload{Program: &programs.Program{File: programs.FileOf([]byte("one"))}}},
+		steps.WriteFile{Upload: &steps.Upload{Program: &programs.Program{ID: "id of one"}}},
 	}
 	if _, err := l.Run(t.Context(), plan.Batch{Steps: []plan.Step{{Ops: ops}}}, func(plan.Progress) {}); err != nil {
 		t.Fatal(err)

@@ -260,3 +260,11 @@ cf_now() {
   read -r cf_o 2>/dev/null </proc/uptime
   printf 'Clock=%s %s\n' "${cf_o%% *}" "$(date +%s.%N)"
 }
+
+# cf_program PATH: the id of one of clusterform's own programs, unless it has changed since it was
+# built. Such a file ends with 64 digits of its id, and 64 of the SHA-256 of all before these.
+cf_program() {
+  [ -f "$1" ] && cf_n=$(wc -c <"$1") && [ "$cf_n" -gt 128 ] || return 0
+  cf_o=$(head -c "$((cf_n - 64))" <"$1" | sha256sum)
+  if [ "${cf_o%% *}" = "$(tail -c 64 <"$1" | tr -cd 0-9a-f)" ]; then tail -c 128 <"$1" | head -c 64; fi
+}

@@ -70,7 +70,8 @@ func (r *relays) clear() {
 }
 
 // relay turns the relays of a batch into uploads of what it fetched from other
-// lanes, and its borrowers into what they become. failed has what went wrong, by step.
+// lanes, its borrowers into what they become, and its programs into their bytes. failed has what
+// went wrong, by step.
 func (h *lane) relay(ctx context.Context, b plan.Batch, on func(step int, text string)) (failed map[int]error, err error) {
 	failed = map[int]error{}
 	for i, st := range b.Steps {
@@ -81,6 +82,12 @@ func (h *lane) relay(ctx context.Context, b plan.Batch, on func(step int, text s
 			case steps.Relay:
 				on(i, "the file "+path.Base(o.From)+" of "+strings.Join(o.Lanes, " or "))
 				op, err = h.all.relayed(ctx, o)
+			case steps.WriteFile:
+				if steps.ProgramOf(o) == nil {
+					continue
+				}
+				o.Upload, err = o.Upload.Built(ctx, func(text string) { on(i, text) })
+				op = o
 			default:
 				continue
 			}

@@ -1,7 +1,6 @@
 package ssh
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -43,14 +42,8 @@ func (h *lane) upload(ctx context.Context, b plan.Batch, on func(step int, text 
 		return "", nil, nil
 	}
 	failed = map[int]error{}
-	for i, w := range all {
-		if p := w.up.Program; p != nil {
-			content, err := p.Bytes(ctx, func(text string) { on(w.step, text) })
-			if err != nil {
-				failed[w.step] = err
-			}
-			all[i].up.Content = bytes.NewReader(content)
-		} else if _, done, err := w.up.Open(); err != nil {
+	for _, w := range all {
+		if _, done, err := w.up.Open(); err != nil {
 			failed[w.step] = fmt.Errorf("the file to upload is unreadable: %w", err)
 		} else {
 			done()

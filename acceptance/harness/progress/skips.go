@@ -11,7 +11,7 @@ var excuses = regexp.MustCompile(strings.Join([]string{
 	`a real Mesos`, `the real one is`, `CLUSTERFORM_ACCEPTANCE_LONG`, `the flags select other histories`,
 	`checkout lacks the commit`,
 	// The machine's distribution and its Go.
-	`sources are for another distribution`, `which this machine has no packages of`, `GOTOOLCHAIN rules out`,
+	`sources are for another distribution`, `which this machine has no packages of`,
 	`none of .* is on this machine`, `this user has no home`,
 	// Its kernel and file systems.
 	`can be mounted`, `no user namespace`, `binfmt_misc has entries`, `has no ACLs`, `digests aren't noted`,

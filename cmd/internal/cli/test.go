@@ -133,7 +133,7 @@ func (a *app) test(ctx context.Context, f testFlags, dir string) int {
 	redact := func(text string) string { return a.secrets.Redact(text) }
 	junit := &view.TestsJUnit{Tests: v, Redact: redact}
 	markdown := &view.TestsMarkdown{Tests: junit, Redact: redact}
-	t.View, t.Make = markdown, a.makeHosts(v, hosts, f.vm)
+	t.View, t.Make, t.Obstacles = markdown, a.makeHosts(v, hosts, f.vm), a.obstacles(hosts)
 	if f.again {
 		t.Again = a.keptHosts
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/lab"
 )
@@ -50,17 +51,35 @@ func (a *app) makeHosts(v view.Tests, spec lab.Spec, vm vmFlags) configtest.Make
 			m.Notes = append(m.Notes, notes...)
 			return m, err
 		}
-		if ds := lab.Preflight(spec); ds.HasErrors() { // nothing was made, because this machine can't run labs
-			for i, d := range ds {
-				ds[i].Detail = strings.TrimSuffix(d.Detail, lab.Instead) +
-					"Test files whose runs all have command = plan need no hosts and run anywhere."
-			}
+		if ds := labProblems(spec); ds.HasErrors() { // nothing was made, because this machine can't run labs
 			return nil, ds
 		}
 		m := machinesOf(&lab.State{Name: spec.Name})
 		m.Kept = ""
 		return m, err
 	}
+}
+
+// obstacles returns configtest.Tests.Obstacles for labs like spec.
+func (a *app) obstacles(spec lab.Spec) func() diag.List {
+	if a.Machines != nil {
+		return nil
+	}
+	return func() diag.List {
+		if !lab.Obstacles(spec).HasErrors() {
+			return nil // the lab installs its own tools
+		}
+		return labProblems(spec)
+	}
+}
+
+func labProblems(spec lab.Spec) diag.List {
+	ds := lab.Preflight(spec)
+	for i, d := range ds {
+		ds[i].Detail = strings.TrimSuffix(d.Detail, lab.Instead) +
+			"Test files whose runs all have command = plan need no hosts and run anywhere."
+	}
+	return ds
 }
 
 // keptHosts lists the labs of this machine.

@@ -161,16 +161,17 @@ func (c *collector) programs(ctx context.Context, all []need) {
 	seen := map[string]bool{}
 	for _, n := range all {
 		p := steps.ProgramOf(n.op)
-		if p == nil || seen[p.Digest] {
+		if p == nil || seen[p.ID] {
 			continue
 		}
-		seen[p.Digest] = true
+		seen[p.ID] = true
 		content, err := p.Bytes(ctx, c.Say)
+		it := bundle.Item{Kind: bundle.Download, Name: p.String(), Version: p.ID}
 		if err == nil {
-			_, _, err = c.Maker.Put(bytes.NewReader(content))
+			it.Digest, it.Size, err = c.Maker.Put(bytes.NewReader(content))
 		}
 		if err == nil {
-			c.add(bundle.Item{Kind: bundle.Download, Name: p.String(), Digest: p.Digest, Size: p.Size})
+			c.add(it)
 		} else if !c.stopped(ctx, err) {
 			c.fail(n.Source, "Bundle can't be written", "%s.", err)
 		}

@@ -64,11 +64,8 @@ func adapted(t *testing.T, configuration, test string) (*file, *eval.Result) {
 	}
 	tests := &Tests{Options: run.Options{Options: eval.Options{Dir: dir, Providers: all.Providers()}}}
 	f := tests.open(parsed)
-	if ds := f.versions.find(t.Context(), dir, f.Runs); ds != nil {
-		t.Fatal(ds)
-	}
-	if failed := f.prepare(t.Context()); failed != nil {
-		t.Fatal(failed.Diagnostics)
+	if f.prepare(t.Context()); f.failed != nil {
+		t.Fatal(f.failed.Diagnostics)
 	}
 	f.machines = &Machines{Network: netip.MustParsePrefix("10.77.0.0/16"), Address: func(host string) string {
 		if i := slices.Index(f.site.hostNames(), host); i >= 0 {

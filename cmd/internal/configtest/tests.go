@@ -26,8 +26,10 @@ type Tests struct {
 	// Options are for a session. Their View is asked for each run.
 	Options run.Options
 	Make    Maker
-	View    view.Tests
-	Keep    bool // leaves the hosts
+	// Obstacles says why Make can't work on this machine. It is nil for hosts in memory, which need nothing.
+	Obstacles func() diag.List
+	View      view.Tests
+	Keep      bool // leaves the hosts
 	// Unchanged also rehearses a version that declares the same as the other one.
 	Unchanged bool
 	// Again lists the hosts that earlier tests left. If it is set, each file continues on its own ones.
@@ -38,13 +40,19 @@ type Tests struct {
 
 // Run runs files one after the other, and reports whether all tests passed.
 func (t *Tests) Run(ctx context.Context, files []*config.Test) bool {
-	good := true
-	for _, f := range files {
+	// All files are prepared first, so that no host is made if this machine lacks something for one of them.
+	opened := providers.Map(files, t.open)
+	for _, f := range opened {
+		defer f.versions.remove()
+		f.prepare(ctx)
+	}
+	good, lacks := true, t.lacks(ctx, providers.Filter(opened, (*file).makesHosts))
+	for _, f := range opened {
 		if t.Interrupted = t.Interrupted || ctx.Err() != nil; t.Interrupted {
 			break
 		}
 		t.View.File(f.File)
-		good = t.open(f).run(ctx) && good
+		good = f.run(ctx, lacks) && good
 	}
 	t.Interrupted = t.Interrupted || ctx.Err() != nil
 	t.View.Done()
@@ -72,33 +80,63 @@ type file struct {
 	// machines is nil if its runs only plan.
 	machines *Machines
 	progress progress
+
+	// What prepare has found:
+	unchanged bool             // both versions declare the same
+	failed    *view.TestResult // nil unless the file has errors
+	evaluated []*eval.Result   // for the runs that apply
 }
 
 func (t *Tests) open(f *config.Test) *file {
 	return &file{Tests: t, Test: f, site: newSite(f.Lab), sources: Sources([]*config.Test{f})}
 }
 
-func (f *file) run(ctx context.Context) bool {
-	defer f.versions.remove()
-	unfound := f.versions.find(ctx, f.Options.Dir, f.Runs)
-	if unfound == nil && f.isUnchanged(ctx) {
+// lacks returns the result of all files with hosts if this machine lacks something for one of them, or else nil.
+func (t *Tests) lacks(ctx context.Context, files []*file) *view.TestResult {
+	if len(files) == 0 || t.Obstacles == nil {
+		return nil
+	}
+	lacks := view.TestResult{Status: view.TestError, Sources: files[0].sources, Diagnostics: t.Obstacles()}
+	for _, f := range files {
+		lacks.Sources = f.sources.Or(lacks.Sources)
+		for _, res := range f.evaluated {
+			lacks.Diagnostics = append(lacks.Diagnostics, t.Options.Lacks(ctx, res)...)
+		}
+	}
+	if lacks.Diagnostics == nil {
+		return nil
+	}
+	lacks.Diagnostics = run.Ended(ctx, run.OncePerLack(lacks.Diagnostics))
+	return &lacks
+}
+
+func (f *file) makesHosts() bool {
+	return !f.unchanged && f.failed == nil &&
+		slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
+}
+
+// run runs a prepared file. Only the first file with hosts shows the diagnostics of lacks.
+func (f *file) run(ctx context.Context, lacks *view.TestResult) bool {
+	makesHosts := f.makesHosts()
+	switch {
+	case f.unchanged:
 		for _, note := range f.versions.notes {
 			f.View.Note(note)
 		}
 		f.skip(0, "both versions declare the same")
 		return true
-	}
-	failed := f.failure(ctx, unfound)
-	if failed == nil {
-		failed = f.prepare(ctx)
-	}
-	if failed != nil {
-		f.report(*failed)
+	case f.failed != nil:
+		f.report(*f.failed)
 		f.skip(0, "the file has errors")
 		return false
-	}
-	makesHosts := slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
-	if makesHosts {
+	case makesHosts && lacks != nil:
+		if lacks.File == "" {
+			lacks.File = f.File
+			f.report(*lacks)
+		}
+		f.skip(0, "there are no hosts")
+		return false
+	case makesHosts:
 		if failed := f.failure(ctx, f.unreadableImages(ctx)); failed != nil {
 			f.report(*failed)
 			f.skip(0, "an image can't be read")
@@ -154,12 +192,18 @@ func (f *file) report(r view.TestResult) {
 }
 
 // prepare does everything that needs no hosts, so that mistakes are told before minutes are spent on these.
-func (f *file) prepare(ctx context.Context) *view.TestResult {
-	failed := f.check(ctx)
-	if failed == nil && f.site.shrink() {
-		failed = f.check(ctx)
+func (f *file) prepare(ctx context.Context) {
+	unfound := f.versions.find(ctx, f.Options.Dir, f.Runs)
+	if f.failed = f.failure(ctx, unfound); f.failed != nil {
+		return
 	}
-	return cmp.Or(failed, f.failure(ctx, f.site.unknownOmissions()))
+	if f.unchanged = f.isUnchanged(ctx); f.unchanged {
+		return
+	}
+	if f.failed = f.check(ctx); f.failed == nil && f.site.shrink() {
+		f.failed = f.check(ctx)
+	}
+	f.failed = cmp.Or(f.failed, f.failure(ctx, f.site.unknownOmissions()))
 }
 
 // failure is the result of a file that can't run, or nil without diagnostics.
@@ -174,7 +218,7 @@ func (f *file) failure(ctx context.Context, ds diag.List) *view.TestResult {
 func (f *file) check(ctx context.Context) *view.TestResult {
 	failed := view.TestResult{File: f.File, Status: view.TestError, Sources: Sources([]*config.Test{f.Test})}
 	told := map[string]bool{}
-	f.site.arguments = map[argument][]adaptedValue{}
+	f.site.arguments, f.evaluated = map[argument][]adaptedValue{}, nil
 	for i, r := range f.Runs {
 		if f.versions.lacks(r) {
 			continue
@@ -196,6 +240,9 @@ func (f *file) check(ctx context.Context) *view.TestResult {
 		}
 		f.sources = run.SourcesOf(res).Or(f.sources)
 		f.site.evaluated(res)
+		if r.Command == "apply" && len(r.Expected) == 0 && res.Desired != nil {
+			f.evaluated = append(f.evaluated, res)
+		}
 		if !f.isOther(r) {
 			f.site.compareName(res.Name)
 		}

@@ -1,29 +1,41 @@
 package main
 
 import (
-	"errors"
+	"os"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/plan/sample"
 )
 
-func TestLockFileIsCurrent(t *testing.T) {
+// A program is built outside the project's module, so it names its own part of go.sum.
+func TestModulesAreThoseOfTheProject(t *testing.T) {
+	const sums = "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Sum}}\n" +
+		"{{.Path}} {{.Version}}/go.mod {{.GoModSum}}{{end}}{{end}}"
 	for _, s := range sources {
-		modules, err := modulesOf(s)
+		lines, err := goList("-deps", "-f", sums, module+s.Package())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if l := s.Lock(); l.Source != s.Digest() || !slices.Equal(l.Modules, modules) {
-			t.Errorf("%s or its modules have changed: go run ./cmd/internal/generate -lock", s.Package())
+		slices.Sort(lines)
+		want := strings.Join(append(slices.Compact(lines), ""), "\n")
+		if s.Modules == want {
+			continue
+		}
+		file := s.Dir + "/modules.sum"
+		t.Errorf("the modules of %s have changed. UPDATE_GOLDEN=1 writes them into %s, to embed", s.Package(), file)
+		if os.Getenv("UPDATE_GOLDEN") != "" {
+			if err := os.WriteFile("../../../"+file, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 }
 
-// go generate checks the other architectures.
-func TestSourceGivesTheLockedPrograms(t *testing.T) {
+// go generate builds the other architectures.
+func TestInstalledGoBuildsThePrograms(t *testing.T) {
 	sample.Omit(t)
 	for _, s := range sources {
 		p := s.For(runtime.GOARCH)
@@ -32,9 +44,7 @@ func TestSourceGivesTheLockedPrograms(t *testing.T) {
 		if err == nil {
 			_, err = p.Build(t.Context())
 		}
-		if errors.Is(err, programs.ErrToolchain) {
-			t.Skip(programs.ErrToolchain)
-		} else if err != nil {
+		if err != nil {
 			t.Errorf("%s: %v", p, err)
 		}
 	}

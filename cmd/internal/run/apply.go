@@ -115,7 +115,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 		}
 	}
 	if images {
-		if ds := s.loadPrograms(ctx, p); ds != nil {
+		if ds := s.equip(ctx, p); ds != nil {
 			return nil, ds
 		}
 		built, ds := s.build(ctx, o, true, how)
@@ -263,7 +263,7 @@ func (s *Session) Walk(ctx context.Context, p *planner.Plan) diag.List {
 // walk carries out an approved plan. With again, a plan that is stale once the hosts are locked
 // isn't shown as an error: moved is true instead.
 func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool) (ds diag.List, moved bool) {
-	if ds := s.loadPrograms(ctx, p); ds != nil {
+	if ds := s.equip(ctx, p); ds != nil {
 		return ds, false
 	}
 	stop, end := s.o.Signals.Walk()

@@ -31,3 +31,6 @@ func (s StandIns) Concern(d diag.Diagnostic) bool {
 	}
 	return false
 }
+
+// namesStandIn reports whether the registry of an image has such an address.
+func namesStandIn(ref string) bool { return strings.HasPrefix(ref, "198.18.") }

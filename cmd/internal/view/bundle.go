@@ -23,7 +23,7 @@ func (i BundleItem) object() map[string]any {
 
 func (i BundleItem) cells() []string {
 	version := i.Version
-	if i.Kind == bundle.Module {
+	if i.Kind == bundle.Module || i.Kind == bundle.Download { // a digest
 		version = version[:min(12, len(version))]
 	}
 	return []string{string(i.Kind), oneLine(i.Name), oneLine(version), i.System, Bytes(i.Size)}

@@ -241,6 +241,9 @@ func (h *Host) answer(q plan.Query) any {
 		if q == steps.Sources() {
 			return steps.OutputFact{Stdout: []byte(h.sources())}
 		}
+		if path, is := strings.CutPrefix(q.Script, steps.Library("cf_program")+"cf_program "); is {
+			return steps.OutputFact{Stdout: []byte(h.Files[strings.Trim(path, "'")].Digest)} // an upload has only its ID here
+		}
 		if h.Upgrades != nil && strings.Contains(q.Script, "check-update") {
 			return steps.OutputFact{Stdout: []byte(h.Upgrades())}
 		}

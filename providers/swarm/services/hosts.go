@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -83,6 +84,14 @@ func explainProbe(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 func (p probe) needed() bool { _, is := p.shared.probed.Load(p.swarm.Name); return is }
 
 func (p probe) Digest() string { return fmt.Sprint(p.File.Digest(), p.needed()) }
+
+// Installs implements steps.ProgramInstaller.
+func (p probe) Installs() *programs.Source {
+	if !p.needed() {
+		return nil
+	}
+	return p.File.Installs()
+}
 
 func (p probe) Claim() plan.Claim { return plan.Claim{Kind: probeKind, ID: p.Path} }
 
