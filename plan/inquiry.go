@@ -142,7 +142,7 @@ func mark(set *map[string]bool, lanes ...string) {
 }
 
 // Transitions returns those of the planned changes that have the type T.
-func Transitions[T any](q *Inquiry) []T {
+func (q *Inquiry) Transitions[T any]() []T {
 	var all []T
 	for _, planned := range q.Planned {
 		if transition, is := planned.Change.Transition.(T); is {
@@ -163,13 +163,13 @@ func (q *Inquiry) DeclaredOn(lane string) []*Resource {
 }
 
 func onLane[T any](q *Inquiry, key string, all []T, lane string, laneOf func(T) string) []T {
-	return q.Once(key, func() any {
+	return q.Once(key, func() map[string][]T {
 		byLane := map[string][]T{}
 		for _, x := range all {
 			byLane[laneOf(x)] = append(byLane[laneOf(x)], x)
 		}
 		return byLane
-	}).(map[string][]T)[lane]
+	})[lane]
 }
 
 // Ends reports whether the plan stops, removes or deletes something.
@@ -188,7 +188,7 @@ func (q *Inquiry) Owned(name, owner string) string {
 
 // Once computes a value from the facts once for all finders that ask with this key. Each of them misses the answers
 // that compute has missed.
-func (q *Inquiry) Once(key string, compute func() any) any {
+func (q *Inquiry) Once[T any](key string, compute func() T) T {
 	if q.memo == nil {
 		q.memo = map[string]memo{}
 	}
@@ -198,5 +198,5 @@ func (q *Inquiry) Once(key string, compute func() any) any {
 		q.memo[key] = m
 	}
 	mark(&q.vain, m.vain...)
-	return m.value
+	return m.value.(T)
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -434,6 +435,8 @@ type HTTPFact struct {
 	// Certificates are those that a server with Lenient TLS presented, as PEM text. They are unknown on hosts whose
 	// sshd forwards nothing.
 	Certificates string `json:"-"`
+
+	kept *sync.Map // what was decoded from Body; see Keeping
 }
 
 // TimedOut implements plan.Expirer.

@@ -100,6 +100,9 @@ func loadReading(file string, keys []string) (plan.Reading, error) {
 	r := plan.Reading{Facts: make(plan.Facts, len(keys)), Ledger: saved.Ledger}
 	for i, key := range keys {
 		r.Facts[key] = saved.Facts[i]
+		if answer, is := saved.Facts[i].(steps.HTTPFact); is {
+			r.Facts[key] = answer.Keeping()
+		}
 	}
 	return r, nil
 }

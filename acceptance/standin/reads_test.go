@@ -38,6 +38,9 @@ var readers = map[string]string{
 // held to marathon/testdata.
 var ofDrains = []string{"capacity.go", "census.go", "runtimes.go", "serving.go", "task_state.go"}
 
+// decoders are the generic functions that read an answer into their type.
+var decoders = []string{"Decode", "DecodeCopy", "DecodePart", "Read"}
+
 type readKind int
 
 const (
@@ -131,7 +134,8 @@ func productReads(t *testing.T) []read {
 func newFinder() *finder {
 	return &finder{fset: token.NewFileSet(), reads: map[string]*read{}, used: map[string]bool{},
 		ranges: map[types.Object]ast.Expr{}, info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{},
-			Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{}}}
+			Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{},
+			Instances: map[*ast.Ident]types.Instance{}}}
 }
 
 // found leaves out the fields that are decoded, but never looked at.
@@ -173,6 +177,10 @@ func (f *finder) visit(n ast.Node) bool {
 	case *ast.SelectorExpr:
 		if field, ok := f.info.Uses[n.Sel].(*types.Var); ok && field.IsField() {
 			f.used[f.key(field)] = true
+		}
+	case *ast.Ident:
+		if slices.Contains(decoders, n.Name) && f.info.Instances[n].TypeArgs.Len() == 1 {
+			f.members(f.info.Instances[n].TypeArgs.At(0), "", nil)
 		}
 	case *ast.CallExpr:
 		f.decoded(n)

@@ -211,6 +211,7 @@ func TestUncovered(t *testing.T) {
 	const code = `package p
 var causes = []struct{ status int }{{status: 106}, {status: 110}}
 func decode(body []byte, into any)
+func DecodePart[T any](body []byte) (v T) { return v }
 func gate(answer struct{ Status int; Body []byte }, metrics map[string]float64) bool {
 	var list struct {
 		Slaves []struct {
@@ -223,6 +224,7 @@ func gate(answer struct{ Status int; Body []byte }, metrics map[string]float64) 
 	for _, state := range []string{"running", "killing"} {
 		_ = metrics["slave/tasks_"+state]
 	}
+	_ = DecodePart[struct{ Leader string }](answer.Body).Leader
 	a := list.Slaves[0]
 	return answer.Status != 401 && answer.Status != 503 && a.Active && a.Connected && metrics["slave/registered"] == 1 &&
 		a.Drain.State != "DRAINING" && a.Drain.State != "DRAINED"
@@ -264,7 +266,8 @@ fault: no leader
 		got = append(got, r.String())
 	}
 	slices.Sort(got)
-	want := []string{"DRAINING", "exit 110", "slave/registered", "slave/tasks_killing", "slaves.connected", "status 401"}
+	want := []string{"DRAINING", "exit 110", "leader", "slave/registered", "slave/tasks_killing", "slaves.connected",
+		"status 401"}
 	if !slices.Equal(got, want) {
 		t.Errorf("without a failing case: %q, want %q", got, want)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func document(v any) steps.HTTPFact {
-	return steps.HTTPFact{Status: http.StatusOK, Body: encode(v), Taken: true}
+	return steps.HTTPFact{Status: http.StatusOK, Body: encode(v), Taken: true}.Keeping()
 }
 
 // operatorCall returns the type of a call to /api/v1 or else the path, and the agent that it names.

@@ -78,7 +78,7 @@ func (f *scheduler) ask(q steps.HTTP) steps.HTTPFact {
 	r.Header.Set("Authorization", q.Authorization.Reveal())
 	w := httptest.NewRecorder()
 	f.ServeHTTP(w, r)
-	return steps.HTTPFact{Status: w.Code, Body: w.Body.Bytes(), Taken: true}
+	return steps.HTTPFact{Status: w.Code, Body: w.Body.Bytes(), Taken: true}.Keeping()
 }
 
 func (s *mesos) tell(f *scheduler, event object) {

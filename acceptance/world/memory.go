@@ -429,7 +429,7 @@ func (w *Memory) OfferUpgrade(host string) (offered bool) {
 var refused = steps.HTTPFact{Error: "connection refused"}
 
 func reply(status int, text string) steps.HTTPFact {
-	return steps.HTTPFact{Status: status, Body: []byte(text), Taken: true}
+	return steps.HTTPFact{Status: status, Body: []byte(text), Taken: true}.Keeping()
 }
 
 // unknown ends a test in which clusterform asks or does what this world can't answer.

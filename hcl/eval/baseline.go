@@ -3,7 +3,6 @@ package eval
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -35,10 +34,11 @@ func (r *run) readBaseline(s config.Settings) {
 	if r.report(ds); ds.HasErrors() {
 		return
 	}
-	if err := json.Unmarshal(lastComma.ReplaceAll(text, []byte("\n}")), &r.baseline); err != nil {
+	text = lastComma.ReplaceAll(text, []byte("\n}"))
+	if err := json.Unmarshal(text, &r.baseline); err != nil {
 		line := 1
-		if at, ok := errors.AsType[*json.SyntaxError](err); ok {
-			line += bytes.Count(text[:min(int(at.Offset), len(text))], []byte("\n"))
+		if at, invalid := diag.InvalidJSON(text); invalid {
+			line += bytes.Count(text[:at], []byte("\n"))
 		}
 		r.errorf(s.BaselineRange, "Baseline can't be read", "%s isn't a baseline: line %d: %s. Restore the file, or remove baseline: the plan then shows all differences.", s.Baseline, line, err)
 	}

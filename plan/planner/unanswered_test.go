@@ -53,10 +53,10 @@ func (l slowLane) Read(ctx context.Context, qs []Query) (Reading, error) {
 type guess struct{ lane string }
 
 func (g guess) empty(q *Inquiry) bool {
-	return q.Once("contents of "+g.lane, func() any {
+	return q.Once("contents of "+g.lane, func() bool {
 		facts, _ := q.FactsBeyond(g.lane, askContents)
 		return facts[askContents.Key()] == ""
-	}).(bool)
+	})
 }
 
 func (g guess) Effects(q *Inquiry, _ string) []Effect {

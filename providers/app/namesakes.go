@@ -32,7 +32,7 @@ func (m managed) mayHaveMoved(in plan.Input) bool {
 func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	d := n.Written
 	for _, k := range d.Kinds.Of(n.kind) {
-		catalogs := q.Once("catalogs of "+k.Block, func() any { return k.catalogs(d.In.World) }).(map[string]Catalog)
+		catalogs := q.Once("catalogs of "+k.Block, func() map[string]Catalog { return k.catalogs(d.In.World) })
 		for _, address := range slices.Sorted(maps.Keys(catalogs)) {
 			old := catalogs[address].Named(d.name())
 			if removes(q, claimID(address, old.Name())) || !n.runs(q, k, catalogs[address], old) {

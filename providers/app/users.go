@@ -34,7 +34,7 @@ func (r Resource) Find(q *plan.Inquiry, lane string) (out []plan.User, unknown s
 		out = append(out, plan.User{Name: q.Owned("the app "+name, owner),
 			Is: []plan.Ident{{Kind: Apps, ID: claimID(platform, name)}}})
 	}
-	g := q.Once("app: routing", func() any { return routingOf(q.Declared) }).(routing)
+	g := q.Once("app: routing", func() routing { return routingOf(q.Declared) })
 	for _, p := range g.proxies {
 		for _, route := range p.Spec.(proxy).routes {
 			taken := slices.ContainsFunc(g.ports, func(e declaredPort) bool {

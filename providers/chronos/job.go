@@ -2,7 +2,6 @@ package chronos
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -88,20 +87,22 @@ func (p *Platform) graph() steps.Ask { return p.ask("/graph/csv") }
 
 func (j Job) Queries() []plan.Query { return []plan.Query{j.all(), j.graph()} }
 
-func problem(f steps.HTTPFact) string {
-	if f.Error == "" && f.Status != http.StatusOK {
-		return fmt.Sprintf("Chronos answered %d", f.Status)
+func problem(err error) string {
+	if e, is := errors.AsType[steps.StatusError](err); is {
+		return fmt.Sprintf("Chronos answered %d", e.Status)
+	} else if err != nil {
+		return err.Error()
 	}
-	return f.Error
+	return ""
 }
 
 // list returns all jobs. why says why they aren't known.
 func (p *Platform) list(f plan.Facts) (jobs []object, why string) {
-	answer, _ := p.all().In(f)
-	if why = problem(answer); why == "" && json.Unmarshal(answer.Body, &jobs) != nil {
-		return nil, "its answer isn't a list of jobs"
+	jobs, err := p.all().DecodeCopy[[]object](f)
+	if err != nil {
+		return nil, problem(err)
 	}
-	return jobs, why
+	return jobs, ""
 }
 
 // find returns the job as Chronos has it, nil for none, and the names of those that run after it.
@@ -122,7 +123,7 @@ func (j Job) Compare(in plan.Input) app.State {
 	def, dependents, why := j.find(in.Facts)
 	graph, asked := j.graph().In(in.Facts)
 	claim, declared := j.claims.Load(j.name)
-	s := app.State{Platform: "Chronos", Asked: asked, Unread: cmp.Or(why, problem(graph)), Exists: def != nil,
+	s := app.State{Platform: "Chronos", Asked: asked, Unread: cmp.Or(why, problem(graph.Err())), Exists: def != nil,
 		History: history(def), Declared: declared && claim != j.was, Abandoned: j.abandoned}
 	for line := range strings.Lines(string(graph.Body)) {
 		if strings.HasPrefix(line, "node,"+j.name+",") && !strings.HasSuffix(strings.TrimSpace(line), ",idle") {

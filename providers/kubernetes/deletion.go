@@ -63,7 +63,7 @@ type surroundings struct {
 
 func surroundingsOf(q *plan.Inquiry, lane, namespace string) surroundings {
 	contents := kube.Contents{Namespace: namespace}
-	return q.Once(lane+" "+contents.Key(), func() any {
+	return q.Once(lane+" "+contents.Key(), func() surroundings {
 		s := surroundings{q: q, lane: lane, byUID: map[string]kube.Object{}, dependents: map[string][]kube.Object{}}
 		f, read := q.Facts(lane, contents)
 		if s.Inventory, _ = contents.In(f); !read {
@@ -76,7 +76,7 @@ func surroundingsOf(q *plan.Inquiry, lane, namespace string) surroundings {
 			}
 		}
 		return s
-	}).(surroundings)
+	})
 }
 
 const noAnswer = "the cluster doesn't answer"

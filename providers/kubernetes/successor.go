@@ -56,10 +56,10 @@ func (p prospect) successors(live kube.Object) (best []planned) {
 		created []candidate
 		deleted map[string]candidate
 	}
-	all := p.q.Once("kubernetes candidates", func() any {
+	all := p.q.Once("kubernetes candidates", func() both {
 		created, deleted := p.candidates()
 		return both{created, deleted}
-	}).(both)
+	})
 	old, most := all.deleted[live.UID()], 0
 	shared := func(trait string) bool { return slices.Contains(old.traits, trait) }
 	for _, next := range all.created {

@@ -169,7 +169,7 @@ type prospect struct {
 
 // transitions returns those of all clusters.
 func (p prospect) transitions() []planned {
-	return p.q.Once("kubernetes transitions", func() any {
+	return p.q.Once("kubernetes transitions", func() []planned {
 		var all []planned
 		for _, change := range p.q.Planned {
 			for _, one := range transitionsOf(change.Change) {
@@ -184,7 +184,7 @@ func (p prospect) transitions() []planned {
 			}
 		}
 		return all
-	}).([]planned)
+	})
 }
 
 // reaches reports whether a lane is this cluster, which two blocks may name.
@@ -199,7 +199,7 @@ func (p prospect) now(kind kube.Kind, namespace string) (objects []kube.Object, 
 	list := kube.List{Kind: kind, Namespace: namespace, Optional: true}
 	f, _ := p.q.Facts(p.lane, list)
 	found, asked := list.In(f)
-	all := p.q.Once(p.lane+" "+list.Key(), func() any { return found.All() }).([]kube.Object)
+	all := p.q.Once(p.lane+" "+list.Key(), func() []kube.Object { return found.All() })
 	return all, asked && !found.Unread
 }
 
@@ -218,7 +218,7 @@ func (p prospect) unlisted(e plan.Effect, namespace string, kinds ...kube.Kind) 
 // then lists the objects of a kind as they are after the plan.
 func (p prospect) then(kind kube.Kind, namespace string) (objects []kube.Object, read bool) {
 	live, read := p.now(kind, namespace)
-	return p.q.Once(p.lane+" planned "+kind.InGroup()+" "+namespace, func() any {
+	return p.q.Once(p.lane+" planned "+kind.InGroup()+" "+namespace, func() []kube.Object {
 		var all []kube.Object
 		changed, endedNamespaces := map[string]bool{}, map[string]bool{}
 		for _, t := range p.transitions() {
@@ -241,7 +241,7 @@ func (p prospect) then(kind kube.Kind, namespace string) (objects []kube.Object,
 			collected := endedNamespaces[namespaceOf(o)] || slices.ContainsFunc(ownersOf(o), ownerEnds)
 			return !changed[o.UID()] && !o.Deleting() && !collected
 		})...)
-	}).([]kube.Object), read
+	}), read
 }
 
 func (p prospect) ends(uid string) bool { return p.q.Ends(plan.Ident{Kind: objectKind, ID: uid}) }

@@ -22,13 +22,13 @@ func addedFiles(dir string, f plan.Facts, ours []string) []string {
 
 // declaredPaths returns the paths at which the configuration puts something on a lane.
 func declaredPaths(q *plan.Inquiry, lane string) []string {
-	return q.Once("linux: declared paths", func() any {
+	return q.Once("linux: declared paths", func() map[string][]string {
 		paths := map[string][]string{}
 		for _, r := range q.Declared {
 			paths[r.Lane] = append(paths[r.Lane], placeOf(r.Spec).Paths()...)
 		}
 		return paths
-	}).(map[string][]string)[lane]
+	})[lane]
 }
 
 var addedFilesGo = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,

@@ -78,7 +78,7 @@ func (c clients) Find(q *plan.Inquiry, lane string) ([]plan.User, string) {
 
 // hostsByAddress asks all hosts for their connections: a host may call from any of its addresses.
 func hostsByAddress(q *plan.Inquiry) map[netip.Addr]*activity {
-	return q.Once("linux: addresses", func() any {
+	return q.Once("linux: addresses", func() map[netip.Addr]*activity {
 		out := map[netip.Addr]*activity{}
 		for _, lane := range q.Hosts {
 			a := activityOn(q, lane, Connections())
@@ -87,7 +87,7 @@ func hostsByAddress(q *plan.Inquiry) map[netip.Addr]*activity {
 			}
 		}
 		return out
-	}).(map[netip.Addr]*activity)
+	})
 }
 
 // Calls returns the connections between hosts in their answers to Connections: by the client's host, the addresses
@@ -245,11 +245,11 @@ func (a *activity) user(pid string) plan.User {
 }
 
 func activityOn(q *plan.Inquiry, lane string, ask steps.Output) *activity {
-	return q.Once(plan.Key(plan.Addr(ask.Key()), lane), func() any {
+	return q.Once(plan.Key(plan.Addr(ask.Key()), lane), func() *activity {
 		facts, _ := q.Facts(lane, ask)
 		answer, _ := ask.In(facts)
 		return readActivity(lane, answer)
-	}).(*activity)
+	})
 }
 
 func readActivity(lane string, answer steps.OutputFact) *activity {

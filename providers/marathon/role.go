@@ -38,10 +38,9 @@ func (r newRole) ask() steps.Ask {
 // apps returns the apps outside of groups that have another role, and whether any app outside
 // of groups is being deployed. why says why that isn't known.
 func (r newRole) apps(f plan.Facts) (old []withRole, busy bool, why string) {
-	a, ok := r.ask().In(f)
-	var view struct{ Apps []withRole }
-	if !ok || a.Status != http.StatusOK || json.Unmarshal(a.Body, &view) != nil {
-		return nil, false, fmt.Sprintf("Marathon doesn't show its apps: %d %s", a.Status, a.Error)
+	view, err := r.ask().Decode[struct{ Apps []withRole }](f)
+	if err != nil {
+		return nil, false, "Marathon doesn't show its apps: " + err.Error()
 	}
 	for _, app := range view.Apps {
 		if strings.Count(app.ID, "/") > 1 {

@@ -1,7 +1,6 @@
 package marathon
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -57,9 +56,9 @@ func (t testApp) delete() *steps.Ask {
 
 // read returns the test app, nil if there is none, and all others. An authorizer may hide them all.
 func (t testApp) read(f plan.Facts) (test *listedApp, others []listedApp, answered bool) {
-	var list struct{ Apps []listedApp }
-	answer, _ := t.apps().In(f)
-	if answer.Status != http.StatusOK || json.Unmarshal(answer.Body, &list) != nil {
+	list, err := t.apps().Decode[struct{ Apps []listedApp }](f)
+	if err != nil {
+		answer, _ := t.apps().In(f)
 		return nil, nil, answer.Denied()
 	}
 	for _, app := range list.Apps {
@@ -74,7 +73,7 @@ func (t testApp) read(f plan.Facts) (test *listedApp, others []listedApp, answer
 
 // declined returns the reasons for which Marathon has declined its latest offers for the test app.
 func (t testApp) declined(f plan.Facts) (reasons []string) {
-	var list struct {
+	type answer struct {
 		Queue []struct {
 			App     struct{ ID string }
 			Summary struct {
@@ -85,7 +84,8 @@ func (t testApp) declined(f plan.Facts) (reasons []string) {
 			} `json:"processedOffersSummary"`
 		}
 	}
-	if answer, _ := t.queue().In(f); json.Unmarshal(answer.Body, &list) != nil {
+	list, err := t.queue().Decode[answer](f)
+	if err != nil {
 		return nil
 	}
 	for _, entry := range list.Queue {

@@ -1,7 +1,6 @@
 package mesos
 
 import (
-	"encoding/json"
 	"net"
 	"strconv"
 
@@ -154,9 +153,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	case h.Up:
 		role = "standby"
 	}
-	var build struct{ Version string }
-	answer, _ := g.watch.version.In(in.Facts)
-	_ = json.Unmarshal(answer.Body, &build) // a master that doesn't answer has none
+	build, _ := g.watch.version.Decode[struct{ Version string }](in.Facts) // a master that doesn't answer has none
 	r.Facts = []plan.ReportField{{Name: "role", Value: role, Text: role},
 		{Name: "version", Value: build.Version, Text: build.Version}}
 	if well {

@@ -67,7 +67,7 @@ func (h *Handle) Removed(f plan.Facts) []message.Registered {
 	if why, _ := operator.Read(f, h.AskFrameworks(), &answer); why != "" || answer.Get == nil {
 		return nil
 	}
-	return slices.DeleteFunc(answer.Get.Completed, func(gone message.Registered) bool {
+	return slices.DeleteFunc(slices.Clone(answer.Get.Completed), func(gone message.Registered) bool {
 		return slices.ContainsFunc(answer.Get.Frameworks, func(r message.Registered) bool { return r.Name == gone.Name })
 	})
 }

@@ -2,7 +2,6 @@ package mesos
 
 import (
 	"cmp"
-	"encoding/json"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -31,7 +30,7 @@ func (g gate) AskUse() plan.Query {
 // Use implements app.Meter. Agents measure executors. That of a single task has the task's id, and that of a pod has a
 // prefix before the id of its instance. Their limits include the executor's own allowance.
 func (g gate) Use(f plan.Facts) map[string]app.Use {
-	var executors []struct {
+	type answer []struct {
 		ID         string `json:"executor_id"`
 		Statistics struct {
 			Timestamp   float64
@@ -43,8 +42,7 @@ func (g gate) Use(f plan.Facts) map[string]app.Use {
 			System      float64 `json:"cpus_system_time_secs"`
 		}
 	}
-	answer, _ := g.statistics().In(f)
-	_ = json.Unmarshal(answer.Body, &executors) // an agent that doesn't tell has no samples
+	executors, _ := g.statistics().Decode[answer](f) // an agent that doesn't tell has no samples
 	samples := map[string]app.Use{}
 	for _, e := range executors {
 		s := e.Statistics

@@ -2,8 +2,6 @@ package metronome
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -17,11 +15,7 @@ import (
 func scheduler(api steps.API) daemon.Scheduler {
 	all := (&Handle{API: api}).ask("/v1/jobs?embed=schedules&embed=activeRuns")
 	read := func(f plan.Facts) (list []census.Workload, err error) {
-		answer, _ := all.In(f)
-		if !answer.Succeeded() {
-			return nil, errors.New(cmp.Or(answer.Error, fmt.Sprint("the answer was ", answer.Status)))
-		}
-		var jobs []struct {
+		type answer []struct {
 			ID         string
 			Run        map[string]any
 			ActiveRuns []run
@@ -30,7 +24,7 @@ func scheduler(api steps.API) daemon.Scheduler {
 				Enabled        bool
 			}
 		}
-		err = json.Unmarshal(answer.Body, &jobs)
+		jobs, err := all.Decode[answer](f)
 		for _, j := range jobs {
 			w := census.Workload{Name: j.ID, Kind: census.Job, Version: plan.Hash(fmt.Append(nil, j.Run, j.Schedules))}
 			for _, r := range j.ActiveRuns {

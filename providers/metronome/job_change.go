@@ -2,6 +2,7 @@ package metronome
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -71,14 +72,11 @@ func (j Job) now(f plan.Facts) (s shown, why string) {
 	if answer.Status == http.StatusNotFound {
 		return s, ""
 	}
-	if why := problem(answer); why != "" {
-		return s, why
+	raw, err := j.one().Decode[json.RawMessage](f)
+	if err == nil {
+		s, err = parse(raw)
 	}
-	s, err := parse(answer.Body)
-	if err != nil {
-		return s, "Metronome's answer is unreadable: " + err.Error()
-	}
-	return s, ""
+	return s, problem(err)
 }
 
 // call sends the definition. done says whether the job is as it is to be after that.

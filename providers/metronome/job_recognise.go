@@ -1,7 +1,6 @@
 package metronome
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -30,17 +29,15 @@ var recognise = &providers.Recognise{
 			if !ok {
 				continue
 			}
-			answer, _ := h.all().In(s.Facts[h.Hosts[0]])
-			var all []json.RawMessage
-			if json.Unmarshal(answer.Body, &all) != nil || problem(answer) != "" {
-				s.Omit(&m, "all jobs of "+m.Address(), cmp.Or(problem(answer), "its answer is unreadable"))
+			all, err := h.all().Decode[[]json.RawMessage](s.Facts[h.Hosts[0]])
+			if err != nil {
+				s.Omit(&m, "all jobs of "+m.Address(), problem(err))
 				continue
 			}
 			for _, raw := range all {
 				one, err := parse(raw)
 				if err != nil {
-					var named struct{ ID string }
-					_ = json.Unmarshal(raw, &named) // the error is the same
+					named, _ := steps.DecodePart[struct{ ID string }](raw) // the error is the same
 					s.Omit(&m, "the job "+named.ID, "its definition is unreadable: "+err.Error())
 					continue
 				}

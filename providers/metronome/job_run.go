@@ -2,7 +2,6 @@ package metronome
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -55,16 +54,14 @@ func runsEveryMinute(schedule string, from time.Time) bool {
 func (j Job) Runs(ask app.Ask) (out []app.Run, err error) {
 	q := j.ask("/v1/jobs/" + j.id + "?embed=activeRuns&embed=history")
 	f, err := ask(q)
-	var s shown
+	s, unknown := q.Decode[shown](f)
 	switch answer, _ := q.In(f); {
 	case err != nil:
 		return nil, err
 	case answer.Status == http.StatusNotFound:
 		return nil, errors.New("the job " + j.id + " isn't deployed. Apply the configuration first")
-	case problem(answer) != "":
-		return nil, errors.New("there is no answer from Metronome: " + problem(answer))
-	case json.Unmarshal(answer.Body, &s) != nil:
-		return nil, errors.New("the answer of Metronome is unreadable")
+	case unknown != nil:
+		return nil, errors.New("there is no answer from Metronome: " + problem(unknown))
 	}
 	for _, r := range s.ActiveRuns {
 		out = append(out, r.of(r.Status))

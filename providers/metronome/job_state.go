@@ -1,10 +1,10 @@
 package metronome
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -18,13 +18,10 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// jobs has the declared jobs of a Metronome, and the last answer about all its jobs.
+// jobs has the declared jobs of a Metronome.
 type jobs struct {
 	mu       sync.Mutex
 	declared map[string]string // claims by id
-	first    *byte             // of the answer's body
-	list     map[string]json.RawMessage
-	err      error
 }
 
 func (l *jobs) declare(id, claim string) {
@@ -43,25 +40,22 @@ func (l *jobs) declaredAs(id string) string {
 	return l.declared[id]
 }
 
-// find reads a job from the answer about all; nil where there is no such job.
-func (l *jobs) find(body []byte, id string) (json.RawMessage, error) {
-	if len(body) == 0 {
-		return nil, errors.New("it is empty")
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.first != &body[0] {
-		var all []json.RawMessage
-		l.first, l.list, l.err = &body[0], map[string]json.RawMessage{}, json.Unmarshal(body, &all)
+// jobList is the answer about all jobs. err is an error of steps.Ask.Decode.
+type jobList struct {
+	byID map[string]json.RawMessage
+	err  error
+}
+
+func (h *Handle) list(f plan.Facts) jobList {
+	return steps.Derive(f, nil, func() jobList {
+		all, err := h.all().DecodeCopy[[]json.RawMessage](f)
+		l := jobList{map[string]json.RawMessage{}, err}
 		for _, raw := range all {
-			var one struct{ ID string }
-			if err := json.Unmarshal(raw, &one); err != nil {
-				l.err = err
-			}
-			l.list[one.ID] = raw
+			one, err := steps.DecodePart[struct{ ID string }](raw)
+			l.byID[one.ID], l.err = raw, cmp.Or(l.err, err)
 		}
-	}
-	return l.list[id], l.err
+		return l
+	}, h.all())
 }
 
 // shown is what an answer says of a job beside its definition.
@@ -94,35 +88,28 @@ func (h *Handle) all() steps.Ask {
 }
 
 // problem says why an answer tells nothing.
-func problem(f steps.HTTPFact) string {
-	switch {
-	case f.Error != "":
-		return f.Error
-	case f.Status != http.StatusOK:
-		return fmt.Sprintf("Metronome answered %d", f.Status)
+func problem(err error) string {
+	if e, is := errors.AsType[steps.StatusError](err); is {
+		return fmt.Sprintf("Metronome answered %d", e.Status)
+	} else if err != nil {
+		return err.Error()
 	}
 	return ""
 }
 
 // read is the job as Metronome has it. why says why that isn't known.
 func (j Job) read(f plan.Facts) (s shown, why string, asked bool) {
-	answer, asked := j.all().In(f)
-	if why := problem(answer); why != "" {
-		return s, why, asked
-	}
-	raw, err := j.jobs.find(answer.Body, j.id)
-	if err == nil && raw != nil {
+	all := j.list(f)
+	err := all.err
+	if raw := all.byID[j.id]; err == nil && raw != nil {
 		s, err = parse(raw)
 	}
-	if err != nil {
-		return s, "its answer is unreadable: " + err.Error(), asked
-	}
-	return s, "", asked
+	return s, problem(err), !errors.Is(err, steps.ErrNotAsked)
 }
 
 func parse(raw []byte) (s shown, err error) {
-	if err = json.Unmarshal(raw, &s); err == nil {
-		err = json.Unmarshal(raw, &s.def)
+	if s, err = steps.DecodePart[shown](raw); err == nil {
+		s.def, err = steps.DecodePart[definition.JSON](raw)
 	}
 	return s, err
 }

@@ -278,14 +278,18 @@ func (f *forecast) list(name string, p app.AppPlatform) ([]feed.App, bool) {
 	if !ok {
 		return nil, false
 	}
-	list, ok := f.q.Once("proxy: apps of "+name, func() any {
+	type listing struct {
+		apps  []feed.App
+		known bool
+	}
+	l := f.q.Once("proxy: apps of "+name, func() listing {
 		list, err := lister.Apps(f.ask(p))
 		if err != nil {
-			return err
+			return listing{}
 		}
-		return list
-	}).([]feed.App)
-	return list, ok
+		return listing{list, true}
+	})
+	return l.apps, l.known
 }
 
 // ask puts queries to a platform. It fails until they are answered.

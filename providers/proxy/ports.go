@@ -60,7 +60,7 @@ func (f *forecast) occupied() (out []plan.Effect) {
 
 // freed reports whether the change of an app gives up a port.
 func (f *forecast) freed(port int) bool {
-	return slices.ContainsFunc(plan.Transitions[app.Transition](f.q), func(t app.Transition) bool {
+	return slices.ContainsFunc(f.q.Transitions[app.Transition](), func(t app.Transition) bool {
 		return t.Frees(port)
 	})
 }

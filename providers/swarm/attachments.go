@@ -191,7 +191,7 @@ func (s *Swarm) reservedAddresses(f plan.Facts, nodeID string) map[string][]stri
 		Spec                struct{ NetworkAttachmentSpec struct{ ContainerID string } }
 		NetworksAttachments []struct{ Addresses []string }
 	}
-	list, err := cached[[]attachmentTask](s, "", f, s.askAttachments())
+	list, err := Shared[[]attachmentTask](f, s.askAttachments())
 	if err != nil {
 		return nil
 	}

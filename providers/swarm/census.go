@@ -108,7 +108,7 @@ func (l networkList) withID(id string) listedNetwork {
 
 // networksOf returns census.Workload.Networks. It leaves out the predefined ones, which the swarm doesn't list.
 func (s *Swarm) networksOf(f plan.Facts, spec ServiceSpec) []string {
-	all, _ := cached[networkList](s, "", f, s.local("/networks"))
+	all, _ := Shared[networkList](f, s.local("/networks"))
 	joined := spec.TaskTemplate.Networks
 	if len(joined) == 0 {
 		joined = spec.Networks
@@ -128,7 +128,7 @@ const hostNetworkPath = "/networks/host?scope=swarm"
 // published returns census.Workload.Published.
 func (s *Swarm) published(f plan.Facts, spec ServiceSpec) (names []string) {
 	host, _ := Read[listedNetwork](f, s.local(hostNetworkPath)) // old engines have none
-	all, _ := cached[networkList](s, "", f, s.local("/networks"))
+	all, _ := Shared[networkList](f, s.local("/networks"))
 	reachable := len(spec.TaskTemplate.Networks) == 0
 	for _, joined := range spec.TaskTemplate.Networks {
 		reachable = reachable || !all.withID(joined.Target).Internal

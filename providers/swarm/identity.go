@@ -38,7 +38,7 @@ func (s *Swarm) AskID() steps.Ask {
 
 // ID returns the id of the swarm that the managers serve; "" if none of them does.
 func (s *Swarm) ID(f plan.Facts) string {
-	answer, _ := cached[info](s, "", f, s.AskID())
+	answer, _ := Shared[info](f, s.AskID())
 	return answer.Swarm.Cluster.ID
 }
 

@@ -58,7 +58,7 @@ func (s *Swarm) fault(host string, lanes map[string]plan.Facts) string {
 		return "its engine is " + own.state()
 	}
 	for _, manager := range s.Managers {
-		all, err := cached[nodes](s, manager, lanes[manager], askNodes(s.API()))
+		all, err := Shared[nodes](lanes[manager], askNodes(s.API()))
 		if err != nil {
 			continue
 		}

@@ -43,7 +43,7 @@ func (s *Swarm) declaredChanges(lanes map[string]plan.Facts) changes {
 // changesIn returns what a run really changes, for finders. A run leaves out the hosts that are drained for
 // maintenance, unreachable or beyond its limit, and some commands change no node.
 func (s *Swarm) changesIn(q *plan.Inquiry) changes {
-	return q.Once("changes of "+s.Name, func() any {
+	return q.Once("changes of "+s.Name, func() changes {
 		var changing []Node
 		for _, p := range q.Planned {
 			if m, isNode := p.Spec.(member); isNode && m.Swarm == s {
@@ -52,11 +52,11 @@ func (s *Swarm) changesIn(q *plan.Inquiry) changes {
 		}
 		c := s.changesOf(changing, q.Known)
 		c.edits, c.engineLabels = map[string][]nodeEdit{}, s.newEngineLabels(q)
-		for _, e := range plan.Transitions[nodeEdit](q) {
+		for _, e := range q.Transitions[nodeEdit]() {
 			c.edits[e.before.ID] = append(c.edits[e.before.ID], e)
 		}
 		return c
-	}).(changes)
+	})
 }
 
 func (s *Swarm) changesOf(changing []Node, lanes map[string]plan.Facts) changes {

@@ -122,8 +122,8 @@ func (s *Swarm) AskTasks() steps.Ask {
 // Room checks an update. ending names a service that is removed first. The facts must have the lists of nodes,
 // services and networks, and AskTasks.
 func (s *Swarm) Room(f plan.Facts, u Update, ending string) Room {
-	services, _ := cached[[]service](s, "", f, Get(s.API(), "/services")) // the caller has read them too
-	tasks, _ := cached[[]task](s, "", f, s.AskTasks())
+	services, _ := Shared[[]service](f, Get(s.API(), "/services")) // the caller has read them too
+	tasks, _ := Shared[[]task](f, s.AskTasks())
 	w := newWorkload(services, providers.Filter(tasks, func(t task) bool { return t.DesiredState != "remove" }))
 	spec := *u.To
 	spec.networkDrivers = s.networkDrivers(f, spec)

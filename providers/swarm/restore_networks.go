@@ -16,7 +16,7 @@ var networkLeft = plan.Rule{Kind: plan.Closes,
 
 // revertedNetworks finds the networks that services join or leave in a restore.
 func (c comparison) revertedNetworks() (effects []plan.Effect) {
-	all, _ := cached[networkList](c.Swarm, "", c.facts, c.Swarm.local("/networks"))
+	all, _ := Shared[networkList](c.facts, c.Swarm.local("/networks"))
 	for _, then := range c.backup {
 		x, exists := providers.First(c.now.services, func(x service) bool { return x.Spec.Name == then.Name })
 		if !exists || then.Networks == nil {

@@ -198,31 +198,9 @@ func (s *Swarm) ask(manager bool) []plan.Query {
 	return qs
 }
 
-// cached is Read for the facts of a plan. Every node's diff looks at them, so it keeps the latest
-// answer of each host.
-func cached[T any](s *Swarm, host string, f plan.Facts, q steps.Ask) (T, error) {
-	type entry struct {
-		body  *byte
-		value T
-	}
-	answer, _ := q.In(f)
-	if len(answer.Body) == 0 {
-		return Read[T](f, q)
-	}
-	key := [2]string{host, q.Key()}
-	if e, ok := s.decoded.Load(key); ok && e.(entry).body == &answer.Body[0] {
-		return e.(entry).value, nil
-	}
-	v, err := Read[T](f, q)
-	if err == nil {
-		s.decoded.Store(key, entry{&answer.Body[0], v})
-	}
-	return v, err
-}
-
 // engine returns what the engine of a host says. If it doesn't answer, the disk tells its state.
 func (s *Swarm) engine(host string, f plan.Facts) (info, error) {
-	own, err := cached[info](s, host, f, s.local("/info"))
+	own, err := Shared[info](f, s.local("/info"))
 	if err != nil {
 		own.Swarm.LocalNodeState = inactive
 		if state, asked := joined.In(f); asked && (state.Status == 0 || state.Late) {
@@ -268,7 +246,7 @@ func (s *Swarm) view(lanes map[string]plan.Facts) view {
 			v.running = append(v.running, host)
 		}
 		// A host may manage a swarm of its own by mistake: the largest one counts.
-		list, _ := cached[nodes](s, host, lanes[host], s.local("/nodes"))
+		list, _ := Shared[nodes](lanes[host], s.local("/nodes"))
 		if len(list) > len(v.nodes) {
 			v.nodes, v.cluster = list, own.Swarm.Cluster
 		}

@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -49,7 +48,6 @@ type Swarm struct {
 	objects []object
 	others  []*Swarm // the further blocks of the configuration, which may reach the same swarm
 	rules   rules
-	decoded sync.Map // see cached
 }
 
 // Node is a declared manager or worker.
@@ -118,23 +116,31 @@ func Delete(api steps.API, path string) steps.Ask {
 	return q
 }
 
-// Read decodes the answer to a query, or says why there is none.
-func Read[T any](f plan.Facts, q steps.Ask) (v T, err error) {
-	answer, asked := q.In(f)
-	switch {
-	case !asked:
-		return v, errors.New("the engine wasn't asked")
-	case answer.Error != "":
-		return v, errors.New(withoutURL(answer.Error, q.API))
-	case !answer.Succeeded():
-		var refusal struct{ Message string }
-		_ = json.Unmarshal(answer.Body, &refusal) // the status remains
-		return v, fmt.Errorf("the engine answered %d: %s", answer.Status, refusal.Message)
+// Read is steps.Ask.DecodeCopy with the engine's reasons.
+func Read[T any](f plan.Facts, q steps.Ask) (T, error) {
+	v, err := q.DecodeCopy[T](f)
+	return v, explained(err, q)
+}
+
+// Shared is Read for an answer that many diffs look at. Nobody may change its result.
+func Shared[T any](f plan.Facts, q steps.Ask) (T, error) {
+	v, err := q.Decode[T](f)
+	return v, explained(err, q)
+}
+
+func explained(err error, q steps.Ask) error {
+	switch e := err.(type) {
+	case nil:
+		return nil
+	case steps.NoAnswerError:
+		return errors.New(withoutURL(e.Error(), q.API))
+	case steps.StatusError:
+		refusal, _ := steps.DecodePart[struct{ Message string }]([]byte(e.Body)) // the status remains
+		return fmt.Errorf("the engine answered %d: %s", e.Status, refusal.Message)
+	case steps.UnreadableError:
+		return fmt.Errorf("the engine's answer is invalid: %w", e.Err)
 	}
-	if err := json.Unmarshal(answer.Body, &v); err != nil {
-		return v, fmt.Errorf("the engine's answer is invalid: %w", err)
-	}
-	return v, nil
+	return errors.New("the engine wasn't asked")
 }
 
 // IfSilent marks an effect as assumed if one of the requests wasn't made, or got no answer in time. An engine that is

@@ -157,7 +157,7 @@ func askNodes(api steps.API) steps.Ask { return Get(api, "/nodes") }
 
 // nodesIn returns the nodes in the facts of an app, which reports the error itself.
 func (s *Swarm) nodesIn(f plan.Facts) nodes {
-	all, _ := cached[nodes](s, "", f, askNodes(s.API()))
+	all, _ := Shared[nodes](f, askNodes(s.API()))
 	return all
 }
 
@@ -209,8 +209,8 @@ func (s *Swarm) workload(lanes map[string]plan.Facts) (workload, error) {
 }
 
 func (s *Swarm) workloadAt(host string, f plan.Facts, api steps.API) (w workload, listed bool) {
-	tasks, err1 := cached[[]task](s, host, f, askTasks(api))
-	services, err2 := cached[[]service](s, host, f, Get(api, "/services"))
+	tasks, err1 := Shared[[]task](f, askTasks(api))
+	services, err2 := Shared[[]service](f, Get(api, "/services"))
 	return newWorkload(services, tasks), err1 == nil && err2 == nil
 }
 

@@ -174,7 +174,7 @@ func (r *Route) do(ctx context.Context, q steps.HTTP, keep bool) (*http.Response
 // factOf reads an answer. With an error, the body is incomplete.
 func factOf(res *http.Response) (steps.HTTPFact, error) {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxBody))
-	return steps.HTTPFact{Status: res.StatusCode, Header: res.Header, Body: body, Taken: true}, err
+	return steps.HTTPFact{Status: res.StatusCode, Header: res.Header, Body: body, Taken: true}.Keeping(), err
 }
 
 // askTCP answers a TCP query. The only error is ErrNoForwarding.

@@ -79,7 +79,9 @@ func (r *reading) try(q *steps.Ask, out *DryRun) (steps.HTTPFact, error) {
 		out.Lacks = f.Status == http.StatusNotFound || f.Status == http.StatusForbidden
 		return f, nil
 	}
-	return f, json.Unmarshal(f.Body, &out.Merged)
+	var err error
+	out.Merged, err = steps.DecodePart[Object](f.Body)
+	return f, err
 }
 
 // validAsNew reports whether only its name keeps the server from creating an object. It checks the name last.
@@ -90,8 +92,7 @@ func (r *reading) validAsNew(found Objects, o Object) bool {
 }
 
 func refusedFields(f steps.HTTPFact) (fields []string) {
-	var status Object
-	_ = json.Unmarshal(f.Body, &status) // without causes, it remains a plain refusal
+	status, _ := steps.DecodePart[Object](f.Body) // without causes, it remains a plain refusal
 	for _, cause := range status.Items("details.causes") {
 		fields = append(fields, cause.Text("field"))
 	}

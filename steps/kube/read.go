@@ -2,7 +2,6 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -65,7 +64,7 @@ func (l *lane) pages(ctx context.Context, q steps.Ask, selectors url.Values) (al
 }
 
 // decoded reads an answer into v. It leaves v as it is if the server has no such path.
-func decoded(f steps.HTTPFact, v any) error {
+func decoded[T any](f steps.HTTPFact, v *T) (err error) {
 	switch why := Refusal(f); {
 	case f.Status == http.StatusNotFound:
 		return nil
@@ -74,7 +73,8 @@ func decoded(f steps.HTTPFact, v any) error {
 	case why != "":
 		return errors.New(why)
 	}
-	return json.Unmarshal(f.Body, v)
+	*v, err = steps.DecodePart[T](f.Body)
+	return err
 }
 
 // silence is the error of a request that got no answer, or that timed out in the server.

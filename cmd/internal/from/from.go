@@ -4,6 +4,7 @@
 package from
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -182,14 +183,14 @@ func parseJSON(text []byte) (v cty.Value, where string) {
 	if err := guard.ShallowJSON(string(text)); err != nil {
 		return cty.NilVal, " (" + err.Error() + ")"
 	}
-	var simple ctyjson.SimpleJSONValue
-	switch err := json.Unmarshal(text, &simple).(type) {
-	case nil:
-		return simple.Value, ""
-	case *json.SyntaxError:
-		return cty.NilVal, fmt.Sprintf(" in line %d", 1+strings.Count(string(text[:max(err.Offset-1, 0)]), "\n"))
+	if at, invalid := diag.InvalidJSON(text); invalid {
+		return cty.NilVal, fmt.Sprintf(" in line %d", 1+bytes.Count(text[:at], []byte("\n")))
 	}
-	return cty.NilVal, " (it may have a key twice)"
+	var simple ctyjson.SimpleJSONValue
+	if json.Unmarshal(text, &simple) != nil {
+		return cty.NilVal, " (it may have a key twice)"
+	}
+	return simple.Value, ""
 }
 
 // member returns an attribute of an object, null if there is none.

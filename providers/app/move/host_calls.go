@@ -88,7 +88,7 @@ var oldHostCalled = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // callsTo names the fields of declared workloads that have a host with one of its ports.
 func (h hostCalls) callsTo(q *plan.Inquiry, host string, ports []int) (effects []plan.Effect) {
 	declared := h.next.Written.In.World.Hosts[host]
-	for _, f := range q.Once("fields with ports", func() any { return fieldsWithPorts(q.Declared) }).([]field) {
+	for _, f := range q.Once("fields with ports", func() []field { return fieldsWithPorts(q.Declared) }) {
 		has := func(names ...string) bool {
 			return f.HasAddress(func(name string, port int) bool {
 				return slices.Contains(ports, port) && slices.Contains(names, name)
@@ -149,9 +149,9 @@ var callRefused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 
 // refusedCalls names a workload's calls to routes that admit one of its hosts before the move, but not all after it.
 func (c caller) refusedCalls(q *plan.Inquiry) (effects []plan.Effect) {
-	routes := q.Once("limited routes", func() any {
+	routes := q.Once("limited routes", func() []app.LimitedRoute {
 		return app.LimitedRoutes(app.Callees(q.Declared))
-	}).([]app.LimitedRoute)
+	})
 	for _, r := range routes {
 		admits := func(host string) bool { return table.Admits(r.Networks, c.In.World.Hosts[host].IP()) }
 		refused := slices.DeleteFunc(slices.Clone(c.after), admits)

@@ -88,7 +88,7 @@ func (c caller) localCall(q *plan.Inquiry, name string, port int) (_ plan.Effect
 // holdersOf reports whether an app on Mesos, and one on the caller's new platform, has a fixed host port. Such a port
 // may be a rule of the firewall, without a socket.
 func (c caller) holdersOf(q *plan.Inquiry, port int) (staying, moved bool) {
-	for _, other := range q.Once("callees", func() any { return app.Callees(q.Declared) }).([]app.Callee) {
+	for _, other := range q.Once("callees", func() []app.Callee { return app.Callees(q.Declared) }) {
 		if slices.ContainsFunc(other.Ports, func(p app.Port) bool { return p.Host.V == port }) {
 			for _, r := range other.Resources {
 				staying = staying || app.WrittenOf(r).OnMesos()

@@ -85,7 +85,7 @@ type emptyStart struct {
 
 func (e emptyStart) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	key := fmt.Sprint("empty start of ", e.store.Name, e.ranBefore)
-	return q.Once(key, func() any { return e.find(q) }).([]plan.Effect)
+	return q.Once(key, func() []plan.Effect { return e.find(q) })
 }
 
 func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
@@ -171,10 +171,10 @@ func HostsWith(q *plan.Inquiry, matches func(*Worker, Task) bool) (hosts []strin
 		if s.Worker == nil {
 			continue
 		}
-		tasks := q.Once("tasks of "+r.Key(), func() any {
+		tasks := q.Once("tasks of "+r.Key(), func() []Task {
 			_, tasks := s.Worker.Tasks(q.Known[r.Lane])
 			return tasks
-		}).([]Task)
+		})
 		if slices.ContainsFunc(tasks, func(t Task) bool { return matches(s.Worker, t) }) {
 			hosts = append(hosts, r.Lane)
 		}

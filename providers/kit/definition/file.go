@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 )
 
@@ -32,7 +34,7 @@ var (
 // It never quotes the text, which may hold passwords.
 func Parse(text string) (v any, err error) {
 	text = strings.TrimPrefix(text, "\ufeff")
-	var syntax *json.SyntaxError
+	offset, invalid := diag.InvalidJSON([]byte(text))
 	switch err = json.Unmarshal([]byte(text), &v); {
 	case err == nil:
 		return v, nil
@@ -42,11 +44,13 @@ func Parse(text string) (v any, err error) {
 		return nil, fmt.Errorf("needs the content of a file, not its name. Write file(%q)", text)
 	case yamlStart.MatchString(text):
 		return nil, errors.New("looks like YAML. Write jsonencode(yamldecode(file(\"…\")))")
-	case !errors.As(err, &syntax):
+	case !invalid:
 		return nil, errors.New("has a number that is too large")
 	}
-	before := text[:min(max(int(syntax.Offset)-1, 0), len(text))]
-	rest, remedy := text[len(before):], "Correct the file"
+	before, rest, remedy := text[:offset], text[offset:], "Correct the file"
+	if r, _ := utf8.DecodeRuneInString(rest); r >= utf8.RuneSelf { // it may be invisible, or look like another one
+		remedy = fmt.Sprintf("The character %U isn't allowed here. Remove or replace it", r)
+	}
 	for _, m := range mistakes {
 		if m.at.MatchString(rest) {
 			remedy = m.remedy
@@ -54,15 +58,9 @@ func Parse(text string) (v any, err error) {
 	}
 	if json.Valid([]byte(before)) {
 		remedy = "Remove the text after the definition, or put several definitions into a list"
-	} else if incomplete(text) {
+	} else if rest == "" {
 		remedy = "The text ends too early. Check for a missing bracket or quote"
 	}
 	column := len([]rune(before[strings.LastIndexByte(before, '\n')+1:])) + 1
 	return nil, fmt.Errorf("isn't valid JSON at line %d, column %d. %s", strings.Count(before, "\n")+1, column, remedy)
-}
-
-// incomplete reports whether a text is the beginning of valid JSON.
-func incomplete(text string) bool {
-	var syntax *json.SyntaxError
-	return errors.As(json.Unmarshal([]byte(text+"\x00"), new(any)), &syntax) && int(syntax.Offset) > len(text)
 }

@@ -2,7 +2,6 @@ package framework
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -111,14 +110,15 @@ func (f *Framework) connected(facts plan.Facts, id string) (bool, string) {
 	if a.Denied() || !f.Tenant.Listed() {
 		return true, "the masters don't show their frameworks"
 	}
-	var summary struct {
+	type answer struct {
 		Frameworks []struct {
 			ID, Name  string
 			Active    bool
 			Connected *bool // not in every version
 		}
 	}
-	if a.Status != http.StatusOK || json.Unmarshal(a.Body, &summary) != nil {
+	summary, err := f.Mesos.Summary().Decode[answer](facts)
+	if err != nil {
 		return false, "the masters don't say which frameworks are connected: " + strconv.Itoa(a.Status) + " " + a.Error
 	}
 	name := f.frameworkName()

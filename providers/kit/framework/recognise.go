@@ -2,7 +2,6 @@ package framework
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"net"
 	"path"
@@ -237,10 +236,7 @@ func (s *Software) On(v *providers.Survey, host string) *Running {
 	if r == nil {
 		return nil
 	}
-	var own struct{ Version string }
-	if said, _ := r.said(v).In(f); said.Status == 200 {
-		_ = json.Unmarshal(said.Body, &own) // without a version, it is none that can be declared
-	}
+	own, _ := r.said(v).Decode[struct{ Version string }](f) // without a version, it is none that can be declared
 	var err error
 	if r.Version, err = version.NewVersion(linux.UpstreamVersion(cmp.Or(s.runs(f), own.Version))); err != nil {
 		return nil

@@ -91,6 +91,7 @@ type said struct {
 
 // answer reads what an instance said; why says what is wrong with it.
 func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said, why string) {
+	out, err := q.Decode[said](facts)
 	switch a, ok := q.In(facts); {
 	case !ok:
 		why = "not asked"
@@ -104,7 +105,7 @@ func (f *Framework) answer(i Instance, facts plan.Facts, q steps.HTTP) (out said
 		why = "no instance leads"
 	case a.Status != http.StatusOK:
 		why = fmt.Sprintf("HTTP status %d: no instance leads, or the one that does isn't ready", a.Status)
-	case json.Unmarshal(a.Body, &out) != nil:
+	case err != nil:
 		why = "the answer is unreadable"
 	case f.Headers:
 		out.Leader = cmp.Or(a.Header.Get("X-Leader"), f.API.Servers[f.index(i)].Names[0])

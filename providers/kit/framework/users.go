@@ -2,7 +2,6 @@ package framework
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -70,8 +69,11 @@ func (s *Software) listAll(q *plan.Inquiry, lane string, api steps.API) (all []l
 	if answer.Status != http.StatusOK {
 		return nil, cmp.Or(answer.Error, fmt.Sprintf("%s answered %d", s.Title, answer.Status))
 	}
-	var root listed
-	if json.Unmarshal(answer.Body, &root) != nil && json.Unmarshal(answer.Body, &root.Apps) != nil {
+	root, err := ask.Decode[listed](facts)
+	if s.Keeps == "jobs" { // they have no groups
+		root.Apps, err = ask.Decode[[]listed](facts)
+	}
+	if err != nil {
 		return nil, "the answer of " + s.Title + " is unreadable"
 	}
 	return root.members(), ""

@@ -34,7 +34,7 @@ func (w workload) hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []st
 	f, _ := q.Facts(lane, allNodes)
 	nodes, _ := allNodes.In(f)
 	key := fmt.Sprint("names of hosts ", len(w.hosts)) // a workload whose block is gone knows none
-	byName := q.Once(key, func() any { return hostsByName(w.hosts, q.Hosts) }).(map[string]string)
+	byName := q.Once(key, func() map[string]string { return hostsByName(w.hosts, q.Hosts) })
 	for _, node := range nodes.All() {
 		name, _ := providers.First(namesOf(node), func(name string) bool { return byName[name] != "" })
 		if slices.Contains(q.Hosts, byName[name]) && kubernetes.Admits(node, pod) {

@@ -34,7 +34,7 @@ func (p pendingRuns) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	f, _ := q.Facts(lane, allNodes, allPods)
 	nodes, _ := allNodes.In(f)
 	pods, _ := allPods.In(f)
-	byNode := q.Once("lasting pods of "+lane, func() any { return lastingPods(pods.All()) }).(map[string][]object)
+	byNode := q.Once("lasting pods of "+lane, func() map[string][]object { return lastingPods(pods.All()) })
 	admitted := providers.Filter(nodes.All(), func(node object) bool { return kubernetes.Admits(node, p.pod) })
 	hasRoom := func(node object) bool { return fits(p.pod, node, byNode[node.Name()]) }
 	if len(nodes.All()) == 0 || slices.ContainsFunc(admitted, hasRoom) {

@@ -44,9 +44,6 @@ type Marathons struct {
 	needs map[string]map[string][]string
 	// claimed has what the declared apps need, by Marathon and thing.
 	claimed map[[2]string]*claims
-	lists   map[string]overview // the last answers about all apps, by question
-	// answers has the last decoded form of other answers; see decoded.
-	answers sync.Map
 }
 
 // Of returns the provider of the marathon block, changed so that m remembers the declared

@@ -65,7 +65,7 @@ func fromJSON(text string) (b providers.Body) {
 // listed are the facts when Marathon has these apps.
 func listed(apps ...object) plan.Facts {
 	q := Platform{Handle: handle("1.10.26")}.all()
-	return plan.Facts{q.Key(): steps.HTTPFact{Status: 200, Body: encoded(object{"apps": apps})}}
+	return plan.Facts{q.Key(): steps.HTTPFact{Status: 200, Body: encoded(object{"apps": apps})}.Keeping()}
 }
 
 func running(definition object) object {
@@ -262,17 +262,13 @@ func TestVersions(t *testing.T) {
 func TestManyApps(t *testing.T) {
 	var specs []plan.Spec
 	var all []object
-	seen := &Marathons{}
 	for i := range 500 {
 		r, ds := declare(t, "1.10.26", fromJSON(strings.ReplaceAll(`{"id":"/a-N","cmd":"sleep N","env":{"A":"N"},"healthChecks":[{"protocol":"TCP"}]}`, "N", string(encoded(i)))))
 		if ds.HasErrors() {
 			t.Fatal(ds)
 		}
-		s := r.Spec.(app.Resource)
-		a := s.App.(App)
-		a.seen = seen
-		s.App = a
-		specs, all = append(specs, s), append(all, running(normal(a.def, a.Version)))
+		a := appOf(r)
+		specs, all = append(specs, r.Spec), append(all, running(normal(a.def, a.Version)))
 	}
 	facts := listed(all...)
 	for _, s := range specs {

@@ -55,7 +55,8 @@ func TestOmittedAppsAreNamed(t *testing.T) {
 	} {
 		s := providers.NewSurvey(&providers.World{}, nil)
 		of := &providers.Found{Type: "marathon", Labels: []string{"main"}}
-		defs := declarable(s, of, handle(c.version), steps.HTTPFact{Status: c.status, Body: []byte(c.body)})
+		h := handle(c.version)
+		defs := declarable(s, of, h, plan.Facts{allOf(h).Key(): steps.HTTPFact{Status: c.status, Body: []byte(c.body)}})
 		if len(defs) != c.declared || !strings.HasPrefix(strings.Join(s.Omitted, "\n"), c.want) {
 			t.Errorf("%d are declared, and named are %q; want %s", len(defs), s.Omitted, c.want)
 		}

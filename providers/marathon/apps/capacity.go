@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -67,17 +66,16 @@ type config struct {
 
 // info are the flags of Marathon; nil where they aren't known.
 func (a App) info(f plan.Facts) *config {
-	var view struct {
+	view, err := a.ask(infoPath).Decode[struct {
 		FrameworkID string
 		Config      *config `json:"marathon_config"`
-	}
-	if answer, _ := a.ask(infoPath).In(f); problem(answer) != "" || json.Unmarshal(answer.Body, &view) != nil {
+	}](f)
+	if err != nil || view.Config == nil {
 		return nil
 	}
-	if view.Config != nil {
-		view.Config.framework = view.FrameworkID
-	}
-	return view.Config
+	flags := *view.Config
+	flags.framework = view.FrameworkID
+	return &flags
 }
 
 var resources = workload.Scalars
@@ -152,9 +150,7 @@ func (a App) excludesVolumes(f plan.Facts, now shown) string {
 	if !hasPersistent(now.def) {
 		return ""
 	}
-	var list struct{ Slaves []agentWithVolumes }
-	answer, _ := a.agents.In(f)
-	_ = json.Unmarshal(answer.Body, &list) // unplaceable reports unknown agents
+	list, _ := a.agents.Decode[struct{ Slaves []agentWithVolumes }](f) // unplaceable reports unknown agents
 	for _, c := range constraintsOf(normal(a.def, a.Version)) {
 		if slices.ContainsFunc(constraintsOf(now.def), func(old []string) bool { return slices.Equal(old, c) }) {
 			continue

@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -29,7 +28,7 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 	if why != "" {
 		return nil, errors.New(why)
 	}
-	var details struct {
+	type answer struct {
 		Apps []struct {
 			labelledPorts
 			Version string
@@ -38,8 +37,8 @@ func (s serving) census(f plan.Facts) ([]census.Workload, error) {
 			}
 		}
 	}
-	answer, _ := s.apps().In(f)
-	if err := json.Unmarshal(answer.Body, &details); err != nil {
+	details, err := s.apps().DecodeCopy[answer](f)
+	if err != nil {
 		return nil, err
 	}
 	list := make([]census.Workload, len(apps))
@@ -68,7 +67,7 @@ func (s serving) completePods(f plan.Facts, pods []census.Workload) error {
 	if len(pods) == 0 {
 		return nil
 	}
-	var details []struct {
+	type answer []struct {
 		Spec      struct{ Version string }
 		Instances []struct {
 			ID           string
@@ -76,8 +75,8 @@ func (s serving) completePods(f plan.Facts, pods []census.Workload) error {
 			LocalVolumes []struct{ PersistenceID string }
 		}
 	}
-	answer, _ := s.pods().In(f)
-	if err := json.Unmarshal(answer.Body, &details); err != nil {
+	details, err := s.pods().Decode[answer](f)
+	if err != nil {
 		return err
 	}
 	for i, d := range details {
@@ -187,9 +186,7 @@ func (s strayTasks) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 			return false
 		}
 		f, _ := q.Facts(lane, a.ask(infoPath))
-		answer, _ := a.ask(infoPath).In(f)
-		var info struct{ FrameworkID string }
-		_ = json.Unmarshal(answer.Body, &info) // without an answer, any id may be a former one
+		info, _ := a.ask(infoPath).Decode[identity](f) // without an answer, any id may be a former one
 		return a.Scheduler.Framework == t.Framework && info.FrameworkID != t.FrameworkID && !s.hasOwner(q, w, t)
 	})
 	if len(hosts) == 0 {
@@ -207,11 +204,11 @@ func (s strayTasks) hasOwner(q *plan.Inquiry, w *daemon.Worker, t daemon.Task) b
 		if other == nil || other.Name == s.app.Scheduler.Name || !other.Runs(w, t) {
 			continue
 		}
-		listed := q.Once("workloads of "+r.Key(), func() any {
+		listed := q.Once("workloads of "+r.Key(), func() []census.Workload {
 			f, _ := q.Facts(r.Lane, other.Queries...)
 			listed, _ := other.Read(f) // one that doesn't answer lists nothing
 			return listed
-		}).([]census.Workload)
+		})
 		for _, app := range listed {
 			if slices.ContainsFunc(app.Tasks, func(known census.Task) bool { return known.ID == id }) {
 				return true

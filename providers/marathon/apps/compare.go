@@ -2,6 +2,7 @@ package apps
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -79,14 +80,10 @@ func (a App) taken(f plan.Facts) string {
 
 // read is the app as Marathon has it.
 func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
-	answer, ok := a.all().In(f)
-	if !ok {
+	l := a.overview(f, a.all())
+	if errors.Is(l.err, steps.ErrNotAsked) {
 		return s, "", false
 	}
-	if why := problem(answer); why != "" {
-		return s, why, true
-	}
-	l := a.seen.read(a.all(), answer.Body)
 	err := l.err
 	if raw, there := l.pods[a.id]; err == nil && there && isPod(a.def) {
 		s, err = a.parsePod(raw, f)
@@ -108,25 +105,31 @@ func (a App) read(f plan.Facts) (s shown, why string, asked bool) {
 		})
 		s.shared = len(s.Deployments) > 0 && len(l.deployments[s.Deployments[0].ID]) > 1
 	}
-	if err != nil {
-		return s, "its answer is unreadable: " + err.Error(), true
-	}
-	return s, "", true
+	return s, problem(err), true
 }
 
 // problem says why an answer tells nothing.
-func problem(f steps.HTTPFact) string {
-	switch {
-	case f.Error != "":
-		return f.Error
-	case f.Status == http.StatusUnauthorized:
+func problem(err error) string {
+	switch e, answered := errors.AsType[steps.StatusError](err); {
+	case err == nil:
+		return ""
+	case !answered:
+		return err.Error()
+	case e.Status == http.StatusUnauthorized:
 		return "Marathon requires other credentials (401)"
-	case f.Status == http.StatusForbidden:
+	case e.Status == http.StatusForbidden:
 		return "Marathon's authorizer forbids the request (403)"
-	case f.Status != http.StatusOK:
-		return fmt.Sprintf("Marathon answered %d", f.Status)
+	default:
+		return fmt.Sprintf("Marathon answered %d", e.Status)
 	}
-	return ""
+}
+
+// explained is problem as an error.
+func explained(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(problem(err))
 }
 
 // compared returns the normal forms of the app as it runs and as it is declared; the latter

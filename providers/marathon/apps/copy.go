@@ -2,7 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -86,11 +85,7 @@ func (a App) Neighbours(ask app.Ask, host []string) (map[string][]app.Mount, err
 	if err != nil {
 		return nil, err
 	}
-	answer, _ := a.each().In(f)
-	if why := problem(answer); why != "" {
-		return nil, errors.New(why)
-	}
-	all, mounts := a.seen.read(a.each(), answer.Body), map[string][]app.Mount{}
+	all, mounts := a.overview(f, a.each()), map[string][]app.Mount{}
 	runsThere := func(t task) bool { return t.mayRun() && slices.Contains(host, t.Host) }
 	for id, raw := range all.apps {
 		other, err := parse(raw)
@@ -101,7 +96,7 @@ func (a App) Neighbours(ask app.Ask, host []string) (map[string][]app.Mount, err
 			mounts[id] = mountsOf(other.def)
 		}
 	}
-	return mounts, all.err
+	return mounts, explained(all.err)
 }
 
 // Suspend implements app.Source.

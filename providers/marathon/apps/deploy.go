@@ -51,38 +51,26 @@ func (a App) each() steps.Ask {
 
 // now reads the app while it is being deployed.
 func (a App) now(f plan.Facts) (s shown, why string) {
-	if answer, ok := a.each().In(f); ok && !isPod(a.def) {
-		if why := problem(answer); why != "" {
-			return s, why
-		}
-		all := a.seen.read(a.each(), answer.Body)
-		raw, there := all.apps[a.id]
-		if all.err == nil && there {
+	if _, asked := a.each().In(f); asked && !isPod(a.def) {
+		all := a.overview(f, a.each())
+		if raw, there := all.apps[a.id]; all.err == nil && there {
 			s, all.err = parse(raw)
 		}
-		if all.err != nil {
-			return s, "Marathon's answer is unreadable: " + all.err.Error()
-		}
-		return s, ""
+		return s, problem(all.err)
 	}
 	answer, _ := a.one().In(f)
 	if answer.Status == http.StatusNotFound {
 		return s, ""
 	}
-	if why := problem(answer); why != "" {
-		return s, why
-	}
-	var inner struct{ App json.RawMessage }
-	err := json.Unmarshal(answer.Body, &inner)
-	if isPod(a.def) {
+	inner, err := a.one().Decode[struct{ App json.RawMessage }](f)
+	switch {
+	case err != nil:
+	case isPod(a.def):
 		s, err = a.parsePod(answer.Body, f)
-	} else if err == nil {
+	default:
 		s, err = parse(inner.App)
 	}
-	if err != nil {
-		return s, "Marathon's answer is unreadable: " + err.Error()
-	}
-	return s, ""
+	return s, problem(err)
 }
 
 // deployments asks which apps share a deployment.

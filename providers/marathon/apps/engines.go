@@ -36,7 +36,7 @@ func (a App) pullFinders() []plan.EffectFinder {
 
 func (o oldEngines) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	need, cluster := minimum.OCIImages, o.app.Mesos.Name
-	hosts := q.Once("old engines of "+cluster, func() any {
+	hosts := q.Once("old engines of "+cluster, func() []string {
 		var hosts []string
 		for _, r := range q.Declared {
 			if s, _ := r.Spec.(daemon.Service); s.Worker == nil || s.Worker.Cluster != cluster {
@@ -47,7 +47,7 @@ func (o oldEngines) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 			}
 		}
 		return hosts
-	}).([]string)
+	})
 	if hosts == nil {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -34,15 +33,11 @@ func (p Platform) Apps(ask app.Ask) (out []feed.App, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, _ := p.all().In(facts)
-	if why := problem(answer); why != "" {
-		return nil, errors.New(why)
-	}
 	all := p.overview(facts, p.all())
 	for _, def := range all.definitions() {
 		out = append(out, shownToProxies(def))
 	}
-	return out, all.err
+	return out, explained(all.err)
 }
 
 // Created implements app.Lister. As for the follower, it is the date of the oldest stored version.
@@ -52,9 +47,8 @@ func (p Platform) Created(ask app.Ask, name string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	answer, _ := q.In(facts)
-	var list struct{ Versions []time.Time }
-	if json.Unmarshal(answer.Body, &list) != nil || len(list.Versions) == 0 {
+	list, err := q.Decode[struct{ Versions []time.Time }](facts)
+	if err != nil || len(list.Versions) == 0 {
 		return time.Time{}, errors.New("its versions are unknown")
 	}
 	return slices.MinFunc(list.Versions, time.Time.Compare), nil

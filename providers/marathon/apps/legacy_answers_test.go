@@ -31,8 +31,7 @@ func TestAppsOfOldMarathons(t *testing.T) {
 	}
 	for _, c := range file.Cases {
 		h, facts := handle(c.Version), listed(running(c.App))
-		answer, _ := allOf(h).In(facts)
-		defs := declarable(providers.NewSurvey(&providers.World{}, nil), &providers.Found{}, h, answer)
+		defs := declarable(providers.NewSurvey(&providers.World{}, nil), &providers.Found{}, h, facts)
 		if len(defs) != 1 || len(unknownFields(defs[0])) > 0 {
 			t.Fatalf("%s: %v", c.App["id"], defs)
 		}

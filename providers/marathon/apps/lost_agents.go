@@ -2,7 +2,7 @@ package apps
 
 import (
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // unconfirmed counts the running tasks on agents that the masters don't list. After a restore or a new leader, the
@@ -23,9 +23,9 @@ type roster map[string]bool
 func (r roster) lacks(t task) bool { return r != nil && t.SlaveID != "" && !r[t.SlaveID] }
 
 func (a App) agentIDs(f plan.Facts) roster {
-	return decoded(a.seen, f, a.agents, func() roster {
-		var listed struct{ Slaves []struct{ ID string } }
-		if why, _ := operator.Read(f, a.agents, &listed); why != "" {
+	return steps.Derive(f, nil, func() roster {
+		listed, err := a.agents.DecodeCopy[struct{ Slaves []struct{ ID string } }](f)
+		if err != nil {
 			return nil
 		}
 		ids := roster{}
@@ -33,5 +33,5 @@ func (a App) agentIDs(f plan.Facts) roster {
 			ids[g.ID] = true
 		}
 		return ids
-	})
+	}, a.agents)
 }

@@ -36,7 +36,7 @@ func (a App) Observe(o app.Observer) (seen app.Observation, _ error) {
 	}
 	now, why, _ := a.read(f)
 	answer, _ := a.observed().In(f)
-	if why = cmp.Or(why, problem(answer), now.missing()); why != "" {
+	if why = cmp.Or(why, problem(answer.Err()), now.missing()); why != "" {
 		return seen, errors.New(why)
 	}
 	if a.removed(f) {
@@ -97,13 +97,13 @@ func (a App) removed(f plan.Facts) bool {
 	if a.Mesos == nil {
 		return false
 	}
-	ids := decoded(a.seen, f, a.frameworks(), func() (ids []string) {
+	ids := steps.Derive(f, "removed frameworks", func() (ids []string) {
 		for _, gone := range a.Mesos.Removed(f) {
 			ids = append(ids, gone.ID.Value)
 		}
 		return ids
-	})
-	flags := decoded(a.seen, f, a.ask(infoPath), func() *config { return a.info(f) })
+	}, a.frameworks())
+	flags := a.info(f)
 	return flags != nil && slices.Contains(ids, flags.framework)
 }
 

@@ -21,13 +21,16 @@ const addAgents = " If this configuration changes an agent so that it can, apply
 
 const noAgents = "the masters list no agents"
 
+// agentList is the answer of the masters.
+type agentList struct{ Slaves []agent }
+
 // registered returns all agents of the cluster, or why they aren't known. declared says that all of
 // them are in the configuration.
 func (a App) registered(f plan.Facts) (all []agent, declared bool, unknown string) {
 	if len(a.agents.API.Servers) == 0 {
 		return nil, false, a.Platform.Name + " doesn't refer to a mesos block"
 	}
-	var view struct{ Slaves []agent }
+	var view agentList
 	why, _ := operator.Read(f, a.agents, &view)
 	if answer, _ := a.agents.In(f); answer.Denied() {
 		return nil, false, why

@@ -2,12 +2,12 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // podStatus is what Marathon says of a pod (podStatus.raml, PodStatusConversion.scala).
@@ -83,8 +83,8 @@ func inMilliseconds(version string) string {
 
 // parsePod returns a pod as if it were an app. Its deployments are in another answer, of f.
 func (a App) parsePod(raw []byte, f plan.Facts) (shown, error) {
-	var p podStatus
-	if err := json.Unmarshal(raw, &p); err != nil {
+	p, err := steps.DecodePart[podStatus](raw)
+	if err != nil {
 		return shown{}, err
 	}
 	s := shown{def: fromPod(p.Spec), pod: p.Spec}

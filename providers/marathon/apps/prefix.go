@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
 	"regexp"
 
 	"github.com/clusterform/clusterform/plan"
@@ -42,9 +41,8 @@ func (p newPrefix) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 		return nil
 	}
 	f, _ := q.Facts(lane, p.ask(list))
-	answer, _ := p.ask(list).In(f)
-	var running struct{ Apps []object }
-	_ = json.Unmarshal(answer.Body, &running) // the change may repair a Marathon that doesn't answer
+	// The change may repair a Marathon that doesn't answer.
+	running, _ := p.ask(list).DecodeCopy[struct{ Apps []object }](f)
 	for _, def := range running.Apps {
 		upgradeAnswer(def)
 		id, next := text(def["id"]), def

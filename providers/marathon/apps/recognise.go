@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,8 +29,7 @@ var recognise = &providers.Recognise{
 			if !ok {
 				continue
 			}
-			answer, _ := allOf(h).In(s.Facts[h.Hosts[0]])
-			defs := declarable(s, &m, h, answer)
+			defs := declarable(s, &m, h, s.Facts[h.Hosts[0]])
 			called := numbersIn(portInText, defs...)
 			for _, def := range defs {
 				if s.Adoptable(fmt.Sprint("the app ", def["id"]), member(def, "labels")[ownerLabel]) {
@@ -46,12 +44,9 @@ var recognise = &providers.Recognise{
 func allOf(h *marathon.Handle) steps.Ask { return Platform{Handle: h}.all() }
 
 // declarable returns the definitions in an answer that can become blocks, and names the others.
-func declarable(s *providers.Survey, of *providers.Found, h *marathon.Handle, answer steps.HTTPFact) []object {
-	all := (&Marathons{}).read(allOf(h), answer.Body)
-	why := problem(answer)
-	if why == "" && all.err != nil {
-		why = "its answer is unreadable: " + all.err.Error()
-	}
+func declarable(s *providers.Survey, of *providers.Found, h *marathon.Handle, f plan.Facts) []object {
+	all := Platform{}.overview(f, allOf(h))
+	why := problem(all.err)
 	if why != "" {
 		s.Omit(of, "all apps of "+of.Address(), why)
 		return nil
@@ -82,8 +77,7 @@ func (o overview) definitions() (out []object) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(o.pods)) {
-		var one podStatus
-		if json.Unmarshal(o.pods[id], &one) == nil && isPod(one.Spec) {
+		if one, err := steps.DecodePart[podStatus](o.pods[id]); err == nil && isPod(one.Spec) {
 			out = append(out, fromPod(one.Spec))
 		}
 	}

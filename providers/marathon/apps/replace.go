@@ -110,11 +110,8 @@ func (a App) spreadOver(f plan.Facts, now shown) spread {
 
 // listedAgents returns those that the masters list; nil if they don't answer.
 func (a App) listedAgents(f plan.Facts) []agent {
-	return decoded(a.seen, f, a.agents, func() []agent {
-		var view struct{ Slaves []agent }
-		_, _ = operator.Read(f, a.agents, &view)
-		return view.Slaves
-	})
+	view, _ := a.agents.Decode[agentList](f)
+	return view.Slaves
 }
 
 // crowded reports whether all tasks of an app share one of several agents, and whether Spread could move them.

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -169,13 +168,13 @@ func (a App) version(v string) steps.Ask { return a.ask(a.versions().Path + "/" 
 // restored returns the app with the definition of a version. Its variables are treated as sensitive
 // unless they are declared now and aren't, because they may have been sensitive.
 func (a App) restored(f plan.Facts, version string) (App, error) {
-	var def object
+	def, err := a.version(version).DecodeCopy[object](f)
 	switch answer, _ := a.version(version).In(f); {
 	case answer.Status == http.StatusNotFound:
 		return a, fmt.Errorf("the version %s of %s is no longer stored in Marathon", version, a.id)
-	case problem(answer) != "":
-		return a, errors.New(problem(answer))
-	case json.Unmarshal(answer.Body, &def) != nil || def["id"] != a.id:
+	case err != nil:
+		return a, explained(err)
+	case def["id"] != a.id:
 		return a, fmt.Errorf("the version %s of %s is unreadable", version, a.id)
 	case isPod(def):
 		def = fromPod(def)
@@ -229,17 +228,12 @@ func (a App) stored(ask app.Ask, last int) ([]string, plan.Facts, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	var view struct{ Versions []string }
-	into := any(&view)
+	view, err := a.versions().DecodeCopy[struct{ Versions []string }](f)
 	if isPod(a.def) {
-		into = &view.Versions
+		view.Versions, err = a.versions().DecodeCopy[[]string](f)
 	}
-	answer, _ := a.versions().In(f)
-	if why := problem(answer); why != "" {
-		return nil, nil, errors.New(why)
-	}
-	if err := json.Unmarshal(answer.Body, into); err != nil {
-		return nil, nil, err
+	if err != nil {
+		return nil, nil, explained(err)
 	}
 	// They are times, in UTC and of one form. After a forced deployment, Marathon 1.10 lists some twice.
 	view.Versions = providers.SortedSet(view.Versions)

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"slices"
 
@@ -23,29 +22,19 @@ func (s serving) pods() steps.Ask { return s.ask("/v2/pods/::status") }
 
 func (s serving) Queries() []plan.Query { return []plan.Query{s.ask(infoPath), s.apps(), s.pods()} }
 
+// identity is what infoPath says of the framework.
+type identity struct{ FrameworkID string }
+
 func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
-	read := func(q steps.Ask, into any) string {
-		a, asked := q.In(f)
-		switch {
-		case !asked:
-			return "it wasn't asked"
-		case problem(a) == "" && json.Unmarshal(a.Body, into) != nil:
-			return "its answer is unreadable"
-		}
-		return problem(a)
+	info, noInfo := s.ask(infoPath).Decode[identity](f)
+	defs, noApps := s.apps().DecodeCopy[struct{ Apps []object }](f)
+	tasks, noTasks := s.apps().DecodeCopy[struct{ Apps []struct{ Tasks []task } }](f)
+	pods, noPods := s.pods().DecodeCopy[[]podStatus](f)
+	if a, _ := s.pods().In(f); a.Status == http.StatusNotFound { // there are no pods before 1.4
+		noPods = nil
 	}
-	var info struct{ FrameworkID string }
-	var defs struct{ Apps []object }
-	var tasks struct {
-		Apps []struct{ Tasks []task }
-	}
-	var pods []podStatus
-	why = cmp.Or(read(s.ask(infoPath), &info), read(s.apps(), &defs), read(s.apps(), &tasks))
-	if a, _ := s.pods().In(f); a.Status != http.StatusNotFound { // there are no pods before 1.4
-		why = cmp.Or(why, read(s.pods(), &pods))
-	}
-	if why != "" {
-		return nil, "", why
+	if err := cmp.Or(noInfo, noApps, noTasks, noPods); err != nil {
+		return nil, "", problem(err)
 	}
 	for i, def := range defs.Apps {
 		upgradeAnswer(def)

@@ -2,13 +2,13 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/definition"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // shown is what an answer says of an app beside its definition.
@@ -134,12 +134,12 @@ func (s shown) launched() bool {
 }
 
 func parse(raw []byte) (shown, error) {
-	var s shown
-	if err := json.Unmarshal(raw, &s); err != nil {
+	s, err := steps.DecodePart[shown](raw)
+	if err != nil {
 		return s, err
 	}
 	s.correctTasks()
-	err := json.Unmarshal(raw, &s.def)
+	s.def, err = steps.DecodePart[object](raw)
 	upgradeAnswer(s.def)
 	return s, err
 }

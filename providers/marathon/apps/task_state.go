@@ -1,8 +1,6 @@
 package apps
 
 import (
-	"encoding/json"
-	"errors"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -84,12 +82,8 @@ func (t task) mayRun() bool {
 
 // underWay returns the deployments that haven't ended.
 func (a App) underWay(f plan.Facts) (all []deployment, err error) {
-	answer, _ := a.deployments().In(f)
-	if why := problem(answer); why != "" {
-		return nil, errors.New(why)
-	}
-	err = json.Unmarshal(answer.Body, &all)
-	return all, err
+	all, err = a.deployments().Decode[[]deployment](f)
+	return all, explained(err)
 }
 
 func (a App) isIn(d deployment) bool {

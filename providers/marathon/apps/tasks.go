@@ -122,7 +122,7 @@ func (a App) ended(ask app.Ask, now shown) (out []sandbox.Task, _ error) {
 		}
 		return taskIndex{byStem, err}
 	}
-	all := decoded(a.seen, f, cluster.AskTasks(), index)
+	all := steps.Derive(f, nil, index, cluster.AskTasks(), cluster.AskAgents())
 	for _, t := range all.tasks[stem(taskPrefix(a.id))] {
 		rest, ours := strings.CutPrefix(t.ID, taskPrefix(a.id))
 		if m := taskID.FindStringSubmatch(rest); ours && m != nil && t.Framework == framework {

@@ -67,15 +67,15 @@ func (t testInstance) discard(f plan.Facts, _ steps.Turn) steps.Move {
 }
 
 func (t testInstance) try(f plan.Facts, turn steps.Turn, excused func(string) bool) steps.Move {
-	var got struct{ App shown }
+	got, err := t.app.one().Decode[struct{ App shown }](f)
 	answer, _ := t.app.one().In(f)
 	switch {
 	case turn.Expired:
 		return steps.Move{Try: t.deletion()}
 	case answer.Status == http.StatusNotFound && turn.Sent == 0:
 		return steps.Move{Send: new(t.app.request(http.MethodPost, list, t.app.def))}
-	case problem(answer) != "" || json.Unmarshal(answer.Body, &got) != nil:
-		return steps.Move{State: problem(answer)}
+	case err != nil:
+		return steps.Move{State: problem(err)}
 	}
 	now := got.App
 	switch failed := now.Failure.State != "" && now.Failure.Version == now.Version; {

@@ -1,13 +1,13 @@
 package apps
 
 import (
-	"encoding/json"
 	"maps"
 	"path"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Usage implements app.App. Pods have no dependencies.
@@ -19,11 +19,11 @@ func (a App) Usage(f plan.Facts) app.Usage {
 	out := app.Usage{Dependents: map[string]string{}, Ports: hostPorts(s.def)}
 	declared := a.seen.dependencies(a.Platform.Name)
 	for id, raw := range a.overview(f, a.all()).apps {
-		var other struct {
+		other, err := steps.DecodePart[struct {
 			Dependencies []string
 			Labels       map[string]any
-		}
-		if json.Unmarshal(raw, &other) != nil {
+		}](raw)
+		if err != nil {
 			continue
 		}
 		if now, isDeclared := declared[id]; isDeclared {

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,8 +17,8 @@ func (a App) Versions(ask app.Ask, most int) (list []app.StoredVersion, _ error)
 	}
 	var before object
 	for _, name := range names {
-		var def object
-		if answer, _ := a.version(name).In(f); problem(answer) != "" || json.Unmarshal(answer.Body, &def) != nil {
+		def, err := a.version(name).DecodeCopy[object](f)
+		if err != nil {
 			continue // Marathon may have dropped it just now
 		}
 		if isPod(def) {

@@ -2,7 +2,6 @@ package apps
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,15 +31,8 @@ type waiting struct {
 
 // queued returns the queue's entry for the app; Count is 0 where there is none.
 func (a App) queued(f plan.Facts) waiting {
-	queue := decoded(a.seen, f, a.queue(), func() []waiting {
-		answer, _ := a.queue().In(f)
-		var q struct{ Queue []waiting }
-		if problem(answer) != "" || json.Unmarshal(answer.Body, &q) != nil {
-			return nil
-		}
-		return q.Queue
-	})
-	w, _ := providers.First(queue, func(w waiting) bool { return cmp.Or(w.App.ID, w.Pod.ID) == a.id })
+	answer, _ := a.queue().Decode[struct{ Queue []waiting }](f)
+	w, _ := providers.First(answer.Queue, func(w waiting) bool { return cmp.Or(w.App.ID, w.Pod.ID) == a.id })
 	return w
 }
 
@@ -110,11 +102,7 @@ func (a App) declined(f plan.Facts, def object) (why app.Reason) {
 func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 	why := a.declined(f, now.def)
 	role := cmp.Or(text(now.def["role"]), a.role())
-	agents := decoded(a.seen, f, a.agents, func() []agent {
-		var view struct{ Slaves []agent }
-		_, _ = operator.Read(f, a.agents, &view) // the masters have a report of their own
-		return view.Slaves
-	})
+	agents := a.listedAgents(f) // the masters have a report of their own
 	fitting, unsuitable := shapeOf(now.def, role).Suitable(agents)
 	demand := offers.Demand{Role: role, Agents: map[string]bool{}, Needs: map[string]float64{}}
 	for _, r := range resources {
@@ -182,7 +170,7 @@ func (a App) market(ask app.Ask, d *offers.Demand) (none offers.Market) {
 		return none
 	}
 	d.Framework = framework
-	return decoded(a.seen, f, cluster.AskAgents(), func() offers.Market { return offers.Read(f, masters) })
+	return offers.Read(f, masters)
 }
 
 // agentService is app.Reason.Lacks for tasks that need more of their cluster.

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -79,8 +78,8 @@ func (c Connection) Abilities(f plan.Facts, workDir string, declared map[string]
 }
 
 func (c Connection) dockerFails(f plan.Facts) (fails bool) {
-	var answer message.Tasks
-	if got, _ := tasksOf(c.Metrics).In(f); json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+	answer, err := tasksOf(c.Metrics).Decode[message.Tasks](f)
+	if err != nil || answer.Get == nil {
 		return false
 	}
 	latest := 0.0

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -117,9 +116,8 @@ type hostData struct {
 }
 
 func (d hostData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	var answer message.Tasks
-	got, _ := tasksOf(d.metrics).In(q.Known[lane])
-	if q.Destroy || json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+	answer, err := tasksOf(d.metrics).Decode[message.Tasks](q.Known[lane])
+	if q.Destroy || err != nil || answer.Get == nil {
 		return nil
 	}
 	tasks, _ := readTasks(q.Known[lane], d.metrics)

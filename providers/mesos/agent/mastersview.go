@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/message"
@@ -28,11 +27,6 @@ type MastersView struct {
 	Cluster, Ensemble string `json:"-"`
 	// BlockOf returns the block of the framework with a name, "" for none. It may be nil.
 	BlockOf func(name string, lanes map[string]plan.Facts) string `json:"-"`
-
-	// The list is parsed once: it has all agents, and the diff of each agent uses it.
-	mu   sync.Mutex
-	read *byte
-	list map[string]View
 }
 
 func (o *MastersView) Queries() []plan.Query {
@@ -48,7 +42,7 @@ func (o *MastersView) Diff(in plan.Input) plan.Change {
 	c := plan.NoChange()
 	mode := readMachines(in.Facts, askMachines(o.Masters))
 	var list []string
-	for _, a := range o.parse(in.Facts, AskAgents(o.Masters, "")) {
+	for _, a := range agentsOf(in.Facts, AskAgents(o.Masters, "")) {
 		host, declared := o.Agents[a.Address]
 		if f := in.Lanes[host]; !declared || f == nil || o.ours(f) {
 			continue // where the host wasn't read, an earlier run may have taken the agent out
@@ -98,21 +92,7 @@ func (o *MastersView) LeftOut(a View, own plan.Facts, lanes map[string]plan.Fact
 // All are the agents that the masters list, by id; nil when that is not known.
 func (o *MastersView) All(lanes map[string]plan.Facts) map[string]View {
 	q := AskAgents(o.Masters, "")
-	return o.parse(o.Facts(lanes, q), q)
-}
-
-func (o *MastersView) parse(f plan.Facts, q steps.Ask) map[string]View {
-	a, _ := q.In(f)
-	if len(a.Body) == 0 {
-		return nil
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.read != &a.Body[0] {
-		o.read = &a.Body[0]
-		o.list, _ = ReadAgents(f, q)
-	}
-	return o.list
+	return agentsOf(o.Facts(lanes, q), q)
 }
 
 // Leaderless reports whether the masters were asked, and no leader answered; o may be nil.

@@ -32,7 +32,7 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 			Problem: "agents and frameworks are unknown: " + why, Lacks: []string{o.Ensemble, o.Cluster},
 			Remedy: "Check the connections between the masters and ZooKeeper: clusterform doctor"}}}}
 	}
-	known, mode := o.parse(in.Facts, q), readMachines(in.Facts, askMachines(o.Masters))
+	known, mode := agentsOf(in.Facts, q), readMachines(in.Facts, askMachines(o.Masters))
 	hosts := o.hostsByID(known, in.Lanes)
 	var out []plan.Report
 	for _, a := range answer.Slaves {
@@ -95,7 +95,7 @@ func (o *MastersView) Advertised(in plan.Input) (servers []reach.Server) {
 	q := AskAgents(o.Masters, "")
 	var answer message.OfferedPorts
 	_, _ = operator.Read(in.Facts, q, &answer) // Status reports that
-	hosts := o.hostsByID(o.parse(in.Facts, q), in.Lanes)
+	hosts := o.hostsByID(agentsOf(in.Facts, q), in.Lanes)
 	for _, a := range answer.Slaves {
 		ranges := strings.TrimSuffix(a.Resources.Ports, "]")
 		last := ranges[strings.LastIndexByte(ranges, '-')+1:]

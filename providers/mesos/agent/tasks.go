@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -57,8 +56,8 @@ var abandonment = []string{"REASON_EXECUTOR_TERMINATED", "REASON_EXECUTOR_REREGI
 
 // readFrameworks reads the answer to FrameworksOf.
 func readFrameworks(f plan.Facts, q steps.HTTP) (list []message.Registered, known bool) {
-	var answer message.Frameworks
-	if got, _ := q.In(f); got.Status != 200 || json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+	answer, err := q.Decode[message.Frameworks](f)
+	if err != nil || answer.Get == nil {
 		return nil, false
 	}
 	return answer.Get.Frameworks, true
@@ -67,8 +66,8 @@ func readFrameworks(f plan.Facts, q steps.HTTP) (list []message.Registered, know
 // readTasks reads the answers to tasksOf and FrameworksOf. known is false when the agent
 // didn't tell.
 func readTasks(f plan.Facts, metrics steps.HTTP) (tasks map[taskID]taskView, known bool) {
-	var answer message.Tasks
-	if got, _ := tasksOf(metrics).In(f); got.Status != 200 || json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+	answer, err := tasksOf(metrics).Decode[message.Tasks](f)
+	if err != nil || answer.Get == nil {
 		return nil, false
 	}
 	// Tasks that ended with their framework stay in the list of launched ones.
@@ -100,8 +99,8 @@ func readTasks(f plan.Facts, metrics steps.HTTP) (tasks map[taskID]taskView, kno
 
 // unended returns the tasks that an agent lists as waiting or running.
 func unended(f plan.Facts, metrics steps.HTTP) []message.Task {
-	var answer message.Tasks
-	if got, _ := tasksOf(metrics).In(f); json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+	answer, err := tasksOf(metrics).Decode[message.Tasks](f)
+	if err != nil || answer.Get == nil {
 		return nil
 	}
 	return slices.Concat(answer.Get.Pending, answer.Get.Queued, answer.Get.Launched)
@@ -116,8 +115,8 @@ func OnlyPlainTasks(f plan.Facts, metrics steps.HTTP) bool {
 // UsersOf names the tasks that an agent runs with a persistent volume.
 func UsersOf(metrics steps.HTTP) func(f plan.Facts, volume string) []string {
 	return func(f plan.Facts, volume string) (names []string) {
-		var answer message.Tasks
-		if got, _ := tasksOf(metrics).In(f); json.Unmarshal(got.Body, &answer) != nil || answer.Get == nil {
+		answer, err := tasksOf(metrics).Decode[message.Tasks](f)
+		if err != nil || answer.Get == nil {
 			return nil
 		}
 		for _, t := range answer.Get.Launched {

@@ -62,12 +62,22 @@ func AskAgents(m operator.Masters, id string) steps.Ask {
 	return m.Ask("/slaves?slave_id=" + url.QueryEscape(id))
 }
 
-// ReadAgents reads the answer, by id.
+// ReadAgents reads the answer, by id. The diffs of all agents share the result.
 func ReadAgents(f plan.Facts, q steps.Ask) (map[string]View, string) {
 	var answer message.Agents
 	if why, _ := operator.Read(f, q, &answer); why != "" {
 		return nil, why
 	}
+	return steps.Derive(f, nil, func() map[string]View { return viewsOf(answer) }, q), ""
+}
+
+// agentsOf is ReadAgents without the reason.
+func agentsOf(f plan.Facts, q steps.Ask) map[string]View {
+	all, _ := ReadAgents(f, q)
+	return all
+}
+
+func viewsOf(answer message.Agents) map[string]View {
 	out := map[string]View{}
 	for _, a := range answer.Recovered {
 		out[a.ID] = View{Returning: true}
@@ -78,7 +88,7 @@ func ReadAgents(f plan.Facts, q steps.Ask) (map[string]View, string) {
 			Since: max(a.Registered, a.Reregistered), Deactivated: a.Deactivated, Disks: a.VolumeDisks(),
 			listed: a, State: a.Drain.State, Drains: slices.Contains(a.Capabilities, "AGENT_DRAINING")}
 	}
-	return out, ""
+	return out
 }
 
 func viewOf(all map[string]View, id string) View {

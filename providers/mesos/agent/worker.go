@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"maps"
 	"path"
@@ -63,14 +62,13 @@ cat "$work"/meta/resources/* 2>/dev/null | LC_ALL=C grep -aoE '#[A-Za-z0-9_.-]+#
 }
 
 func (a State) frameworkVolumes(f plan.Facts) (volumes []daemon.Volume, err error) {
-	var state struct {
+	type answer struct {
 		Flags struct {
 			WorkDir string `json:"work_dir"`
 		}
 		Reserved map[string][]message.Resource `json:"reserved_resources_full"`
 	}
-	answer, _ := a.ownState().In(f)
-	answers := answer.Succeeded() && json.Unmarshal(answer.Body, &state) == nil
+	state, unknown := a.ownState().Decode[answer](f)
 	for _, role := range slices.Sorted(maps.Keys(state.Reserved)) {
 		for _, r := range state.Reserved[role] {
 			if v := volumeOf(r, role, cmp.Or(state.Flags.WorkDir, a.WorkDir)); v.FrameworkID != "" {
@@ -79,7 +77,7 @@ func (a State) frameworkVolumes(f plan.Facts) (volumes []daemon.Volume, err erro
 		}
 	}
 	disk, read := a.volumesOnDisk().In(f)
-	if !answers && (!read || disk.Late) {
+	if unknown != nil && (!read || disk.Late) {
 		return nil, errors.New("the agent's host doesn't answer")
 	}
 	for line := range strings.Lines(string(disk.Stdout)) {

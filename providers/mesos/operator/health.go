@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/clusterform/clusterform/plan"
@@ -37,11 +36,11 @@ func HealthOf(f plan.Facts, q steps.HTTP) Health {
 	case a.Status != 200:
 		return Health{Last: fmt.Sprintf("HTTP status %d", a.Status), Hidden: true}
 	}
-	h := Health{Up: true}
-	if err := json.Unmarshal(a.Body, &h.Metrics); err != nil {
+	metrics, err := q.Decode[map[string]float64](f)
+	if err != nil {
 		return Health{Last: "its metrics are unreadable", Hidden: true}
 	}
-	return h
+	return Health{Up: true, Metrics: metrics}
 }
 
 // Tasks is the number of an agent's tasks that haven't ended. A task that is being killed may take

@@ -7,6 +7,7 @@ package operator
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -56,28 +57,25 @@ func (m Masters) AgentCall(name, id string) steps.Ask {
 	return q
 }
 
-// Read decodes what the leader answered. asked is false when the question was
-// never put; why says what is wrong with the answer.
-func Read(f plan.Facts, q steps.Ask, into any) (why string, asked bool) {
-	a, ok := q.In(f)
-	switch {
-	case !ok:
-		return "not asked", false
-	case a.Error != "":
-		return a.Error, true
-	case a.Status == http.StatusUnauthorized && q.API.Authorization.IsSet():
+// Read is steps.Ask.Decode with the masters' reasons: why says what is wrong with the answer. asked is false when the
+// question was never put.
+func Read[T any](f plan.Facts, q steps.Ask, into *T) (why string, asked bool) {
+	var err error
+	*into, err = q.Decode[T](f)
+	switch e, answered := errors.AsType[steps.StatusError](err); {
+	case err == nil:
+		return "", true
+	case !answered:
+		return err.Error(), !errors.Is(err, steps.ErrNotAsked)
+	case e.Status == http.StatusUnauthorized && q.API.Authorization.IsSet():
 		return "the masters reject the operator's secret: neither the declared one nor the one on the hosts is in force (401)", true
-	case a.Status == http.StatusUnauthorized:
+	case e.Status == http.StatusUnauthorized:
 		return "the masters require authentication: set the credential that clusterform uses, authentication { operator = \"…\" }", true
-	case a.Status == http.StatusForbidden:
-		return "access control of the masters forbids reading it: " + string(a.Body), true
-	case a.Status != http.StatusOK:
-		return fmt.Sprintf("the answer was %d: %s", a.Status, cmp.Or(string(a.Body), http.StatusText(a.Status))), true
+	case e.Status == http.StatusForbidden:
+		return "access control of the masters forbids reading it: " + e.Body, true
+	default:
+		return fmt.Sprintf("%v: %s", e, cmp.Or(e.Body, http.StatusText(e.Status))), true
 	}
-	if err := json.Unmarshal(a.Body, into); err != nil {
-		return "the answer is unreadable: " + err.Error(), true
-	}
-	return "", true
 }
 
 // Unknown reports that the masters' version doesn't have the requested path.

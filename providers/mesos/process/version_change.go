@@ -1,7 +1,6 @@
 package process
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -41,13 +40,8 @@ func (j *VersionChange) From(f plan.Facts) *version.Version {
 			return release.ClusterD(release.ClusterDRelease(installed))
 		}
 		text = linux.UpstreamVersion(installed)
-	} else if a, ok := j.Daemon.In(f); ok && a.Status == 200 {
-		var v struct {
-			Version string `json:"version"`
-		}
-		if json.Unmarshal(a.Body, &v) == nil {
-			text = linux.UpstreamVersion(v.Version)
-		}
+	} else if said, err := j.Daemon.Decode[struct{ Version string }](f); err == nil {
+		text = linux.UpstreamVersion(said.Version)
 	}
 	v, err := version.NewVersion(text)
 	if text == "" || err != nil {

@@ -1,10 +1,8 @@
 package release
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"math/bits"
@@ -12,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // ValueError says why a value does not fit its flag.
@@ -175,17 +175,10 @@ func (f Flag) compare(value any, limit string) int {
 }
 
 func parseJSON(value string) (json.RawMessage, error) {
-	dec := json.NewDecoder(strings.NewReader(value))
-	var out json.RawMessage
-	if err := dec.Decode(&out); err != nil || dec.More() {
-		at := int(dec.InputOffset())
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			at = max(0, min(int(syntax.Offset)-1, len(value)))
-		}
-		line := 1 + strings.Count(value[:at], "\n")
-		return nil, fmt.Errorf("syntax error at line %d near: %s", line, value[at:])
+	if at, invalid := diag.InvalidJSON([]byte(value)); invalid {
+		return nil, fmt.Errorf("syntax error at line %d near: %s", 1+strings.Count(value[:at], "\n"), value[at:])
 	}
-	return bytes.TrimSpace(out), nil
+	return []byte(strings.TrimSpace(value)), nil
 }
 
 func alternatives(list []string) string {

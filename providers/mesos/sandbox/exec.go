@@ -78,11 +78,12 @@ func (b *sandbox) process(ask app.Ask) (int, error) {
 			}
 		} `json:"get_containers"`
 	}
-	q, into := steps.Ask{API: b.agent, Path: "/containers"}, any(&view.Call.Containers)
+	var err error
 	if b.task.Container != "" {
-		q, into = post(b.agent, `{"type":"GET_CONTAINERS","get_containers":{"show_nested":true}}`), &view
+		err = read(ask, post(b.agent, `{"type":"GET_CONTAINERS","get_containers":{"show_nested":true}}`), &view)
+	} else {
+		err = read(ask, steps.Ask{API: b.agent, Path: "/containers"}, &view.Call.Containers)
 	}
-	err := read(ask, q, into)
 	for _, c := range view.Call.Containers {
 		if s := cmp.Or(c.Nested, c.Status); s.ID.Value == b.container {
 			return s.PID, err

@@ -97,7 +97,7 @@ func post(api steps.API, call string) steps.Ask {
 	return steps.Ask{API: api, Method: http.MethodPost, Path: "/api/v1", ContentType: operator.JSON, Body: call}
 }
 
-func read(ask app.Ask, q steps.Ask, into any) error {
+func read[T any](ask app.Ask, q steps.Ask, into *T) error {
 	f, err := ask(q)
 	if why, _ := operator.Read(f, q, into); err == nil && why != "" {
 		return errors.New(why)

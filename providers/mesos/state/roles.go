@@ -2,9 +2,9 @@ package state
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -25,17 +25,16 @@ func AskRoles(m operator.Masters) []plan.Query {
 // quotas (before 0.27) have none.
 func ReadRoles(f plan.Facts, m operator.Masters) (Roles, error) {
 	var out, quotas Roles
-	for _, x := range []struct {
-		q    steps.Ask
-		into any
-	}{{weight{Masters: m}.query(), &out.Weights}, {quota{Masters: m}.query(), &quotas}} {
-		if why, _ := operator.Read(f, x.q, x.into); why != "" && !operator.Unknown(f, x.q) {
-			return Roles{}, fmt.Errorf("%s: %s", x.q.Path, why)
-		}
+	ofWeights, ofQuotas := weight{Masters: m}.query(), quota{Masters: m}.query()
+	if why, _ := operator.Read(f, ofWeights, &out.Weights); why != "" && !operator.Unknown(f, ofWeights) {
+		return Roles{}, fmt.Errorf("%s: %s", ofWeights.Path, why)
+	}
+	if why, _ := operator.Read(f, ofQuotas, &quotas); why != "" && !operator.Unknown(f, ofQuotas) {
+		return Roles{}, fmt.Errorf("%s: %s", ofQuotas.Path, why)
 	}
 	// Masters still list a quota that was removed, without any amounts.
-	out.Infos = slices.DeleteFunc(quotas.Infos, func(q quotaInfoJSON) bool { return len(q.Guarantee) == 0 })
-	out.Configs = slices.DeleteFunc(quotas.Configs, func(q quotaConfigJSON) bool { return none(q.Guarantees, q.Limits) })
+	out.Infos = providers.Filter(quotas.Infos, func(q quotaInfoJSON) bool { return len(q.Guarantee) > 0 })
+	out.Configs = providers.Filter(quotas.Configs, func(q quotaConfigJSON) bool { return !none(q.Guarantees, q.Limits) })
 	return out, nil
 }
 

@@ -2,7 +2,6 @@ package survey
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -191,9 +190,8 @@ func (d *liveDaemon) login() (header secrets.Text) {
 // complete adds what only the daemon's endpoint /flags tells: its work_dir where that is a default of
 // its version, and the attributes and resources that it read from files, which may have changed since.
 func (d *liveDaemon) complete(s *providers.Survey) {
-	var answer struct{ Flags map[string]string }
-	said, _ := d.endpoint(s, "/flags").In(d.facts)
-	_ = json.Unmarshal(said.Body, &answer) // without an answer, the files must do
+	// Without an answer, the files must do.
+	answer, _ := d.endpoint(s, "/flags").Decode[struct{ Flags map[string]string }](d.facts)
 	if dir := answer.Flags["work_dir"]; !d.has("work_dir") && path.IsAbs(dir) {
 		d.flags["work_dir"] = dir
 	}

@@ -9,7 +9,6 @@ package survey
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -195,9 +194,7 @@ func (d *liveDaemon) runs(s *providers.Survey) *version.Version {
 	if source.FamilyOf("", name, installed) == source.ClusterD {
 		return release.ClusterD(release.ClusterDRelease(installed))
 	}
-	said, _ := d.endpoint(s, "/version").In(d.facts)
-	var own struct{ Version string }
-	_ = json.Unmarshal(said.Body, &own) // nothing where it didn't answer
+	own, _ := d.endpoint(s, "/version").Decode[struct{ Version string }](d.facts) // nothing where it didn't answer
 	v, err := version.NewVersion(linux.UpstreamVersion(cmp.Or(own.Version, installed)))
 	if err != nil {
 		d.note("doesn't report its version; 1.11.0 is a guess")

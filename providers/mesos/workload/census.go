@@ -86,18 +86,7 @@ func (c *Cluster) facts(lanes map[string]plan.Facts) plan.Facts {
 // planned returns the census that a plan, or the beginning of a step, has read.
 func (c *Cluster) planned(lanes map[string]plan.Facts) *census {
 	f := c.facts(lanes)
-	var bodies []*byte
-	for _, q := range c.polled() {
-		if a, _ := f[q.Key()].(steps.HTTPFact); len(a.Body) > 0 {
-			bodies = append(bodies, &a.Body[0])
-		}
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.parsed == nil || !slices.Equal(bodies, c.bodies) {
-		c.bodies, c.parsed = bodies, c.read(f, &census{})
-	}
-	return c.parsed
+	return steps.Derive(f, c, func() *census { return c.read(f, &census{}) }, c.polled()...)
 }
 
 // read parses the answers. before is an earlier census: only it tells how many tasks a framework
@@ -153,7 +142,7 @@ func (n *census) readMasters(c *Cluster, f plan.Facts) []message.Registered {
 		Recovered []Agent `json:"recovered_slaves"`
 	}
 	n.noAgents, _ = operator.Read(f, c.agents(), &agents)
-	n.agents = append(agents.Slaves, agents.Recovered...)
+	n.agents = slices.Concat(agents.Slaves, agents.Recovered)
 
 	var frameworks message.Frameworks
 	var tasks struct {
@@ -167,7 +156,7 @@ func (n *census) readMasters(c *Cluster, f plan.Facts) []message.Registered {
 	if n.noTasks = cmp.Or(noTasks, noFrameworks); n.noTasks != "" || frameworks.Get == nil {
 		return nil
 	}
-	n.ended = tasks.Get.Completed
+	n.ended = slices.Clip(tasks.Get.Completed)
 	for _, t := range tasks.Get.Tasks {
 		// A task stays in this list until its framework has acknowledged its end.
 		if slices.Contains([]string{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING", "TASK_KILLING"}, t.State) {

@@ -123,10 +123,7 @@ type Cluster struct {
 	// Lacks has the runtimes that declared agents are without, by ip:port.
 	Lacks map[string]Runtimes `json:"-"`
 
-	// The answers are parsed once, although the diff of every agent uses them.
-	mu     sync.Mutex
-	bodies []*byte
-	parsed *census
+	mu sync.Mutex // for what follows, and for what a census notes later
 	// peaks has the most tasks of an app that served while one of its agents waited for its drain.
 	// An app that has recovered since the plan must stay so, and one that this run has hurt mustn't
 	// pass for one that was already unhealthy.

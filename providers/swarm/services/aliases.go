@@ -107,7 +107,7 @@ type outlook struct {
 }
 
 func (n naming) outlook(q *plan.Inquiry) (o outlook) {
-	services, err := read[[]service](n.app.Platform, n.facts, n.app.everything().services)
+	services, err := swarm.Shared[[]service](n.facts, n.app.everything().services)
 	if err != nil {
 		return outlook{err: err}
 	}
@@ -151,7 +151,7 @@ func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if slices.Equal(before.names, after.names) {
 		return nil
 	}
-	o := q.Once("names in "+n.app.swarm.Name, func() any { return n.outlook(q) }).(outlook)
+	o := q.Once("names in "+n.app.swarm.Name, func() outlook { return n.outlook(q) })
 	if o.err != nil {
 		e := clientsUnknown.On("unknown clients of the service "+n.app.name,
 			"possibly, because the services can't be listed: "+o.err.Error(), "")
@@ -283,7 +283,7 @@ var hostWord = lazy.Compile(`[\w.-]+`)
 // Docker also resolves tasks.NAME and NAME.NETWORK.
 func (n naming) mentions(q *plan.Inquiry, lane string, client resident) map[string]bool {
 	key := fmt.Sprintf("words of %p", client.spec)
-	return q.Once(key, func() any {
+	return q.Once(key, func() map[string]bool {
 		texts := n.configs(q, lane, client.spec)
 		for _, variable := range as[[]string](get(client.spec, container+"Env")) {
 			if name, value, _ := strings.Cut(variable, "="); !app.DescribesItself(name) {
@@ -302,7 +302,7 @@ func (n naming) mentions(q *plan.Inquiry, lane string, client resident) map[stri
 			}
 		}
 		return words
-	}).(map[string]bool)
+	})
 }
 
 // configs returns the contents of the configs that a spec mounts.
@@ -314,7 +314,7 @@ func (n naming) configs(q *plan.Inquiry, lane string, spec object) (texts []stri
 	for _, file := range items(spec, container+"Configs") {
 		list := n.app.swarm.List(swarm.Config)
 		f, _ := q.Facts(lane, list)
-		all, _ := read[[]config](n.app.Platform, f, list) // then they are as unknown as the files of an image
+		all, _ := swarm.Shared[[]config](f, list) // then they are as unknown as the files of an image
 		found, _ := providers.First(all, func(c config) bool { return c.ID == text(file, "ConfigID") })
 		texts = append(texts, inFirstTask(spec, string(found.Spec.Data)))
 	}

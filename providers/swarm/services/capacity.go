@@ -113,7 +113,7 @@ func (a App) portHolders(in plan.Input, want object) []service {
 
 // twin returns the service whose name differs from the app's at most in case; "" for none.
 func (a App) twin(f plan.Facts) string {
-	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	services, _ := swarm.Shared[[]service](f, a.everything().services) // Compare reports the error
 	other, _ := providers.First(services, func(x service) bool { return strings.EqualFold(x.name(), a.name) })
 	return other.name()
 }
@@ -163,7 +163,7 @@ func (a App) withoutProbe(v view, want object) (notes []string) {
 // neighbours returns the other services that exist when the app starts. An app that must not run twice starts after
 // the end of the one that it replaces, which ending names.
 func (a App) neighbours(in plan.Input) (others []service, ending string) {
-	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the error
+	services, _ := swarm.Shared[[]service](in.Facts, a.everything().services) // Compare reports the error
 	others = providers.Filter(services, func(x service) bool { return x.name() != a.name })
 	old, _ := providers.First(others, func(x service) bool { return a.exclusive && x.precedes(in) })
 	return providers.Filter(others, func(x service) bool { return x.ID != old.ID }), old.name()

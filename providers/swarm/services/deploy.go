@@ -311,8 +311,8 @@ func (a App) remove(f plan.Facts, t steps.Turn, v view) steps.Move {
 		return steps.Move{Send: new(swarm.Delete(a.swarm.API(), "/services/"+v.ID))}
 	}
 	// Tasks know only the id of their service, so this waits for those of all removed services.
-	services, err1 := read[[]service](a.Platform, f, a.get("/services"))
-	tasks, err2 := read[[]task](a.Platform, f, a.everything().tasks)
+	services, err1 := swarm.Shared[[]service](f, a.get("/services"))
+	tasks, err2 := swarm.Shared[[]task](f, a.everything().tasks)
 	if err := cmp.Or(err1, err2); err != nil {
 		return steps.Move{State: err.Error()}
 	}

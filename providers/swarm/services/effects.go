@@ -117,7 +117,7 @@ func (v view) replacement(next App) swarm.Update {
 
 // rivals returns the specs of the services that have a rule of Traefik in common with a new one.
 func (a App) rivals(f plan.Facts, want object) (specs []object) {
-	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	services, _ := swarm.Shared[[]service](f, a.everything().services) // Compare reports the error
 	labels := traefikLabels(want)
 	for _, other := range services {
 		if len(labels) > 0 && sharesRule(labels, traefikLabels(other.Spec)) {
@@ -134,8 +134,8 @@ func (a App) writers(in plan.Input, v view, u swarm.Update) (others []swarm.Upda
 	if !u.To.HasData() {
 		return nil
 	}
-	services, _ := read[[]service](a.Platform, in.Facts, a.everything().services) // Compare reports the errors
-	tasks, _ := read[[]task](a.Platform, in.Facts, a.everything().tasks)
+	services, _ := swarm.Shared[[]service](in.Facts, a.everything().services) // Compare reports the errors
+	tasks, _ := swarm.Shared[[]task](in.Facts, a.everything().tasks)
 	for _, x := range services {
 		own := providers.Filter(tasks, func(t task) bool { return t.ServiceID == x.ID })
 		other := view{service: x, tasks: own}.change()

@@ -152,10 +152,10 @@ func (p Platform) askNetworks() []plan.Query {
 func (p Platform) networkNames(f plan.Facts) (map[string]string, error) {
 	names := map[string]string{}
 	for _, name := range predefinedNetworks {
-		n, _ := read[network](p, f, p.askPredefined(name)) // old engines have none
+		n, _ := swarm.Shared[network](f, p.askPredefined(name)) // old engines have none
 		names[n.ID] = n.Name
 	}
-	listed, err := read[[]network](p, f, p.swarm.List(swarm.Network))
+	listed, err := swarm.Shared[[]network](f, p.swarm.List(swarm.Network))
 	for _, n := range listed {
 		names[n.ID] = n.Name
 	}

@@ -200,7 +200,7 @@ func (a App) listeners(f plan.Facts, s app.State, v view, want object) (l listen
 	}
 	l.inHostNetwork = has(want, networks, "Target", hostNetwork)
 	l.runs = len(v.change().Nodes) > 0 || a.exclusive && s.Replacing
-	services, _ := read[[]service](a.Platform, f, a.everything().services) // Compare reports the error
+	services, _ := swarm.Shared[[]service](f, a.everything().services) // Compare reports the error
 	l.ports = providers.Filter(hostPorts(want), func(p daemon.Port) bool {
 		return !slices.ContainsFunc(services, func(x service) bool { return slices.Contains(hostPorts(x.Spec), p) })
 	})

@@ -46,24 +46,6 @@ func (p Platform) filtered(path, filter string, values ...string) steps.Ask {
 	return p.get(path + "?filters=" + url.QueryEscape(encoded(object{filter: values})))
 }
 
-// read is swarm.Read, but decodes an answer that all apps share only once. Nobody may change its result.
-func read[T any](p Platform, f plan.Facts, q steps.Ask) (T, error) {
-	type decoded struct {
-		first *byte // of the answer's body
-		v     T
-	}
-	answer, _ := q.In(f)
-	known, _ := p.shared.answers.Load(q.Key())
-	if d, ok := known.(decoded); ok && len(answer.Body) > 0 && d.first == &answer.Body[0] {
-		return d.v, nil
-	}
-	v, err := swarm.Read[T](f, q)
-	if err == nil {
-		p.shared.answers.Store(q.Key(), decoded{&answer.Body[0], v})
-	}
-	return v, err
-}
-
 // scope is a pair of queries that shows services and their tasks.
 type scope struct{ services, tasks steps.Ask }
 
@@ -113,8 +95,8 @@ type view struct {
 
 // view reads the answers to the queries of a scope.
 func (a App) view(f plan.Facts, s scope) (view, error) {
-	services, err1 := read[[]service](a.Platform, f, s.services)
-	nodes, err2 := read[[]node](a.Platform, f, a.get("/nodes"))
+	services, err1 := swarm.Shared[[]service](f, s.services)
+	nodes, err2 := swarm.Shared[[]node](f, a.get("/nodes"))
 	names, err3 := a.networkNames(f)
 	v := view{outdated: map[string]bool{}, nodes: map[string]node{}, networks: names}
 	for _, n := range nodes {
@@ -125,7 +107,7 @@ func (a App) view(f plan.Facts, s scope) (view, error) {
 		return v, err
 	}
 	v.service = services[at]
-	tasks, err := read[[]task](a.Platform, f, s.tasks)
+	tasks, err := swarm.Shared[[]task](f, s.tasks)
 	present := generation(member(v.Spec, "TaskTemplate"))
 	for _, t := range tasks {
 		if t.ServiceID == v.ID {

@@ -28,7 +28,7 @@ var recognise = &providers.Recognise{
 			host := f.Handle.(string)
 			h, _ := swarm.On(s, host)
 			p := Platform{h, &Swarms{}}
-			all, _ := read[[]service](p, s.Facts[host], p.everything().services)
+			all, _ := swarm.Read[[]service](s.Facts[host], p.everything().services)
 			names, _ := p.networkNames(s.Facts[host])
 			slices.SortFunc(all, func(x, y service) int { return cmp.Compare(x.name(), y.name()) })
 			for _, x := range all {

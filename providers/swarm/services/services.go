@@ -32,7 +32,6 @@ type Swarms struct {
 	handles  sync.Map // *swarm.Swarm, by the address of its block
 	declared sync.Map // Platform, by declaration
 	probed   sync.Map // true, by the address of a swarm's block whose apps need the probe
-	answers  sync.Map // the last decoded answer, by query
 }
 
 // Kind is Docker Swarm as a kind of platform.

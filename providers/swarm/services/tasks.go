@@ -33,7 +33,7 @@ func (a App) Endpoints(ask app.Ask) (out []app.Endpoint, err error) {
 	}
 	picked := relay.TaskPorts{}
 	for _, q := range engines {
-		list, _ := read[[]relay.Container](a.Platform, f, q.(steps.Ask)) // the node may be down
+		list, _ := swarm.Shared[[]relay.Container](f, q.(steps.Ask)) // the node may be down
 		maps.Copy(picked, relay.PortsOf(list))
 	}
 	for _, t := range v.tasks {

@@ -40,7 +40,7 @@ type deployment struct {
 
 // Effects implements plan.EffectFinder.
 func (d deployment) Effects(q *plan.Inquiry, _ string) []plan.Effect {
-	writers := q.Once("writers in "+d.in.Name, func() any {
+	writers := q.Once("writers in "+d.in.Name, func() []swarm.Update {
 		var updates []swarm.Update
 		for _, p := range plannedTransitions(q) {
 			if p.app.swarm == d.in && p.after != nil && p.update.To.HasData() {
@@ -49,5 +49,5 @@ func (d deployment) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 		}
 		return updates
 	})
-	return d.Find(q, writers.([]swarm.Update))
+	return d.Find(q, writers)
 }
