@@ -24,7 +24,12 @@ const (
 	// length of the pause.
 	PauseStart EventType = "pause_start"
 	PauseDone  EventType = "pause_complete"
+	// A host is no worse than before its changes.
+	Checked EventType = "checked"
 )
+
+// NotTested begins the last Line of a test that neither passed nor failed, before the reason.
+const NotTested = "not tested: "
 
 // Event is one thing that happened in a run. Human and JSON views render the
 // same events. Texts may still contain secrets of the output of commands: a

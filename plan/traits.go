@@ -1,6 +1,6 @@
 package plan
 
-// Traits say how an operation or a spec is scheduled, where it differs from the usual. The few
+// Traits say how an operation or a spec is scheduled and reported, where it differs from the usual. The few
 // that have any implement the method Traits.
 type Traits struct {
 	// Heavy: the operation takes long. A batch ends after it, so that a run can be stopped there.
@@ -17,6 +17,8 @@ type Traits struct {
 	// Early: this spec of a way back comes before everything else that is restored on its lane, such
 	// as a service that must stop.
 	Early bool
+	// Checks is what the success of the operation shows, for the log of an apply: "a test task ran".
+	Checks string
 }
 
 // TraitsOf returns the traits of an operation or a spec.

@@ -27,10 +27,11 @@ type Call struct {
 	Merge Merge
 	// Incidental: it only replaces tasks, which no rollback brings back.
 	Incidental bool
+	Checks     string // see plan.Traits
 }
 
 func (o Call) Describe() string    { return o.What }
-func (o Call) Traits() plan.Traits { return plan.Traits{Incidental: o.Incidental} }
+func (o Call) Traits() plan.Traits { return plan.Traits{Incidental: o.Incidental, Checks: o.Checks} }
 
 // Merge lets calls of one batch run at the same time. Their requests become one if they differ only
 // in the items of a JSON list. The zero value merges nothing.

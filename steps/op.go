@@ -459,6 +459,14 @@ type WaitFor struct {
 	Anyway bool
 	// Settle is how long Until must hold without a break; 0 for a moment.
 	Settle time.Duration
+	Checks string // see plan.Traits
 }
 
 func (o WaitFor) Describe() string { return fmt.Sprintf("wait for %s", o.What) }
+
+func (o WaitFor) Traits() plan.Traits {
+	if o.Anyway {
+		return plan.Traits{}
+	}
+	return plan.Traits{Checks: o.Checks}
+}

@@ -23,8 +23,9 @@ type Tunnel struct {
 	Logs string
 	// Optional lets the step go on with a warning if the host's SSH server forwards no connections.
 	Optional bool
+	Checks   string // see plan.Traits
 }
 
 func (o Tunnel) Describe() string { return o.What }
 
-func (o Tunnel) Traits() plan.Traits { return plan.Traits{Heavy: true} }
+func (o Tunnel) Traits() plan.Traits { return plan.Traits{Heavy: true, Checks: o.Checks} }

@@ -67,6 +67,9 @@ func findingsByHost(reports []plan.Report, hosts []string) map[string]map[string
 // then the other hosts haven't passed either.
 func (w *walker) judged(ctx context.Context, hosts []string, harms []harm) {
 	for _, lane := range hosts {
+		if len(harms) == 0 && ctx.Err() == nil {
+			w.emit(plan.Event{Type: plan.Checked, Lane: lane})
+		}
 		switch b, failed := w.books[lane], failedOn(lane, harms); {
 		case ctx.Err() != nil:
 		case len(harms) == 0 && b.checks != nil:

@@ -95,7 +95,10 @@ func Outline(p *planner.Plan) *planfile.Outline {
 	for _, last := range p.Ahead.Last {
 		blocks = withLater(blocks, newOverview(last, last.Listed(), last.Outline()).edits())
 	}
-	return completed(out, &planfile.Overview{Blocks: blocks, Impacts: v.impacts(), Order: v.turns()})
+	actors := v.actors()
+	turns := v.turns(actors)
+	return completed(out, &planfile.Overview{Blocks: blocks, Impacts: v.impacts(), Order: turns,
+		Steps: stepsOf(turns, actors)})
 }
 
 // Drift returns the outline of what changed on the hosts since the last apply, and counts the other changes. The
@@ -110,7 +113,7 @@ func Drift(p *planner.Plan) (out *planfile.Outline, intended int) {
 	v.onlyDrift = true
 	sum := &planfile.Overview{Blocks: v.edits()}
 	if intended == 0 {
-		sum.Impacts, sum.Order = v.impacts(), v.turns()
+		sum.Impacts, sum.Order = v.impacts(), v.turns(v.actors())
 	}
 	return completed(out, sum), intended
 }

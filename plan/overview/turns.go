@@ -72,7 +72,7 @@ func (a *actor) disturbance() (last *shownItem) {
 // joins reports whether a change makes its host a member; see plan.Words.
 func (x *shownItem) joins() bool { return x.Words.Joins != "" && x.Change.Action == plan.Create }
 
-// actors returns those of the plan that matter for its order, as they begin.
+// actors returns those of the plan, as they begin.
 func (v *overview) actors() (all []*actor) {
 	step := map[*planner.Item]int{}
 	for _, s := range v.Timeline {
@@ -110,20 +110,22 @@ func (v *overview) actors() (all []*actor) {
 		}
 		byKey[key].items = append(byKey[key].items, x)
 	}
-	all = slices.DeleteFunc(all, func(a *actor) bool { return len(step) == 0 || !a.noticed() })
 	for _, a := range all {
 		slices.SortStableFunc(a.items, func(x, y *shownItem) int { return cmp.Compare(step[x.Item], step[y.Item]) })
-		a.first = step[a.disturbance().Item]
+		a.first = step[cmp.Or(a.disturbance(), a.items[0]).Item]
 	}
 	slices.SortStableFunc(all, func(a, b *actor) int { return cmp.Compare(a.first, b.first) })
 	return all
 }
 
 // turns returns the order of the plan. It has none if that would be one row outside of groups.
-func (v *overview) turns() (out []planfile.Turn) {
+func (v *overview) turns(actors []*actor) (out []planfile.Turn) {
 	var runs [][]*actor
 	open := map[string]int{} // the last run of each group, and with "" of the other actors
-	for _, a := range v.actors() {
+	for _, a := range actors {
+		if len(v.Timeline) == 0 || !a.noticed() {
+			continue
+		}
 		group := a.name
 		if a.lane == "" {
 			group = ""

@@ -89,6 +89,8 @@ type OutlineItem struct {
 	Group   string        `json:"group,omitempty"`
 	Cluster string        `json:"cluster,omitempty"`
 	Digest  string        `json:"digest,omitempty"`
+	// Checks has the plan.Traits.Checks of each operation.
+	Checks []string `json:"-"`
 }
 
 // Hosts returns the lanes that are hosts.

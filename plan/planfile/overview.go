@@ -13,6 +13,8 @@ type Overview struct {
 	Blocks  []Block  `json:"blocks"`
 	Impacts []Impact `json:"effects,omitempty"` // the worst first
 	Order   []Turn   `json:"order,omitempty"`
+	// Steps are for the log of the apply, which always plans again.
+	Steps []Step `json:"-"`
 }
 
 // Block has the edits of one instance of a block.
@@ -115,6 +117,17 @@ type Turn struct {
 	Items   []int   `json:"items,omitempty"` // as in Line, with the gates
 }
 
+// Step is what one host does in a turn, or for a block without a turn. Each change and gate belongs to one.
+type Step struct {
+	N     int    // of the turn, or 0
+	Name  string // of the group or the block
+	Host  string // "" for what no host holds, such as an app
+	Verbs []string
+	Items []int // as in Turn
+	// AwaitsCheck says that it has only passed when the host is no worse than before.
+	AwaitsCheck bool
+}
+
 // Worst is a kind of impact with all its objects.
 type Worst struct {
 	Kind    plan.EffectKind `json:"kind"`
@@ -203,7 +216,7 @@ func (s *Outline) overviewContradiction() string {
 
 // redacted returns a copy that may be stored; see Outline.Redact.
 func (v *Overview) redacted(redact func(string) string) *Overview {
-	out := Overview{slices.Clone(v.Blocks), slices.Clone(v.Impacts), v.Order}
+	out := Overview{Blocks: slices.Clone(v.Blocks), Impacts: slices.Clone(v.Impacts), Order: v.Order}
 	for i := range out.Blocks {
 		b := &out.Blocks[i]
 		b.Lines, b.Notes = slices.Clone(b.Lines), slices.Clone(b.Notes)

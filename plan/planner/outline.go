@@ -54,7 +54,7 @@ func (p *Plan) Outline() *planfile.Outline {
 		}
 		x.Deltas = p.ShownDeltas(it, guessed)
 		for _, op := range c.Ops {
-			x.Ops = append(x.Ops, describe(op))
+			x.Ops, x.Checks = append(x.Ops, describe(op)), append(x.Checks, plan.TraitsOf(op).Checks)
 		}
 		out.Items = append(out.Items, x)
 	}

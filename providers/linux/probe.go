@@ -36,7 +36,8 @@ func expandProbe(in *providers.Instance, b *probeBlock) (providers.Expansion, di
 		what = b.Host.V + " at " + what
 	}
 	wait := steps.WaitFor{What: what + " to answer", Queries: []plan.Query{ask}, Timeout: b.Timeout.Or(providers.Duration{Duration: time.Minute}).Duration,
-		Until: func(f plan.Facts) (bool, string) { return Answers(ask, b.Status.V, f) }}
+		Checks: what + " answers",
+		Until:  func(f plan.Facts) (bool, string) { return Answers(ask, b.Status.V, f) }}
 	return forHosts(in, nil, func(m *maker, lane string) {
 		r := m.add("", lane, Gate{Wait: wait})
 		r.Gate, r.WaitsOnOwnLane, r.Private = true, false, false // what it asks for may be anywhere

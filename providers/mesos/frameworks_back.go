@@ -110,7 +110,7 @@ func awaitFrameworks(what string, before []message.Registered, q steps.Ask) step
 		missing := agent.ConnectedNames(providers.Filter(before, func(f message.Registered) bool { return !back[f.ID] }))
 		return len(missing) == 0, "not back: " + strings.Join(missing, ", ")
 	}
-	return steps.WaitFor{What: what, Queries: []plan.Query{q}, Until: until}
+	return steps.WaitFor{What: what, Queries: []plan.Query{q}, Until: until, Checks: "the frameworks are back"}
 }
 
 const connectedMetric = "master/frameworks_connected"

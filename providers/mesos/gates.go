@@ -31,6 +31,7 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 		own: own,
 		wait: steps.WaitFor{
 			What:    "mesos-master on " + n.Host.Name + " to recover its log, and one to lead",
+			Checks:  "it has its log, a master leads",
 			Queries: process.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
 			Until: func(f plan.Facts) (bool, string) { return masterWell(f, own) },
 			Hint:  c.ElectionHint(),
@@ -126,6 +127,7 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 	}
 	return gate{own: own, now: now, after: after, wait: steps.WaitFor{
 		What:    "mesos-agent on " + n.Host.Name + " to recover, and to find the leading master",
+		Checks:  "it has found the leading master",
 		Queries: process.Asked(own, g.Service), Until: wellBut(0), Timeout: g.Start, Logs: g.Service,
 		Hint: "An agent finds the leading master " + c.ElectedBy() + ". If its log says that it was marked gone, or " +
 			"that its resources changed, remove this file to start it as a new agent: " + connection.Latest.Path + ".",

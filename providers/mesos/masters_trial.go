@@ -107,7 +107,8 @@ func (c *deployment) agentsBack(lanes map[string]plan.Facts, masters operator.Ma
 		steps.WaitFor{What: "the " + what, Queries: []plan.Query{q}, Until: allBut(func(int, int) int { return 0 }),
 			Timeout: c.returnTime(max(len(before), len(c.Agents()))), Anyway: true},
 		steps.WaitFor{What: "enough " + what, Queries: []plan.Query{q}, Timeout: 5 * time.Second,
-			Until: allBut(func(back, all int) int { return min(back, c.Rollout.AtMost(all)) }),
+			Checks: "enough agents are back",
+			Until:  allBut(func(back, all int) int { return min(back, c.Rollout.AtMost(all)) }),
 			Hint: "Agents must reach the leading master at the address that it advertises, and it must accept their " +
 				"credentials and certificates."},
 	}

@@ -152,24 +152,29 @@ func (c *deployment) testRounds(g *cluster.Group, t tests) (rounds [][]testTask,
 // testOf runs a round on an agent, through its own host. Its id need not be known, since it may come back with a
 // new one.
 func (c *deployment) testOf(a CanaryAgent, round []testTask) steps.Tunnel {
-	what, limits := "a test task on "+a.Host, defaultLimits
+	what, checks, limits := "a test task on "+a.Host, "a test task ran", defaultLimits
 	if round[0].Docker {
-		what += " in Docker"
+		what, checks = what+" in Docker", checks+" in Docker"
 	}
 	if round[0].written {
 		limits = ownLimits
 	}
 	tasks := providers.Map(round, func(t testTask) scheduler.Task { return t.Task })
 	return steps.Tunnel{What: what, Timeout: limits.Most(), Optional: !round[0].written, Hint: testHint,
+		Checks: checks,
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
 			results, err := c.canary.run(ctx, dial, say, a, limits, tasks...)
 			if err != nil {
 				return err
 			}
 			for i, r := range results {
-				if err := c.passed(r, say); err != nil && round[i].excuses(r) {
-					say("not tested: " + err.Error())
-				} else if err != nil {
+				switch err := c.passed(r, say); {
+				case err == nil:
+				case round[i].Docker && !round[i].Pull && lacksShell(r):
+					say(plan.NotTested + "a task in Docker, because the image has no shell")
+				case round[i].excuses(r):
+					say(plan.NotTested + err.Error())
+				default:
 					return fmt.Errorf("%s%w%s", round[i].circumstances(), err, dockerRemedy(a.Host, r))
 				}
 			}
@@ -182,7 +187,7 @@ func (c *deployment) testOf(a CanaryAgent, round []testTask) steps.Tunnel {
 func (c *deployment) passed(r scheduler.Result, say func(string)) error {
 	var full *scheduler.Full
 	if errors.As(r.Err, &full) || r.Withheld && c.block.HasQuotas() {
-		say("not tested: " + r.Err.Error())
+		say(plan.NotTested + r.Err.Error())
 		return nil
 	}
 	return r.Problem()
@@ -200,6 +205,7 @@ func (c *deployment) leaderTest(in plan.Input) (ops []plan.Operation, notes []st
 	}
 	return []plan.Operation{steps.Tunnel{
 		What: "a test task through the leading master", Timeout: defaultLimits.Most(), Optional: true, Hint: testHint,
+		Checks: "an agent got a test task",
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
 			results, err := c.canary.run(ctx, dial, say, targets[0], defaultLimits, defaultTask)
 			if err != nil || results[0].State == "TASK_FAILED" {

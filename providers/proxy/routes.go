@@ -110,6 +110,7 @@ func (s routes) digest() string { return table.Digest(s.list.Text()) }
 
 func (s routes) wait(digest string) steps.WaitFor {
 	return steps.WaitFor{What: "the routes to be in force", Queries: []plan.Query{statusFile},
+		Checks:  "the routes are in force",
 		Until:   func(f plan.Facts) (bool, string) { return inForce(digest, f) },
 		Timeout: reachTimeout + time.Duration(s.settings.DrainTimeout)*time.Second, Logs: followerService,
 		Hint: "Until then, a route keeps its previous back ends. " +

@@ -38,6 +38,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		return steps.Move{Done: isActive(own) && me.ready() && (me.reachable() || !o.Manager),
 			State: fmt.Sprintf("the engine is %s, and the managers list the node as %s", own.state(), me.Status.State)}
 	})
+	ready.Checks = "the node is ready"
 	c := plan.Change{Action: plan.Wait, Why: []string{"the node has changed"},
 		Ops: []plan.Operation{ready, o.reopen()}}
 	w, err := o.Swarm.workload(in.Lanes)
@@ -67,6 +68,7 @@ func (g gate) Diff(in plan.Input) plan.Change {
 		return false, state + lastFailure(f, history)
 	}
 	c.Ops = append(c.Ops, steps.WaitFor{What: "the services to have all their tasks", Until: complete,
+		Checks:  "the services have all their tasks",
 		Queries: append(askWorkload(o.api), o.nodes(), history), Settle: 2 * time.Second,
 		Timeout: o.Swarm.rules.drainTimeout})
 	return c

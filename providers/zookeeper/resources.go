@@ -87,6 +87,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	qs, until := e.healthy(me)
 	wait := steps.WaitFor{
 		What:    fmt.Sprintf("ZooKeeper on %s to serve", host.Name),
+		Checks:  "it serves",
 		Queries: qs, Until: until, Timeout: e.start, Logs: e.service,
 		Hint: fmt.Sprintf("Servers serve when %d of %d run and can reach each other on ports %d and %d.",
 			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),

@@ -20,7 +20,8 @@ func (e *ensemble) test(host string, in plan.Input) []plan.Operation {
 	if !declared || len(e.servers) < 2 || e.mode(in.Facts) == Silent { // that one may not speak plain text
 		return nil
 	}
-	write := steps.Tunnel{What: "a write through the ZooKeeper server on " + host, Timeout: 2 * writeLimit}
+	write := steps.Tunnel{What: "a write through the ZooKeeper server on " + host, Timeout: 2 * writeLimit,
+		Checks: "a write went through it"}
 	write.Do = func(ctx context.Context, dial steps.Dial, _ func(string)) error {
 		return openSession(ctx, dial, s.client)
 	}

@@ -39,7 +39,7 @@ func (h *Human) Plan(p *planfile.Outline, o PlanOptions) {
 	if o.Resources = o.Resources || h.Resources; !o.Repeated {
 		h.Out.show(h.Out.plan(p, o), (*secret.Set).RedactPlan)
 	}
-	if h.Out.TTY && o.overview(p) && p.Maintenance == "" {
+	if o.overview(p) && p.Maintenance == "" {
 		h.progress.follow(p)
 	}
 }
@@ -52,9 +52,7 @@ func (h *Human) Close() { h.progress.close() }
 
 // Applied prints the last line of an apply.
 func (h *Human) Applied(a Applied) {
-	if a.Failed || a.Stopped {
-		h.progress.abandon()
-	}
+	h.progress.end(a.Failed || a.Stopped)
 	c, took := h.progress.rest()
 	head, st := upperFirst(a.operation())+" complete: ", green
 	switch {

@@ -205,13 +205,13 @@ func (j *JSON) summary(add, change, remove int, operation, message string, more 
 // Say writes a log line.
 func (j *JSON) Say(text string) { j.line("log", "info", text, nil) }
 
-// Event writes the events of a walk. Those of reading are left out: their order
+// Event writes the events of a walk. Those of reading and of checks are left out: their order
 // and number say nothing that the plan does not say.
 func (j *JSON) Event(e plan.Event) {
 	j.counts.event(e)
 	level := "info"
 	switch e.Type {
-	case plan.ReadStart, plan.ReadDone:
+	case plan.ReadStart, plan.ReadDone, plan.Checked:
 		return
 	case plan.Waiting:
 		if e.Op == "" {

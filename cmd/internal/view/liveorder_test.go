@@ -128,7 +128,7 @@ func TestOrderAfterAFailure(t *testing.T) {
 	w.restart(20, 40, "m2")
 	w.tell(plan.ApplyError, gate, "m1") // when it is checked again
 	w.endsWith(41, "41 s so far")
-	w.progress.abandon()
+	w.progress.end(true)
 	w.shows(42,
 		"!   mesos.prod.gate on m1 failed",
 		"  1  mesos.prod.masters  m1, m2, m3  1 failed, 1 of 3 done",
@@ -183,7 +183,10 @@ func TestResourcesKeepTheirLines(t *testing.T) {
 		"-expand":     func(*watched) PlanOptions { return PlanOptions{Expand: true} },
 		"resources":   func(w *watched) PlanOptions { w.Resources = true; return PlanOptions{} },
 		"no overview": func(w *watched) PlanOptions { w.plan.Overview = nil; return PlanOptions{} },
-		"no terminal": func(w *watched) PlanOptions { w.Out.TTY = false; return PlanOptions{} },
+		"-expand without a terminal": func(w *watched) PlanOptions {
+			w.Out.TTY = false
+			return PlanOptions{Expand: true}
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := watch(t, 80, 2, 1)

@@ -24,7 +24,7 @@ const (
 
 // progress follows the events of a run. It prints a line for each thing that ends, and on a
 // terminal shows what is going on in a live region. Without a live region, it prints the logs of builds, and
-// reports long operations every 10 seconds. If a terminal has shown the order of a plan, its rows stand for the lines.
+// reports long operations every 10 seconds. After the overview of a plan, its rows or steps stand for the lines.
 type progress struct {
 	out, err *Stream
 	now      func() time.Time
@@ -34,6 +34,7 @@ type progress struct {
 	start    time.Time
 	lanes    map[string]*laneProgress
 	order    *liveOrder // may be nil
+	log      *orderLog  // instead of order, without a terminal
 	reading  bool
 	read     int
 	total    int
@@ -73,7 +74,7 @@ func (p *progress) rest() (counts, time.Duration) {
 	p.reading = false
 	p.out.Live(nil)
 	p.err.Live(nil)
-	p.order = nil
+	p.order, p.log = nil, nil
 	return p.counts, p.now().Sub(p.start)
 }
 
@@ -81,17 +82,26 @@ func (p *progress) rest() (counts, time.Duration) {
 func (p *progress) follow(outline *planfile.Outline) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.order = newLiveOrder(p.out, outline)
+	if p.out.TTY {
+		p.order = newLiveOrder(p.out, outline)
+	} else {
+		p.log = newOrderLog(outline)
+	}
 }
 
-// abandon leaves the unfinished rows of an apply that ended early on the screen.
-func (p *progress) abandon() {
+// end leaves the rows and steps of an apply on the screen that have no line yet.
+func (p *progress) end(early bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.order.running() {
+	if p.order.running() && early {
 		p.out.PrintLive(p.order.leftOver(), nil)
 	}
-	p.order = nil
+	if p.log != nil {
+		if lines := p.log.leftOver(); lines != "" {
+			p.out.Println(lines)
+		}
+	}
+	p.order, p.log = nil, nil
 }
 
 // Event shows one event.
@@ -104,6 +114,11 @@ func (p *progress) show(e plan.Event) {
 	defer p.mu.Unlock()
 	if p.order != nil {
 		line = p.order.event(e, line, p.now())
+	} else if p.log != nil {
+		if line = p.log.event(e, line, p.now()); e.Type == plan.ApplyStart && !p.log.begun {
+			p.log.begun = true
+			p.out.Print("\n")
+		}
 	}
 	if line == "" {
 		return
@@ -260,8 +275,12 @@ func (p *progress) redraw() {
 		return
 	}
 	for _, l := range ls {
-		if now.Sub(l.said) >= patience {
-			l.said = now
+		if now.Sub(l.said) < patience {
+			continue
+		}
+		if l.said = now; p.log != nil && !p.reading {
+			to.Println("... " + p.log.laneText(*l, now))
+		} else {
 			to.Println("... " + l.text(now, p.reading))
 		}
 	}

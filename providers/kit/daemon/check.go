@@ -168,7 +168,8 @@ func (s Service) Health(f plan.Facts) plan.Health {
 // Wait returns the operation that waits until the service is healthy.
 func (s Service) Wait() steps.WaitFor {
 	return steps.WaitFor{What: fmt.Sprintf("%s to be healthy (%s)", s.Name, s.Check), Queries: s.HealthQueries(),
-		Until: s.Healthy, Timeout: cmp.Or(s.Check.Timeout, time.Minute), Logs: s.Name}
+		Until: s.Healthy, Timeout: cmp.Or(s.Check.Timeout, time.Minute), Logs: s.Name,
+		Checks: s.Name + " is healthy"}
 }
 
 // await makes a change wait for the check. A run that was killed during that wait left a process

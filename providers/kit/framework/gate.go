@@ -18,6 +18,7 @@ import (
 func (f *Framework) waits(i Instance, cutOff bool) steps.WaitFor {
 	w := steps.WaitFor{
 		What:    fmt.Sprintf("%s on %s to answer and to be registered", f.Title, i.Host.Name),
+		Checks:  "it answers and is registered",
 		Queries: f.askWorks(i), Fails: f.fails, Timeout: f.start, Logs: f.Name,
 	}
 	alive := f.ask(i, "/ping") // Metronome answers this itself; Marathon fails to pass it on

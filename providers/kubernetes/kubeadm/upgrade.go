@@ -187,5 +187,6 @@ func (m member) healthy() steps.WaitFor {
 		return cmp.Or(s.unready(), s.unheard())
 	})
 	w.Queries = append(w.Queries, ownLease, ownKubelet)
+	w.Checks = "the node is ready"
 	return w
 }
