@@ -46,7 +46,7 @@ var variables = map[string]map[string]string{
 		"agents":    `{ a1 = "10.0.0.21", a2 = "10.0.0.22" }`,
 		"mesos_deb": "deb",
 	},
-	"apps":           {"masters": "zk://10.0.0.11:2181/mesos", "hosts": `{ m1 = "10.0.0.11" }`, "agents": `{ a1 = "10.0.0.21" }`, "marathon_deb": "marathon", "registry": "registry", "busybox": "127.0.0.1:1/busybox:1.36"},
+	"apps":           {"masters": "zk://10.0.0.11:2181/mesos", "hosts": `{ m1 = "10.0.0.11" }`, "agents": `{ a1 = "10.0.0.21" }`, "marathon_deb": "marathon", "registry": "registry", "busybox": "127.0.0.1:1/busybox:1.37"},
 	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
 	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
 	"production": {"secrets": `{ agent = "sesame-1", marathon = "sesame-2", operator = "sesame-3", api = "sesame-4" }`,

@@ -377,8 +377,8 @@ image "a" {
 func TestEnvsubst(t *testing.T) {
 	needBuildKit(t)
 	for name, c := range map[string]struct{ from, block string }{
-		"own":    {"nginx:1.22", "envsubst {}"},
-		"copied": {"debian:12", "envsubst { from = \"${var.images}/nginx:1.22\" }"},
+		"own":    {"nginx:1.30", "envsubst {}"},
+		"copied": {"debian:12", "envsubst { from = \"${var.images}/nginx:1.30\" }"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := at(t, map[string]string{"main.cf.hcl": `

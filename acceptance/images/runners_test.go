@@ -16,17 +16,14 @@ import (
 	"github.com/clusterform/clusterform/plan/sample"
 )
 
-// newerGo is one that clusterform's own programs aren't locked to.
-const newerGo = "go1.27.1"
-
 // asRunner runs its arguments with only cgroups v2.
 const asRunner = `mount -t cgroup2 none /sys/fs/cgroup && exec "$@"`
 
-// TestGitLabJobsOnTheirRunner runs the scripts of the manual's pipeline with what golang:latest has: a newer Go that
+// TestGitLabJobsOnTheirRunner runs the scripts of the manual's pipeline with what golang:latest has: a Go that
 // may not download another. They install the commit that is checked out.
 func TestGitLabJobsOnTheirRunner(t *testing.T) {
 	if !sample.Long() {
-		t.Skip("it compiles clusterform with another Go, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
+		t.Skip("it compiles clusterform in another directory, so it runs only with CLUSTERFORM_ACCEPTANCE_LONG=1")
 	}
 	needBuildKit(t)
 	manual, err := os.ReadFile(filepath.Join(root, "docs/operate/pipelines.md"))
@@ -57,7 +54,7 @@ func TestGitLabJobsOnTheirRunner(t *testing.T) {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	settings := strings.Fields(run("GOTOOLCHAIN="+newerGo+" go env GOROOT 2>/dev/null",
+	settings := strings.Fields(run("go env GOROOT",
 		"git -C "+root+" rev-parse HEAD",
 		"unset XDG_CACHE_HOME; go env GOCACHE GOMODCACHE"))
 	env = append(env, "PATH="+settings[0]+"/bin:/usr/sbin:/usr/bin:/sbin:/bin", "GOTOOLCHAIN=local",
@@ -100,9 +97,9 @@ func TestGitLabJobsOnTheirRunner(t *testing.T) {
 	}
 	want(t, job(pipeline.Apply.Script), "Apply complete")
 
-	// A program that was installed without go generate says so in its plan.
+	// A program that was installed without go generate says so in its plan, on a machine without Go.
 	// It must find neither the built image nor the Go that compiled it.
-	const elsewhere = `export XDG_CACHE_HOME="$(mktemp -d)" GOROOT="$(go env GOROOT)"`
+	const elsewhere = `export XDG_CACHE_HOME="$(mktemp -d)" GOROOT=/nowhere PATH=/nowhere`
 	want(t, run("rm -r out", elsewhere, binary+" plan -out=other.plan"), "This plan can't be applied here")
 }
 

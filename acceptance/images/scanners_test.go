@@ -176,7 +176,7 @@ func wantWhatSyftFinds(t *testing.T, d harness.Dir, image, source string) int {
 // TestSyft compares the SBOMs of the examples, and of a whole distribution, with syft's.
 func TestSyft(t *testing.T) {
 	needBuildKit(t)
-	base := shared.Bases() + "/node:18-slim"
+	base := shared.Bases() + "/node:26-slim"
 	if wantWhatSyftFinds(t, at(t, nil), base, "registry:"+base) == 0 {
 		t.Errorf("syft finds nothing in %s", base)
 	}

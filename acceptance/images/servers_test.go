@@ -12,7 +12,7 @@ const site = `
 variable "images" { type = string }
 
 image "site" {
-  from = "${var.images}/nginx:1.22"
+  from = "${var.images}/nginx:1.30"
   copy {
     source = "index.html"
     to     = "/srv/html/"

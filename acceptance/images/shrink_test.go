@@ -283,7 +283,7 @@ func TestShrinkAlpine(t *testing.T) {
 	needBuildKit(t)
 	for block, flag := range map[string]string{"shrink {": "-used-only=false", "take {": "-used-only"} {
 		d := at(t, nil)
-		want(t, must(t, d, 0, "image", "shrink", flag, shared.Bases()+"/alpine:3.20").Stdout, `without:.* apk-tools`)
+		want(t, must(t, d, 0, "image", "shrink", flag, shared.Bases()+"/alpine:3.24").Stdout, `without:.* apk-tools`)
 		edit(t, d, "alpine.cf.hcl", block, strings.Replace(withOutput, "shrink {", block, 1))
 		must(t, d, 0, "image", "build")
 		wantOutput(t, filepath.Join(d.Path, "image"), "^ID=alpine\n$", "/usr/bin/head", "-1", "/etc/os-release")
@@ -293,7 +293,7 @@ func TestShrinkAlpine(t *testing.T) {
 func TestShrinkServer(t *testing.T) {
 	needBuildKit(t)
 	d := at(t, nil)
-	r := must(t, d, 0, "image", "shrink", "-url=http://localhost/", shared.Bases()+"/nginx:1.22")
+	r := must(t, d, 0, "image", "shrink", "-url=http://localhost/", shared.Bases()+"/nginx:1.30")
 	want(t, r.Stdout, `image.nginx is in nginx.cf.hcl`, `MB instead of`, `without:.* apt `,
 		`same +test http://localhost/\n`, `unused +\d`)
 	edit(t, d, "nginx.cf.hcl", `# "`, `"`)

@@ -154,7 +154,7 @@ func TestTakeMissing(t *testing.T) {
 	d, layout := imageWith(t, `
   from = "scratch"
   stage "build" {
-    from = "BASES/nginx:1.22"
+    from = "BASES/nginx:1.30"
     run { command = "rm /usr/lib/*/libpcre2-8.so.0" }
   }
   take {

@@ -68,7 +68,7 @@ func runPods(l *kubetest.Cluster) {
 	files := fixture.ServeDir(t, l.S, suite.NewDir(t, map[string]string{"start": storeStart}).Path)
 	suite.Write(t, l.Dir, "store.cf.hcl", fmt.Sprintf(storeAppHCL, shell, files))
 	suite.Write(t, l.Dir, "pods.cf.hcl", storeVolumeHCL+strings.NewReplacer("registry.k8s.io", l.Registry+"/k8s",
-		"nginx:1.27", shell+"\n          command: [httpd, -f, -h, /usr/share/nginx/html]",
+		"nginx:1.30", shell+"\n          command: [httpd, -f, -h, /usr/share/nginx/html]",
 		"busybox:1.37", shell).Replace(manifestExample(t)))
 	l.Apply()
 	suite.Rewrite(t, l.Dir, "store.cf.hcl", `VERSION = "1"`, `VERSION = "2"`)

@@ -177,7 +177,7 @@ func newWebApps(t *testing.T) webApps {
 	}
 	path := "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
 	fixture.PushLayer(t, registry.Host+"/library/python:3.11-slim", layer, v1.Config{Env: []string{path}}, authn.Anonymous)
-	fixture.PushLayer(t, registry.Host+"/library/nginx:1.22", layer, v1.Config{Env: []string{path}, Cmd: []string{"nginx", "-g", "daemon off;"}, StopSignal: "SIGQUIT"}, authn.Anonymous)
+	fixture.PushLayer(t, registry.Host+"/library/nginx:1.30", layer, v1.Config{Env: []string{path}, Cmd: []string{"nginx", "-g", "daemon off;"}, StopSignal: "SIGQUIT"}, authn.Anonymous)
 
 	served := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(served, "site"), 0o755); err != nil {

@@ -8,7 +8,7 @@ variable "registry" {
 variable "busybox" {
   description = "Image with busybox, whose web server serves the page."
   type        = string
-  default     = "busybox:1.36"
+  default     = "busybox:1.37"
 }
 
 host "builder" {

@@ -34,13 +34,13 @@ image "app" {
   tags      = var.tags
 
   stage "build" {
-    from     = "${var.images}/golang:1.26"
+    from     = "${var.images}/golang:1.27"
     platform = "builder"
     workdir  = "/src"
 
     # Go needs a module. This one has no dependencies.
     copy {
-      content = "module app\n\ngo 1.26\n"
+      content = "module app\n\ngo 1.27\n"
       to      = "/src/go.mod"
     }
     copy {

@@ -17,7 +17,7 @@ variable "images" {
 
 image "app" {
   stage "build" {
-    from    = "${var.images}/node:18-slim"
+    from    = "${var.images}/node:26-slim"
     workdir = "/srv/app"
 
     copy {

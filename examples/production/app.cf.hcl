@@ -24,7 +24,7 @@ output "try" {
 variable "busybox" {
   description = "Image with a static busybox, whose web server serves the page."
   type        = string
-  default     = "busybox:1.36-musl"
+  default     = "busybox:1.37-musl"
 }
 
 # The Docker of the first agent builds it.

@@ -31,7 +31,7 @@ proxy "edge" {
 
 app "web" {
   platform  = swarm.main
-  image     = "nginx:1.27"
+  image     = "nginx:1.30"
   instances = 2
   memory    = "64MiB"
 

@@ -72,7 +72,7 @@ app "python" {
 # the host port to it. The third agent has room for the first task of a new version.
 app "nginx" {
   platform  = marathon.main
-  image     = "${var.images}/nginx:1.22"
+  image     = "${var.images}/nginx:1.30"
   instances = 2
   cpus      = 0.1
   memory    = "32MB"
@@ -95,7 +95,7 @@ app "nginx" {
 app "catalog" {
   platform = marathon.main
   name     = "/shop/catalog"
-  image    = "${var.images}/nginx:1.22"
+  image    = "${var.images}/nginx:1.30"
   cpus     = 0.1
   memory   = "32MB"
 
@@ -116,7 +116,7 @@ app "catalog" {
 app "shop" {
   platform = marathon.main
   name     = "/shop/web"
-  image    = "${var.images}/nginx:1.22"
+  image    = "${var.images}/nginx:1.30"
   after    = [app.catalog]
   cpus     = 0.1
   memory   = "32MB"

@@ -65,7 +65,7 @@ func (s *Spec) programs() []*Program {
 
 // Task says what runs, for apps and for jobs.
 type Task struct {
-	Image   providers.Attr[Image]               `cf:"image,reads" reaches:"image" doc:"image to run: an image block (its digest is used), or a name such as \"nginx:1.27\""`
+	Image   providers.Attr[Image]               `cf:"image,reads" reaches:"image" doc:"image to run: an image block (its digest is used), or a name such as \"nginx:1.30\""`
 	Pin     providers.Attr[bool]                `cf:"pin" doc:"resolve the image tag to a digest at plan time, so that all tasks run the same image and a moved tag shows as a change"`
 	Command providers.Attr[Command]             `cf:"command" doc:"shell command line, or a list of an executable and its arguments"`
 	CPUs    providers.Attr[float64]             `cf:"cpus" doc:"CPUs of each task"`
@@ -164,7 +164,7 @@ func (i *Image) FromCty(v cty.Value) error {
 	}
 	var r providers.Ref
 	if err := r.FromCty(v); err != nil || !v.Type().HasAttribute("ref") {
-		return fmt.Errorf("expected an image name, such as \"nginx:1.27\", or an image block")
+		return fmt.Errorf("expected an image name, such as \"nginx:1.30\", or an image block")
 	}
 	ref := v.GetAttr("ref")
 	i.fixed, i.block = true, r.ID

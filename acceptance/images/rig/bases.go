@@ -31,17 +31,17 @@ const debian = "debian:12"
 //go:embed bases.Dockerfile
 var dockerfile string
 
-// base is an image that is made of packages.
+// base is an image that is made of packages. It has the name and layout of an official image, but Debian's versions.
 type base struct{ ref, target, packages string }
 
 var bases = []base{
 	{"gcc:12", "plain", "gcc libc6-dev make"},
 	{"eclipse-temurin:17-jdk", "temurin", "openjdk-17-jdk-headless locales"},
-	{"alpine:3.20", "alpine", "busybox-static musl"},
+	{"alpine:3.24", "alpine", "busybox-static musl"},
 	{"python:3.11-slim", "python", "python3 netbase tzdata"},
 	{"python:3.11", "python", "python3-dev netbase gcc libc6-dev tzdata"},
-	{"node:18-slim", "node", "nodejs"},
-	{"nginx:1.22", "nginx", "nginx-light gettext-base"},
+	{"node:26-slim", "node", "nodejs"},
+	{"nginx:1.30", "nginx", "nginx-light gettext-base"},
 }
 
 // golang is made of this machine's own Go.

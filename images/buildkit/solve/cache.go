@@ -87,7 +87,7 @@ func (l *Solver) cacheOptions(opt *client.SolveOpt, p *images.Product, c images.
 			if l.Env("GITHUB_ACTIONS") == "true" {
 				l.warn(diag.Warnf(p.Recipe.At, "Cache isn't used", "%s has a gha cache, but GitHub doesn't give "+
 					"ACTIONS_RUNTIME_TOKEN and ACTIONS_RESULTS_URL to run steps. Add this step before the build:\n"+
-					"    - uses: crazy-max/ghaction-github-runtime@v3", p.Recipe.Addr))
+					"    - uses: crazy-max/ghaction-github-runtime@v4", p.Recipe.Addr))
 			}
 			return
 		}
