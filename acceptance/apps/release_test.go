@@ -106,9 +106,10 @@ func TestAcceptanceAfterEarlyRelease(t *testing.T) {
 func TestAcceptanceAfterRelease(t *testing.T) {
 	suite.AskForResources(t)
 	t.Parallel()
-	changes := map[string]string{"4193f4ea": `Nothing to do`}
+	changes := map[string]string{"e6e87127": `follower`}
 	if sample.Long() {
-		changes["d9cf4485"] = `Nothing to do`
+		changes["4193f4ea"] = `follower`
+		changes["d9cf4485"] = `follower`
 		changes["a40d71ae"] = `its\s+tasks\s+leave\s+clusterform-tasks`
 		changes["c452f354"] = `follower`
 	}

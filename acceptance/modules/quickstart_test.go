@@ -43,13 +43,14 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	}
 	down() // what a killed run left
 	t.Cleanup(down)
-	// With an empty cache, the image must be built. Go keeps its own.
-	cache := t.TempDir()
+	// As for a new user, all caches are empty, and Go may not download another version of itself.
+	env := []string{"XDG_CACHE_HOME=" + t.TempDir(), "GOCACHE=" + t.TempDir(), "GOMODCACHE=" + t.TempDir(),
+		"GOTOOLCHAIN=local"}
 	quickstart := func(wrapper string) string {
 		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", wrapper+"env --chdir="+t.TempDir(),
 			"./acceptance/quickstart", "-name", name)
 		cmd.Dir = root
-		cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+cache)
+		cmd.Env = append(os.Environ(), env...)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -61,9 +62,14 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		`mesos\.prod`, "imaginary new hosts", "Nothing was applied", "lacks CAP_SYS_ADMIN")
 	out := quickstart("")
 	suite.Want(t, out, `/etc/mesos-master/quorum:1`, `/etc/mesos-agent/isolation:cgroups/cpu,cgroups/mem`,
+		`(?m)^  \d  mesos\.prod\.agents on a1: install, test; checked: .*a test task ran`,
+		`(?m)^  2  mesos\.prod\.agents on a2: install the package, .*restart, test; checked: it is in service`,
 		`It answers: <h1>Good morning from Mesos</h1>`,
 		`schedule listed (a1 \S+, then a2|a2 \S+, then a1) `, // an agent without tasks comes first
 		`sent \d\d+ requests, and 0 failed`, `No problems`, `Mesos and Marathon are stand-ins`)
+	if internal := regexp.MustCompile(`no_agent|cram_md5|\.(gate|back)\b`).FindString(out); internal != "" {
+		t.Errorf("the log has the internal name %s:\n%s", internal, out)
+	}
 	found := regexp.MustCompile(`(?m)^    cd (\S+/quickstart)\n.*\n    (\S+) apply$`).FindStringSubmatch(out)
 	url := regexp.MustCompile(`The app is at (http://\S+)`).FindStringSubmatch(out)
 	if found == nil || url == nil {
@@ -73,7 +79,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 		t.Errorf("the second run has something to do:\n%s", again)
 	}
 	d := harness.Dir{Binary: filepath.Join(found[1], found[2]), Path: filepath.Join(t.TempDir(), "quickstart"),
-		Env: []string{"XDG_CACHE_HOME=" + cache}, Resources: true}
+		Env: env, Resources: true}
 	if err := os.CopyFS(d.Path, os.DirFS(found[1])); err != nil {
 		t.Fatal(err)
 	}
