@@ -2,7 +2,6 @@ package definition
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Writer puts a definition together from what is declared, and remembers where each field
@@ -262,7 +262,7 @@ func decoded(v cty.Value) (out any) {
 	plain, _ := v.UnmarkDeep()
 	text, err := ctyjson.Marshal(plain, plain.Type())
 	if err == nil {
-		err = json.Unmarshal(text, &out)
+		out, err = steps.DecodePart[any](text)
 	}
 	if err != nil {
 		panic("definition: " + err.Error()) // Decode has let it through
