@@ -196,7 +196,7 @@ func TestCheck(t *testing.T) {
 		{Master, "recovery_agent_removal_limit", "101%", `The flag "recovery_agent_removal_limit" must be a percentage from 0% to 100%, such as 25%, not "101%".`, ""},
 		{Master, "acls", `{"permissive": false}`, "", ""},
 		{Master, "acls", `/etc/mesos/acls`, "", ""},
-		{Master, "acls", `{"a":1,}`, `Invalid value for the flag "acls": expected JSON, or the path of a file that contains it, but "{\"a\":1,}" isn't: syntax error at line 1 near: }.`, "Failed to load flag 'acls': Failed to load value '{\"a\":1,}': syntax error at line 1 near: }"},
+		{Master, "acls", `{"a":1,}`, `Invalid value for the flag "acls": expected JSON, or the path of a file that contains it. This value isn't valid JSON at line 1, column 8. Check for a missing value, or a comma after the last item.`, "Failed to load flag 'acls': Failed to load value '{\"a\":1,}': syntax error at line 1 near: }"},
 		{Agent, "fetcher_cache_size", "2GB", "", ""},
 		{Agent, "fetcher_cache_size", "2G", `Invalid value for the flag "fetcher_cache_size": expected a size such as 512MB or 2GB, but "2G" isn't: unknown bytes unit 'G'.`, "Failed to load flag 'fetcher_cache_size': Failed to load value '2G': Unknown bytes unit 'G'"},
 		{Agent, "gc_disk_headroom", "1.5", `The flag "gc_disk_headroom" must be at most 1.0, not 1.5.`, ""},
@@ -204,7 +204,7 @@ func TestCheck(t *testing.T) {
 		{Agent, "containerizers", "docker,foo", `The flag "containerizers" lists "mesos" or "docker", not "foo".`, ""},
 		{Agent, "image_providers", "DOCKER", "", ""},
 		{Agent, "ephemeral_ports_per_container", "1000", `The flag "ephemeral_ports_per_container" must be a power of two, not 1000.`, ""},
-		{Agent, "docker_config", "hunter2", `Invalid value for the flag "docker_config": expected JSON, or the path of a file that contains it.`, ""},
+		{Agent, "docker_config", "hunter2", `Invalid value for the flag "docker_config": expected JSON, or the path of a file that contains it. This value isn't valid JSON at line 1, column 1. Check for a missing comma, or text without double quotes.`, ""},
 	}
 	for _, c := range cases {
 		f, _ := Flags().Lookup(c.c, c.name, nil)

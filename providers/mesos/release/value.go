@@ -118,14 +118,16 @@ func (f Flag) Read(value string) (any, error) {
 
 func (f Flag) refused(value string, err error) error {
 	problem := fmt.Sprintf("Invalid value for the flag %q: expected %s", f.Name, f.Want())
-	if f.Secret {
-		return &ValueError{Problem: problem + "."}
+	e := &ValueError{Problem: problem + "."}
+	if !f.Secret {
+		reason := strings.ToLower(err.Error()[:1]) + err.Error()[1:]
+		e.Problem = fmt.Sprintf("%s, but %q isn't: %s.", problem, value, reason)
+		e.Daemon = fmt.Sprintf("Failed to load flag '%s': Failed to load value '%s': %s", f.Name, value, err)
 	}
-	reason := strings.ToLower(err.Error()[:1]) + err.Error()[1:]
-	return &ValueError{
-		Problem: fmt.Sprintf("%s, but %q isn't: %s.", problem, value, reason),
-		Daemon:  fmt.Sprintf("Failed to load flag '%s': Failed to load value '%s': %s", f.Name, value, err),
+	if mistake := diag.JSONMistake(value); f.Type == PathOrJSON && mistake != "" {
+		e.Problem = fmt.Sprintf("%s. This value %s.", problem, mistake)
 	}
+	return e
 }
 
 // Want names what the flag takes, with an article and an example.

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -46,6 +47,9 @@ func formatProblem(name, value string) string {
 		return ""
 	}
 	if p := check(value); p != "" {
+		if strings.HasPrefix(strings.TrimPrefix(value, "\ufeff"), "{") {
+			p = cmp.Or(diag.JSONMistake(value), p)
+		}
 		return fmt.Sprintf("The flag %q %s.", name, p)
 	}
 	return ""

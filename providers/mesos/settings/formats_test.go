@@ -10,7 +10,8 @@ func TestFormats(t *testing.T) {
 	const volume = `{"host_path": "tmp", "container_path": "/data"}`
 	for _, c := range []struct{ flag, value, want string }{
 		{"default_container_info", `{"type": "MESOS", "volumes": [` + volume + `]}`, ""},
-		{"default_container_info", `{"type": "MESOS"} # shared`, "must be a ContainerInfo"},
+		{"default_container_info", `{"type": "MESOS"} # shared`, "column 19"},
+		{"default_container_info", `{"type": 1}`, "must be a ContainerInfo"},
 		{"default_container_info", `{"type": "DOCKER"}`, `"type": "MESOS"`},
 		{"default_container_info", `{"type": "MESOS", "volumes": [{"container_path": "/data"}]}`, "host_path"},
 		{"default_container_info", `{"type": "MESOS", "volumes": [{"host_path": "tmp", "container_path": "data"}]}`, "an absolute container_path"},
@@ -19,6 +20,7 @@ func TestFormats(t *testing.T) {
 		{"default_container_dns", `{"mesos": [{"network_mode": "CNI"}, {"network_mode": "CNI", "network_name": "a"}], "docker": [{"network_mode": "BRIDGE"}]}`, ""},
 		{"default_container_dns", `{"mesos": [{"network_mode": "HOST"}]}`, "not \"HOST\""},
 		{"default_container_dns", `{"docker": [{"network_mode": "USER"}, {"network_mode": "USER"}]}`, "twice"},
+		{"default_container_dns", `{“mesos”: []}`, "column 2"},
 		{"advertise_ip", "192.0.2.7", ""},
 		{"advertise_ip", "mesos.example.com", "IPv4"},
 		{"advertise_ip", "2001:db8::1", "IPv4"},
@@ -37,11 +39,10 @@ func TestFormats(t *testing.T) {
 		{"cgroups_net_cls_primary_handle", "0x0012", ""},
 		{"cgroups_net_cls_primary_handle", "12", "0x0012"},
 	} {
-		check := formats[c.flag]
-		if check == nil {
+		if formats[c.flag] == nil {
 			t.Fatalf("%s is not looked at", c.flag)
 		}
-		if got := check(c.value); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		if got := formatProblem(c.flag, c.value); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s = %s: %q, want %q", c.flag, c.value, got, c.want)
 		}
 	}
