@@ -140,10 +140,10 @@ func (b *Builders) lane(name string) (*lane, error) {
 	return l, nil
 }
 
-// Expect says that there is probably something to build, so that the lane can connect to its
-// builder early.
+// Expect says that there is probably something to build, so that the lane can connect to a named
+// builder while files are still being read.
 func (b *Builders) Expect(ctx context.Context, name string) {
-	if l, err := b.lane(name); err == nil {
+	if l, err := b.lane(name); err == nil && l.finder.Named() {
 		l.expect(ctx)
 	}
 }

@@ -2,22 +2,23 @@ package buildkit
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/images"
-	"github.com/clusterform/clusterform/images/buildkit/builder"
+	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // Lacks returns all that this machine lacks for the operations on one image: a builder, emulation, the means to sign,
 // and scanners. It connects to the builder, or starts it, and the build then uses that connection.
-func (b *Builders) Lacks(ctx context.Context, name string, ops []plan.Operation) (ds diag.List) {
+//
+// waits says that the build follows changes of hosts. These may install a builder on another machine, so such a builder
+// isn't asked then.
+func (b *Builders) Lacks(ctx context.Context, name string, ops []plan.Operation, waits bool) (ds diag.List) {
 	l, err := b.lane(name)
 	if err != nil {
 		return nil // opening the lane reports it
@@ -39,11 +40,13 @@ func (b *Builders) Lacks(ctx context.Context, name string, ops []plan.Operation)
 				parts, _ = l.parts(op.Product) // the build reports it
 			}
 			for _, x := range parts {
-				lacks(r, r.At, "Image can't be built", x.lane.canBuild(ctx, *r, x.platforms))
+				if !waits || !x.lane.isRemote() {
+					lacks(r, r.At, "Image can't be built", x.lane.canBuild(ctx, *r, x.platforms))
+				}
 			}
 		case images.Scan:
 			for _, s := range op.Product.Scanners {
-				lacks(op.Product.Recipe, s.At, "Scanner is missing", findScanner(s))
+				lacks(op.Product.Recipe, s.At, "Scanner is missing", findScanner(ctx, s))
 			}
 		}
 	}
@@ -53,15 +56,14 @@ func (b *Builders) Lacks(ctx context.Context, name string, ops []plan.Operation)
 // remoteSchemes are those of builders on other machines.
 var remoteSchemes = []string{"tcp", "ssh", "kube-pod", "docker+tcp", "docker+ssh"}
 
-// canBuild doesn't ask a builder that a block declares on another machine, because the same run may install it.
+func (l *lane) isRemote() bool {
+	scheme, _, _ := strings.Cut(l.decl.Address, "://")
+	return l.decl.Host != "" || slices.Contains(remoteSchemes, scheme)
+}
+
 func (l *lane) canBuild(ctx context.Context, r images.Recipe, platforms []string) error {
-	if scheme, _, _ := strings.Cut(l.decl.Address, "://"); l.decl.Host != "" || slices.Contains(remoteSchemes, scheme) {
-		return nil
-	}
-	c, err := l.connect(ctx, nil)
-	if none, ok := errors.AsType[*builder.NotFound](err); ok {
-		return none
-	} else if err != nil {
+	c, err := l.expect(ctx)()
+	if err != nil {
 		return err
 	}
 	r.Platforms = platforms
@@ -69,14 +71,19 @@ func (l *lane) canBuild(ctx context.Context, r images.Recipe, platforms []string
 	return err
 }
 
-// findScanner can't see which programs a script starts.
-func findScanner(s images.Scanner) error {
-	program := s.Command[0]
-	if strings.Contains(program, "/") && !filepath.IsAbs(program) {
-		program, _ = filepath.Abs(filepath.Join(s.Dir, program)) // it only fails without a working directory
+// findScanner has a shell look for the program of a scanner. Of a command line, that is the first one, because it may
+// install the others.
+func findScanner(ctx context.Context, s images.Scanner) error {
+	words := s.Command
+	if len(words) == 3 && words[0] == "/bin/sh" {
+		words = minimal.ProgramsOf(words[2])
 	}
-	if _, err := exec.LookPath(program); err != nil {
-		return fmt.Errorf("clusterform can't run %s on this machine. Install it, or correct the command", s.Command[0])
+	if len(words) == 0 {
+		return nil
+	}
+	look := exec.CommandContext(ctx, "/bin/sh", "-c", `command -v "$0"`, words[0])
+	if look.Dir = s.Dir; look.Run() != nil {
+		return fmt.Errorf("clusterform can't run %s on this machine. Install it, or correct the command", words[0])
 	}
 	return nil
 }

@@ -108,18 +108,20 @@ type early struct {
 	wait func() (*builder.Conn, error)
 }
 
-// expect connects while files are still being read, if a builder is named. The connection isn't
+// expect begins to connect, and returns the function that waits for that. The connection isn't
 // used before the first build, because a plan must be the same whether the builder answers or not.
-func (l *lane) expect(ctx stdcontext.Context) {
+func (l *lane) expect(ctx stdcontext.Context) func() (*builder.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.conn != nil || l.early != nil || !l.finder.Named() {
-		return
+	if c := l.conn; c != nil {
+		return func() (*builder.Conn, error) { return c, nil }
 	}
-	ctx, stop := stdcontext.WithCancel(ctx)
-	wait := sync.OnceValues(func() (*builder.Conn, error) { return l.finder.Connect(ctx, nil) })
-	go wait()
-	l.early = &early{stop, wait}
+	if l.early == nil {
+		ctx, stop := stdcontext.WithCancel(ctx)
+		l.early = &early{stop, sync.OnceValues(func() (*builder.Conn, error) { return l.finder.Connect(ctx, nil) })}
+		go l.early.wait()
+	}
+	return l.early.wait
 }
 
 // native is the builder's own platform, "" where that is not known.

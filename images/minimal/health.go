@@ -23,7 +23,7 @@ func (c *chain) healthCheck() {
 			shell = config.Shell[0]
 		}
 		c.command(shell, "The shell of the health check", Warning)
-		for _, name := range programsOf(h.Test[1]) {
+		for _, name := range ProgramsOf(h.Test[1]) {
 			// A shell also runs scripts without "#!", which the kernel rejects.
 			if n, _ := c.t.lookup(c.which(name), true); n == nil || n.content == nil || n.content.script != "" {
 				c.command(name, "A command of the health check", Warning)
@@ -39,8 +39,8 @@ var (
 	opaqueBuiltins = strings.Fields(". source cd eval exec command builtin type hash alias unset")
 )
 
-// programsOf returns the programs that a command line needs, up to the first part that only a shell can judge.
-func programsOf(line string) (names []string) {
+// ProgramsOf returns the programs that a command line needs, up to the first part that only a shell can judge.
+func ProgramsOf(line string) (names []string) {
 	file, err := syntax.NewParser().Parse(strings.NewReader(line), "")
 	if err != nil {
 		return nil

@@ -132,8 +132,8 @@ func (p *Program) Check(ctx context.Context) error {
 
 func (p *Program) missing(cause error) error {
 	return fmt.Errorf("clusterform was installed without its %s, and can't build it: %w.\n\n"+
-		"Install Go %s or later; the program for hosts also needs its modules or a network. "+
-		"Or use a release, which includes all programs", p, cause, minimumGo)
+		"That needs Go %s or later; the program for hosts also needs its modules or a network. "+
+		"Otherwise use a release, which includes all programs", p, cause, minimumGo)
 }
 
 func (p *Program) cacheFile() string { return filepath.Join(CacheDir(os.Getenv), "programs", p.ID) }

@@ -27,7 +27,8 @@ func (s *Session) equip(ctx context.Context, p *planner.Plan) diag.List {
 	ds := unbuildable(ctx, needed...)
 	for _, it := range p.Items {
 		if s.lanes.builders.Has(it.Lane) && !s.lanes.imaginary {
-			ds = append(ds, s.lanes.builders.Lacks(ctx, it.Lane, it.Change.Ops)...)
+			waits := it.Input() == nil || len(it.Input().Earlier)+len(it.Input().Changed) > 0
+			ds = append(ds, s.lanes.builders.Lacks(ctx, it.Lane, it.Change.Ops, waits)...)
 		}
 	}
 	for _, program := range needed {
@@ -129,7 +130,7 @@ func (o *Options) Lacks(ctx context.Context, res *eval.Result) (ds diag.List) {
 	for _, h := range Images(res) {
 		build := images.Make{Product: h.Product}
 		ops := []plan.Operation{build, images.Scan{Product: h.Product}}
-		lacks := append(unbuildable(ctx, build.Programs()...), builders.Lacks(ctx, h.Builder.Name, ops)...)
+		lacks := append(unbuildable(ctx, build.Programs()...), builders.Lacks(ctx, h.Builder.Name, ops, true)...)
 		if lacks != nil && !isBuilt(ctx, builders, h) {
 			ds = append(ds, lacks...)
 		}
