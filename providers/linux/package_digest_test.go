@@ -3,6 +3,7 @@ package linux
 import (
 	"archive/tar"
 	"bytes"
+	"errors"
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
@@ -51,6 +52,9 @@ func TestContentsOfDeb(t *testing.T) {
 		m, err := ReadPackageFile(write(t, "a.deb", packed))
 		if err != nil || (m.Contents == installed) != c.same || (m.Contents != "") != c.known {
 			t.Errorf("%s: %+v, %v", c.name, m, err)
+		}
+		if _, err := ReadPackageFile(write(t, "cut.deb", packed[:len(packed)-2])); !errors.Is(err, errCutOff) {
+			t.Errorf("%s, cut off: %v", c.name, err)
 		}
 	}
 }

@@ -60,10 +60,15 @@ func ReadPackage(f io.ReaderAt, file string) (m PackageMeta, err error) {
 	return m, nil
 }
 
+var errCutOff = errors.New("it is cut off. Copy or download it again")
+
 // readDeb reads the control file in the control member (deb(5)), and what Contents is made of.
 func readDeb(f io.ReaderAt) (PackageMeta, error) {
 	files, err := debMember(f, "control.tar")
 	if err != nil {
+		return PackageMeta{}, err
+	}
+	if _, err := debMember(f, "data.tar"); errors.Is(err, errCutOff) {
 		return PackageMeta{}, err
 	}
 	parts := map[string][]byte{}
@@ -110,10 +115,17 @@ func plainMember(f io.ReaderAt, prefix string) (io.Reader, error) {
 			return nil, fmt.Errorf("it has no %s", prefix)
 		case err != nil, m.Size < 0:
 			return nil, errors.New("a header is damaged")
+		case !isWhole(m):
+			return nil, errCutOff
 		case strings.HasPrefix(m.Name, prefix):
 			return decompress(m.Name, bufio.NewReader(m.Data))
 		}
 	}
+}
+
+func isWhole(m *deb.ArEntry) bool {
+	n, _ := m.Data.ReadAt(make([]byte, 1), m.Size-1)
+	return n == 1 || m.Size == 0
 }
 
 func decompress(name string, r io.Reader) (io.Reader, error) {
