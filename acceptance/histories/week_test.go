@@ -23,6 +23,7 @@ import (
 
 	"github.com/clusterform/clusterform/acceptance/world"
 	"github.com/clusterform/clusterform/plan/sample"
+	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
 )
 
@@ -465,6 +466,26 @@ func TestRollbackAfterAFailedApp(t *testing.T) {
 		out := w.output("", "plan", "-rollback")
 		t.Log(out)
 		if !strings.Contains(out, "serve site:2.0 -> serve site:1.0") || strings.Contains(out, "outside clusterform") {
+			t.Error(out)
+		}
+	})
+}
+
+// The order and the log have the same words for what an earlier run has left behind.
+func TestWordsOfUndoing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeek(t, hosts)
+		w.output(w.start, "apply", "-auto-approve")
+		w.output(add(database)(in(`app "web"`, "site:1.0", "site:1.1")(w.start)), "apply", "-auto-approve")
+		if out := w.output("", "apply", "-auto-approve", "-rollback"); !strings.Contains(out, "app.db: remove") ||
+			!strings.Contains(out, "app.web: update") {
+			t.Error(out)
+		}
+
+		marker := agent.MarkerOf("test").Path
+		w.Write("a2", map[string]string{marker: agent.Maintenance})
+		if out := w.output(w.start, "apply", "-auto-approve"); !strings.Contains(out, "a2: return to service") {
 			t.Error(out)
 		}
 	})

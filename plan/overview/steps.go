@@ -70,5 +70,8 @@ func (a *actor) ownVerbs() []string {
 	if !slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.Change.IsChange() }) {
 		return nil
 	}
+	if !slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.Change.Action != plan.Forget }) {
+		return []string{"forget"}
+	}
 	return verbs([]*actor{a})
 }

@@ -35,13 +35,20 @@ const (
 func (a *actor) role() role {
 	switch {
 	case a.stage != nil:
-	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return !x.Removal && !x.Gate }):
+	case !slices.ContainsFunc(a.items, (*shownItem).stays):
 		return leaves
-	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return !x.Removal && !x.Gate && !x.share.isNew() }):
+	case !slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.stays() && !x.share.isNew() }):
 		return arrives
 	}
 	return changes
 }
+
+// stays reports whether a change leaves something that is declared. The return of a member to service is one.
+func (x *shownItem) stays() bool {
+	return !x.Removal && x.Change.Action != plan.Delete && (!x.Gate || x.returns())
+}
+
+func (x *shownItem) returns() bool { return x.Return && x.Change.IsChange() }
 
 // noticed reports whether it does more than wait, or write files that nothing reads yet.
 func (a *actor) noticed() bool {
@@ -259,6 +266,9 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 			}
 			tasks[verb] = max(tasks[verb], risk.Tasks)
 			say(verb)
+		}
+		if x.returns() && x.Words.Command == "" {
+			say("return to service")
 		}
 		switch {
 		case x.joins() && !installs:

@@ -177,5 +177,16 @@ func (c routeChange) edits(named bool) (edits []plan.Edit) {
 // explainProgram explains another content of the program that follows the platforms.
 func explainProgram(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
 	edit := plan.Delta{Field: "follower", Before: "another build", After: "that of this clusterform"}
+	switch isNew := d.Before == ""; {
+	case d.Field != "content":
+		return nil, isNew // the mode and owner of a missing file
+	case isNew:
+		edit.Before = "missing"
+	}
+	return []plan.Edit{{Delta: edit, Public: true}}, true
+}
+
+func undoProgram(_ plan.Input, d plan.Delta) ([]plan.Edit, bool) {
+	edit := plan.Delta{Field: "follower", Before: "this build", After: "the earlier one"}
 	return []plan.Edit{{Delta: edit, Public: true}}, d.Field == "content"
 }

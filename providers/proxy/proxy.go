@@ -339,7 +339,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	haproxy := h.Run("")
 
 	program := d.Add("program", onhost.File{Path: followerPath})
-	program.Words.Explain = explainProgram
+	program.Words.Explain, program.Words.Undo = explainProgram, plan.Explainer(undoProgram).Undo
 	d.Reads(program.Key(), followerPath)
 	settings := d.Settings("settings", linux.File{Path: settingsPath, Content: jsonOf(p.settings)})
 	platforms := d.Settings("platforms", linux.File{Path: platformsPath,

@@ -16,7 +16,7 @@ func logged(t *testing.T) *watched {
 		AwaitsCheck: true}}
 	for i, host := range v.Order[1].Hosts {
 		items := v.Order[1].Items[2*i : 2*i+2]
-		w.plan.Items[items[1]].Checks = []string{"it is in service", "", "a test task ran"}
+		w.plan.Items[items[1]].Checks = []string{"it serves", "", "a test task ran"}
 		v.Steps = append(v.Steps, planfile.Step{N: 2, Name: "mesos.prod.agents", Host: host,
 			Verbs: []string{"restart", "test"}, Items: items})
 	}
@@ -35,7 +35,7 @@ func TestLogHasALineForEachStep(t *testing.T) {
 	w.tell(plan.ApplyStart, gate, "a2")
 	w.Event(aboutGate(plan.Waiting, "a2", "no offer yet"))
 	w.shows(16,
-		"  2  mesos.prod.agents on a1: restart, test; checked: it is in service, a test task ran (5.0 s)",
+		"  2  mesos.prod.agents on a1: restart, test; checked: it serves, a test task ran (5.0 s)",
 		"     file.motd on m1: change, check; checked: nothing is worse than before",
 		"... a2: mesos.prod.agents (11 s), waiting for a test task: no offer yet")
 }
@@ -51,8 +51,8 @@ func TestLogClaimsNoCheckThatDidNotPass(t *testing.T) {
 	w.progress.end(true)
 	w.shows(0,
 		"!   mesos.prod.gate: skipped a test task",
-		"  2  mesos.prod.agents on a1: restart, test; checked: it is in service; not tested: the agent is full",
-		"  2  mesos.prod.agents on a2: restart, test; checked: it is in service",
+		"  2  mesos.prod.agents on a1: restart, test; checked: it serves; not tested: the agent is full",
+		"  2  mesos.prod.agents on a2: restart, test; checked: it serves",
 		"     file.motd on m1: change, check")
 }
 

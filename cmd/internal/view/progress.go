@@ -238,7 +238,7 @@ func took(d time.Duration) string {
 
 func (p *progress) line(st style, sign, text string) string {
 	count := ""
-	if p.all > 0 {
+	if p.all > 0 && p.log == nil { // the log of steps counts no resources
 		count = p.out.paint(dim, fmt.Sprintf("%*d/%d ", len(itoa(p.all)), p.finished, p.all))
 	}
 	return count + p.out.paint(st, pad(sign, 3)) + " " + text

@@ -203,8 +203,7 @@ func (w Window) drainCall(id string, watch []plan.Query, done steps.Condition) s
 func (w Window) free(id string, machine Machine) plan.Operation {
 	agents, machines := AskAgents(w.Keeper, id), askMachines(w.Keeper)
 	return steps.WaitFor{
-		Checks: "it is in service",
-		What:   "the agent on " + w.Host + " to be in service", Queries: []plan.Query{w.Marker, agents, machines}, Timeout: w.patience(),
+		What: "the agent on " + w.Host + " to be in service", Queries: []plan.Query{w.Marker, agents, machines}, Timeout: w.patience(),
 		Until: func(f plan.Facts) (bool, string) {
 			if way, _ := w.Mark(f); way != "" {
 				return true, ""
