@@ -71,14 +71,15 @@ func TestAnswersKeepWhatIsDerived(t *testing.T) {
 }
 
 func FuzzUntypedValues(f *testing.F) {
-	for _, seed := range []string{`{"a": [1, -2.5e3, "\u00e9", null, true, false, {}, []], "a": {"b": 1}}`, `[1,]`, `{"a"`,
-		`1e999`, "\"\xff\"", ``, `null`} {
+	for _, seed := range []string{`{"a": [1, -2.5e3, "\u00e9", null, true, false, {}, []], "a": {"b": 1}}`,
+		`[1,]`, `{"a"`, `1e999`, "\"\xff\"", ``, `null`} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var want any
 		refused := json.Unmarshal(text, &want)
-		if got, err := DecodePart[any](text); (err == nil) != (refused == nil) || err == nil && !reflect.DeepEqual(got, want) {
+		got, err := DecodePart[any](text)
+		if (err == nil) != (refused == nil) || err == nil && !reflect.DeepEqual(got, want) {
 			t.Errorf("got %#v, %v; encoding/json has %#v, %v", got, err, want, refused)
 		}
 	})

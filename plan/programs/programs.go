@@ -61,7 +61,8 @@ func (s *Source) For(arch string) *Program {
 func (s *Source) Digest() string {
 	s.hashed.Do(func() {
 		all := []byte(s.Modules)
-		_ = fs.WalkDir(s.Tree, ".", func(name string, _ fs.DirEntry, _ error) error { // embedded files can always be read
+		// Embedded files can always be read.
+		_ = fs.WalkDir(s.Tree, ".", func(name string, _ fs.DirEntry, _ error) error {
 			if ext := path.Ext(name); ext == ".s" || ext == ".go" && !strings.HasSuffix(name, "_test.go") {
 				text, _ := fs.ReadFile(s.Tree, name)
 				all = fmt.Appendf(all, "%s %d\n%s", name, len(text), text)

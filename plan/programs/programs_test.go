@@ -84,7 +84,8 @@ func TestAnyLaterGoBuilds(t *testing.T) {
 func TestOlderGoIsPassedOver(t *testing.T) {
 	builds := withGo(t, "go1.19")
 	t.Setenv("OFFLINE", "1")
-	if err := sample().Check(t.Context()); err != nil && !strings.Contains(err.Error(), "is only go1.19") || builds() > 0 {
+	if err := sample().Check(t.Context()); builds() > 0 ||
+		err != nil && !strings.Contains(err.Error(), "is only go1.19") {
 		t.Errorf("after %d builds: %v", builds(), err)
 	}
 }

@@ -48,7 +48,8 @@ tar --create --file=../layer.tar --owner=0 --group=0 --numeric-owner --mtime=@0 
 	if err != nil {
 		return nil, err
 	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed)), nil })
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed)), nil }
+	layer, err := tarball.LayerFromOpener(open)
 	if err != nil {
 		return nil, err
 	}

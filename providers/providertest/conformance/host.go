@@ -242,7 +242,8 @@ func (h *Host) answer(q plan.Query) any {
 			return steps.OutputFact{Stdout: []byte(h.sources())}
 		}
 		if path, is := strings.CutPrefix(q.Script, steps.Library("cf_program")+"cf_program "); is {
-			return steps.OutputFact{Stdout: []byte(h.Files[strings.Trim(path, "'")].Digest)} // an upload has only its ID here
+			// An upload has only its ID here.
+			return steps.OutputFact{Stdout: []byte(h.Files[strings.Trim(path, "'")].Digest)}
 		}
 		if h.Upgrades != nil && strings.Contains(q.Script, "check-update") {
 			return steps.OutputFact{Stdout: []byte(h.Upgrades())}
