@@ -113,9 +113,10 @@ func TestEverySuiteFitsIntoCI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	const most = 15 * time.Minute // the other stages of CI need the rest of its 35
 	always := table.Where(func(s Suite) bool { return s.Always })
 	for _, s := range table {
-		if !s.Always && !always.fits(s, Limit) {
+		if !s.Always && !always.fits(s, most) {
 			t.Errorf("CI has no time for %s: split it, or put cases behind sample.Long", s.Name)
 		}
 	}
