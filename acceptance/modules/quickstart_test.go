@@ -63,7 +63,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	out := quickstart("")
 	suite.Want(t, out, `/etc/mesos-master/quorum:1`, `/etc/mesos-agent/isolation:cgroups/cpu,cgroups/mem`,
 		`(?m)^  \d  mesos\.prod\.agents on a1: install, test; checked: .*a test task ran`,
-		`(?m)^  2  mesos\.prod\.agents on a2: install the package, .*restart, test; checked: it has found`,
+		`(?m)^  2  mesos\.prod\.agents on a2: install the package, (move its tasks, )?restart, test; checked: it has found`,
 		`It answers: <h1>Good morning from Mesos</h1>`,
 		`schedule listed (a1 \S+, then a2|a2 \S+, then a1) `, // an agent without tasks comes first
 		`sent \d\d+ requests, and 0 failed`, `No problems`, `Mesos and Marathon are stand-ins`)

@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
@@ -65,7 +66,8 @@ func (a *actor) byHost() (parts []*actor) {
 	return parts
 }
 
-// ownVerbs are those of its turn, with its own numbers of tasks. One that only waits has none.
+// ownVerbs are those of its turn. They don't count tasks, because earlier steps may move more to its host.
+// One that only waits has none.
 func (a *actor) ownVerbs() []string {
 	if !slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.Change.IsChange() }) {
 		return nil
@@ -73,5 +75,14 @@ func (a *actor) ownVerbs() []string {
 	if !slices.ContainsFunc(a.items, func(x *shownItem) bool { return x.Change.Action != plan.Forget }) {
 		return []string{"forget"}
 	}
-	return verbs([]*actor{a})
+	list, tasks := a.verbs()
+	for i, verb := range list {
+		if tasks[verb] > 0 {
+			list[i] = fmt.Sprintf(verb, "its tasks")
+		}
+	}
+	if list == nil {
+		return []string{roleVerbs[changes]}
+	}
+	return list
 }
