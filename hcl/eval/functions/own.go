@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -86,19 +87,33 @@ func unmarked(f function.Function, cause func(text string) string) function.Func
 		}
 		return []cty.Value{cty.StringVal(strings.TrimPrefix(args[0].AsString(), "\ufeff"))}
 	}
+	explained := func(args []cty.Value, err error) error {
+		if err != nil && cause != nil && args[0].IsKnown() && !args[0].IsNull() {
+			if why := cause(text(args)[0].AsString()); why != "" {
+				return fmt.Errorf("%w: %s", err, why)
+			}
+		}
+		return err
+	}
 	return function.New(&function.Spec{
 		Params: f.Params(),
-		Type:   func(args []cty.Value) (cty.Type, error) { return f.ReturnTypeForValues(text(args)) },
+		Type: func(args []cty.Value) (cty.Type, error) {
+			t, err := f.ReturnTypeForValues(text(args))
+			return t, explained(args, err)
+		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			v, err := f.Call(text(args))
-			if err != nil && cause != nil {
-				if why := cause(args[0].AsString()); why != "" {
-					err = fmt.Errorf("%w: %s", err, why)
-				}
-			}
-			return v, err
+			return v, explained(args, err)
 		},
 	})
+}
+
+// jsonMistake gives the position that the decoder's errors lack.
+func jsonMistake(text string) string {
+	if mistake := diag.JSONMistake(text); mistake != "" {
+		return "the text " + mistake
+	}
+	return ""
 }
 
 // semicolons explains why a row has more columns than the header: the columns are separated by

@@ -25,7 +25,7 @@ type Daemon struct {
 // Check checks flags and variables as a whole, and returns the daemon with the flags
 // that are given as variables. tls are the variables that the tls block writes.
 func (d Daemon) Check(env providers.Attr[map[string]string], tls []string, v *version.Version) (Daemon, diag.List) {
-	ds := append(checkFormats(d), checkEnvironment(d, env, tls, v)...)
+	ds := checkEnvironment(d, env, tls, v)
 	d = d.with(env)
 	return d, append(ds, checkTogether(d, v)...)
 }

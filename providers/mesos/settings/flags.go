@@ -104,6 +104,9 @@ func Read(c release.Component, given providers.Attr[map[string]string], v *versi
 			ds = append(ds, diag.Errorf(at, "Invalid flag value", "%s The daemon would fail to start.", err)...)
 			continue
 		}
+		if p := formatProblem(k, given.V[k]); p != "" {
+			ds = append(ds, diag.Errorf(at, "Invalid flag value", "%s The daemon would fail to start.", p)...)
+		}
 		out[row.Name] = Flag{Value: given.V[k], Secret: row.Secret && row.Type != release.Path}
 	}
 	return out, ds

@@ -40,30 +40,18 @@ var formats = map[string]func(value string) string{
 
 // formatProblem says as a full sentence what is wrong with the value of a flag that
 // the table knows as text or JSON; "" for nothing.
-func formatProblem(name, value string) string {
-	check := formats[strings.ToLower(name)]
-	value = strings.TrimSpace(value)
+func formatProblem(name, written string) string {
+	check, value := formats[strings.ToLower(name)], strings.TrimSpace(written)
 	if check == nil || strings.HasPrefix(value, "file://") || strings.HasPrefix(value, "/") {
 		return ""
 	}
 	if p := check(value); p != "" {
 		if strings.HasPrefix(strings.TrimPrefix(value, "\ufeff"), "{") {
-			p = cmp.Or(diag.JSONMistake(value), p)
+			p = cmp.Or(diag.JSONMistake(written), p)
 		}
 		return fmt.Sprintf("The flag %q %s.", name, p)
 	}
 	return ""
-}
-
-// checkFormats checks the values of flags that are given by name.
-func checkFormats(d Daemon) diag.List {
-	var ds diag.List
-	for _, name := range slices.Sorted(maps.Keys(d.Given.V)) {
-		if p := formatProblem(name, d.Given.V[name]); p != "" {
-			ds = append(ds, diag.Errorf(d.Given.Item(name), "Invalid flag value", "%s The daemon would fail to start.", p)...)
-		}
-	}
-	return ds
 }
 
 func variablesProblem(v string) string {

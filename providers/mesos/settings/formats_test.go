@@ -3,6 +3,9 @@ package settings
 import (
 	"strings"
 	"testing"
+
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 )
 
 // The flag table treats these values as plain text, but daemons parse them.
@@ -21,6 +24,7 @@ func TestFormats(t *testing.T) {
 		{"default_container_dns", `{"mesos": [{"network_mode": "HOST"}]}`, "not \"HOST\""},
 		{"default_container_dns", `{"docker": [{"network_mode": "USER"}, {"network_mode": "USER"}]}`, "twice"},
 		{"default_container_dns", `{“mesos”: []}`, "column 2"},
+		{"rate_limits", "\n\n  {\"limits\" []}", "line 3, column 13"},
 		{"advertise_ip", "192.0.2.7", ""},
 		{"advertise_ip", "mesos.example.com", "IPv4"},
 		{"advertise_ip", "2001:db8::1", "IPv4"},
@@ -44,6 +48,15 @@ func TestFormats(t *testing.T) {
 		}
 		if got := formatProblem(c.flag, c.value); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s = %s: %q, want %q", c.flag, c.value, got, c.want)
+		}
+	}
+}
+
+func TestOneErrorForOneMistake(t *testing.T) {
+	for _, value := range []string{`{"limits" []}`, `{"limits": [{"principal": "a", "qps": -1}]}`} {
+		given := providers.Attr[map[string]string]{V: map[string]string{"rate_limits": value}}
+		if _, ds := Read(release.Master, given, nil); len(ds) != 1 {
+			t.Errorf("%s: %v", value, ds)
 		}
 	}
 }
