@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 
@@ -75,7 +76,7 @@ func (l *lane) canBuild(ctx context.Context, r images.Recipe, platforms []string
 // install the others.
 func findScanner(ctx context.Context, s images.Scanner) error {
 	words := s.Command
-	if len(words) == 3 && words[0] == "/bin/sh" {
+	if len(words) == 3 && path.Base(words[0]) == "sh" && words[1] == "-c" {
 		words = minimal.ProgramsOf(words[2])
 	}
 	if len(words) == 0 {

@@ -69,7 +69,8 @@ func ProgramsOf(line string) (names []string) {
 // commandName returns the literal name of a simple command that sets no variables, or "".
 func commandName(s *syntax.Stmt) string {
 	call, ok := s.Cmd.(*syntax.CallExpr)
-	if !ok || len(call.Assigns) > 0 || strings.ContainsAny(call.Args[0].Lit(), `~*?\`) {
+	if !ok || len(call.Args) == 0 || strings.ContainsAny(call.Args[0].Lit(), `~*?\`) ||
+		slices.ContainsFunc(call.Assigns, func(a *syntax.Assign) bool { return a.Name.Value == "PATH" }) {
 		return ""
 	}
 	return call.Args[0].Lit()
