@@ -12,7 +12,7 @@ import (
 // killed run.
 func (t *trial) backUp(at cut) (opens []string) {
 	t.settle()
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	keyFile := filepath.Join(t.w.Site().Backups, "key")
 	if err != nil || os.WriteFile(keyFile, []byte(key.String()), 0o600) != nil {
 		panic("the key of the backup can't be made")

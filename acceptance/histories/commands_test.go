@@ -62,7 +62,7 @@ func TestPlansOfOtherCommands(t *testing.T) {
 		show("drift", w.start, "drift")
 		w.output(w.start, "apply", "-auto-approve")
 
-		key, err := age.GenerateX25519Identity()
+		key, err := age.GenerateHybridIdentity()
 		identity, backup := filepath.Join(t.TempDir(), "key"), filepath.Join(t.TempDir(), "backup")
 		if err != nil || os.WriteFile(identity, []byte(key.String()), 0o600) != nil {
 			t.Fatal("no key for the backup: ", err)

@@ -167,6 +167,7 @@ func TestAcceptanceBackup(t *testing.T) {
 	suite.InTurn(t)
 	mesos, marathon := mesostest.Packages(t)
 	s := suite.NewLab(t, "accbackup", suite.JavaBase, "m1", "m2", "m3", "n1", "n2", "n3", "a1", "a2")
+	//lint:ignore SA1019 Most users have this kind of key.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 
 // newBackupLab returns a lab without a cluster, and the arguments of backup and restore up to the name of the file.
 func newBackupLab(t *testing.T, name, config string, hosts ...string) (l *backupLab, backUp, restore []string) {
+	//lint:ignore SA1019 Most users have this kind of key.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

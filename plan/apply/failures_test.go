@@ -243,9 +243,6 @@ func (w *watcher) total(p *planner.Plan) int {
 	return n
 }
 
-//go:fix inline
-func ptr(n int) *int { return new(n) }
-
 // One of six fails: the rollout goes on with the others, and the message gives the numbers.
 func TestRolloutGoesOnWithinItsBudget(t *testing.T) {
 	for _, c := range []struct {

@@ -121,7 +121,7 @@ func TestOtherFilesAreRejected(t *testing.T) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}
-	other := []age.Identity{check(age.GenerateX25519Identity())}
+	other := []age.Identity{check(age.GenerateHybridIdentity())}
 	if _, err := Open("testdata/format-1.backup", other, nil); !errors.Is(err, ErrWrongKey) {
 		t.Errorf("with another key: %v", err)
 	}

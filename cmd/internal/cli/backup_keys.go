@@ -65,9 +65,11 @@ func (a *app) recipients(k keyFlags) ([]age.Recipient, diag.List) {
 		return []age.Recipient{r}, asList(err, "Passphrase can't be used")
 	}
 	const public = "public keys of age, which begin with age1. age-keygen -y prints the public key of a private one"
-	all, ds := readKeys(k.files, age.ParseRecipients, public)
+	//lint:ignore SA1019 Its successor refuses X25519 keys, which most users have. This one accepts both kinds.
+	parse := age.ParseRecipients
+	all, ds := readKeys(k.files, parse, public)
 	for _, key := range k.recipients {
-		more, err := age.ParseRecipients(strings.NewReader(key))
+		more, err := parse(strings.NewReader(key))
 		if all = append(all, more...); err != nil {
 			ds = append(ds, problem("Invalid key", "-recipient accepts only %s.", public)...)
 		}

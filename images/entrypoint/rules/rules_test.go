@@ -10,9 +10,6 @@ import (
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
 )
 
-//go:fix inline
-func text(s string) *string { return new(s) }
-
 func TestSpecSurvivesItsEncoding(t *testing.T) {
 	spec := rules.Spec{Templates: []rules.Template{
 		{Name: "server.properties", Source: "/.clusterform/0", Target: "/etc/app/server.properties", Variables: []rules.Variable{

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/zclconf/go-cty/cty"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -176,7 +177,7 @@ func (r *reader) nodes(c *Cluster) (workers []*providers.Host) {
 				"Give the host a name with only letters, digits, dashes and dots.", h.Name)
 		}
 		for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
-			if validation.IsQualifiedName(key) != nil || validation.IsValidLabelValue(n.Labels[key]) != nil {
+			if content.IsLabelKey(key) != nil || content.IsLabelValue(n.Labels[key]) != nil {
 				r.errorf(r.Labels.Item(h.Name), "Invalid label", "Kubernetes doesn't accept %s=%s. Use up to 63 "+
 					"letters, digits, dashes, underscores and dots in a name and in a value.", key, n.Labels[key])
 			}
