@@ -76,7 +76,7 @@ func (l *lane) canBuild(ctx context.Context, r images.Recipe, platforms []string
 // install the others.
 func findScanner(ctx context.Context, s images.Scanner) error {
 	words := s.Command
-	if len(words) == 3 && path.Base(words[0]) == "sh" && words[1] == "-c" {
+	if len(words) == 3 && path.Base(words[0]) == "sh" && slices.Contains([]string{"-c", "-ec"}, words[1]) {
 		words = minimal.ProgramsOf(words[2])
 	}
 	if len(words) == 0 {
