@@ -149,6 +149,11 @@ func TestExamples(t *testing.T) {
 			if len(ds) > 0 {
 				t.Fatalf("planning: %v", ds)
 			}
+			for _, it := range p.Items {
+				if name == "production" && len(it.Change.Notes) > 0 && !it.NotAHost { // no registry has its base here
+					t.Errorf("the recommended cluster has notes at %s: %q", it.Key(), it.Change.Notes)
+				}
+			}
 			want := len(res.Hosts)
 			if name == "apps" { // the host of its builder doesn't change
 				want--
@@ -178,9 +183,8 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// load evaluates an example, with a value for everything that it leaves open.
-func load(t *testing.T, name string) *eval.Result {
-	t.Helper()
+// optionsOf has a value for everything that an example leaves open.
+func optionsOf(t *testing.T, name string) eval.Options {
 	o := eval.Options{Dir: name, Providers: all.Providers()}
 	for k, v := range variables[name] {
 		switch v {
@@ -195,7 +199,13 @@ func load(t *testing.T, name string) *eval.Result {
 		}
 		o.Vars = append(o.Vars, eval.Var{Name: k, Value: v})
 	}
-	res, ds := eval.Load(o)
+	return o
+}
+
+// load evaluates an example.
+func load(t *testing.T, name string) *eval.Result {
+	t.Helper()
+	res, ds := eval.Load(optionsOf(t, name))
 	// init replaces the key.
 	ds = slices.DeleteFunc(ds, func(d diag.Diagnostic) bool { return d.Summary == "Private key is public" })
 	if len(ds) > 0 {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -15,6 +16,31 @@ import (
 // existed before clusterform managed them. Plans leave them alone until the host or its
 // declaration changes, so that a cluster can be taken over without restarting a daemon.
 type Baseline map[string]Difference
+
+// BaselineFormat stands under the key "format" in the file of a baseline. A file without that key has format 1.
+const BaselineFormat = 1
+
+// UnmarshalJSON reads the file of a baseline.
+func (b *Baseline) UnmarshalJSON(text []byte) error {
+	var head struct{ Format int }
+	var lines map[string]json.RawMessage
+	if err := cmp.Or(json.Unmarshal(text, &lines), json.Unmarshal(text, &head)); err != nil {
+		return err
+	}
+	if head.Format > BaselineFormat {
+		return fmt.Errorf("it has format %d, and needs a newer clusterform", head.Format)
+	}
+	delete(lines, "format")
+	*b = Baseline{}
+	for key, line := range lines {
+		var d Difference
+		if err := json.Unmarshal(line, &d); err != nil {
+			return fmt.Errorf("%s: %w", key, err)
+		}
+		(*b)[key] = d
+	}
+	return nil
+}
 
 // Difference is what a resource would change.
 type Difference struct {

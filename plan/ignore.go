@@ -14,6 +14,14 @@ func (in Input) Ignores(field string) bool { return slices.Contains(in.Ignored, 
 // somebody removed it since.
 func (in Input) Made() bool { return in.Owned != nil && !in.Interrupted && !in.Found }
 
+// Verified returns the change that is left after the resource was applied. What its declaration leaves open, such as
+// the owner of a file that existed, may be anything.
+func (r *Resource) Verified(f Facts) Change {
+	claim := r.Spec.Claim()
+	claim.Existed = true
+	return r.Compare(Input{Facts: f, Owned: &claim})
+}
+
 // Compare returns the change that the resource's spec decides on, without ignored fields. A change
 // that would overwrite an ignored field is refused, because it would lose what others wrote.
 func (r *Resource) Compare(in Input) Change {

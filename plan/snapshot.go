@@ -8,8 +8,6 @@ type Snapshot struct {
 	// Entry is what the ledger said of it, nil when it was not owned.
 	Entry   *Entry           `json:"entry,omitempty"`
 	Objects []ReplacedObject `json:"things,omitempty"`
-	Since   []ReplacedObject `json:"since,omitempty"`
-	Late    bool             `json:"late,omitempty"`
 	// Served: the member of Group that it belongs to was serving.
 	Served bool `json:"served,omitempty"`
 	// Noted is what else its spec must know; see Reverter.
@@ -83,7 +81,7 @@ const NoWayBack = "no way back"
 // Entry is one owned thing.
 type Entry struct {
 	Claim
-	// Digest is of the desired state, "" when unknown.
+	// Digest is of the declaration that was applied, "" if there is none; see ledger.Digest.
 	Digest string `json:"digest,omitempty"`
 	// Content is the keyed hash of Change.Content.After, "" when unknown.
 	Content string `json:"content,omitempty"`

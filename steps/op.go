@@ -27,6 +27,8 @@ type WriteFile struct {
 	Mode   fs.FileMode // permission bits, setuid, setgid and sticky as octal 07777
 	Owner  string      // "" leaves the session's user (root)
 	Group  string
+	// KeepsPrivate: if it replaces a file that not everybody may read, it gets that file's mode and owner instead.
+	KeepsPrivate bool
 	// Validate is a shell command run before the rename; %s stands for the
 	// quoted path of the temporary file. A failure leaves the old file.
 	Validate string

@@ -31,6 +31,11 @@ func (o WriteFile) script() (string, error) {
 	// first byte, also where a default ACL overrules the umask.
 	chmod := mode&^0o666 != 0 || o.Secret.IsSet() && o.Content == nil
 	owned := o.Owner != "" || o.Group != ""
+	bits, account := octal(o.Mode), word(owner(o.Owner, o.Group))
+	if o.KeepsPrivate {
+		fmt.Fprintf(&b, "cf_bits=%s cf_account=%s\ncf_keep_private %s\n", bits, account, word(o.Path))
+		bits, account, chmod = `"$cf_bits"`, `"$cf_account"`, true
+	}
 	if chmod {
 		b.WriteString("umask 077\n")
 	} else {
@@ -46,9 +51,9 @@ func (o WriteFile) script() (string, error) {
 		if !isDigest(o.Upload.Digest) {
 			return "", fmt.Errorf("the upload to %s has no SHA-256", o.Path)
 		}
-		meta := fmt.Sprintf("chmod %s -- \"$cf_p\"", octal(o.Mode))
+		meta := fmt.Sprintf("chmod %s -- \"$cf_p\"", bits)
 		if owned {
-			meta = fmt.Sprintf("chown -- %s \"$cf_p\" && %s", word(owner(o.Owner, o.Group)), meta)
+			meta = fmt.Sprintf("chown -- %s \"$cf_p\" && %s", account, meta)
 		}
 		if o.Validate != "" {
 			// What is there was validated when it was put there.
@@ -59,10 +64,10 @@ func (o WriteFile) script() (string, error) {
 		b.WriteString("printf '' >\"$cf_t\" || cf_full\n")
 	}
 	if owned {
-		fmt.Fprintf(&b, "cf_own %s \"$cf_t\" || cf_undone 'its owner cannot be set'\n", word(owner(o.Owner, o.Group)))
+		fmt.Fprintf(&b, "cf_own %s \"$cf_t\" || cf_undone 'its owner cannot be set'\n", account)
 	}
 	if chmod {
-		fmt.Fprintf(&b, "chmod %s -- \"$cf_t\" || cf_undone 'its mode cannot be set'\n", octal(o.Mode))
+		fmt.Fprintf(&b, "chmod %s -- \"$cf_t\" || cf_undone 'its mode cannot be set'\n", bits)
 	}
 	if o.Validate != "" {
 		check := strings.ReplaceAll(o.Validate, "%s", `"$cf_t"`)

@@ -16,7 +16,7 @@ const fewest = 3
 // with its creation.
 func plainWrite(op plan.Operation) (WriteFile, bool) {
 	o, ok := op.(WriteFile)
-	if !ok || o.Content == nil || o.Validate != "" || uint32(o.Mode)&0o7777&^0o666 != 0 {
+	if !ok || o.Content == nil || o.Validate != "" || o.KeepsPrivate || uint32(o.Mode)&0o7777&^0o666 != 0 {
 		return o, false
 	}
 	return o, (o.Owner == "" || o.Owner == "root") && (o.Group == "" || o.Group == "root")

@@ -26,6 +26,7 @@ const allAgents = "a1 a2 a3"
 
 func TestRollouts(t *testing.T) {
 	playAll(t, []scenario{
+		{"an edit hides no drift", driftBesideEdits},
 		{"attributes", rollout{edit: newRack, pids: allAgents, ids: allAgents, tasks: allAgents}.play},
 		{"isolators", rollout{edit: []string{`mem"]`, `mem", "disk/du"]`}, pids: allAgents, tasks: allAgents}.play},
 		{"a batch of two", rollout{edit: slices.Concat(restart, byTwo), pids: allAgents, tasks: allAgents}.play},
@@ -229,4 +230,21 @@ func killEverywhere(c *cluster, edit []string, newIDs string) {
 		c.t.Errorf("runs were killed only at %v", reached)
 	}
 	c.wantChanged(newIDs, before.ids, c.state().ids)
+}
+
+func driftBesideEdits(c *cluster) {
+	c.least = nil
+	for _, edit := range [][]string{
+		{`mesos "prod" {`, "# a comment\nmesos \"prod\" {"},
+		{"host.a3]", "host.a3, host.a4]"},
+		{"instances = 3", "instances = 2"},
+		{`"1days"`, `"2days"`},
+	} {
+		undo := c.edit(edit...)
+		c.Systemctl("a1", "stop", "mesos-slave")
+		c.must(2, "drift", "a1")
+		c.Systemctl("a1", "start", "mesos-slave")
+		time.Sleep(time.Minute)
+		undo()
+	}
 }

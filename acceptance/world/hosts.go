@@ -335,6 +335,21 @@ func (m *machine) drops(from *machine, port int) bool {
 	return m != from && slices.Contains(strings.Fields(m.Files[Firewall].Content), strconv.Itoa(port))
 }
 
+// zooKeeperMode lets the first server of an ensemble lead.
+func (m *machine) zooKeeperMode() string {
+	files := map[string]string{}
+	for name, file := range m.Files {
+		files[path.Base(name)] = cmp.Or(files[path.Base(name)], file.Content)
+	}
+	switch servers := strings.Split(files["zoo.cfg"], "\nserver."); {
+	case len(servers) <= 2:
+		return "standalone"
+	case strings.HasPrefix(servers[1], strings.TrimSpace(files["myid"])+"="):
+		return "leader"
+	}
+	return "follower"
+}
+
 func (w *Memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 	m, port := w.listener(from, q.Address)
 	switch {
@@ -343,7 +358,7 @@ func (w *Memory) connect(from *machine, q steps.TCP) steps.TCPFact {
 	case m == nil || !m.runs(ports[port]):
 		return steps.TCPFact{Refused: true, Error: refused.Error}
 	case q.Send == "srvr":
-		return steps.TCPFact{Open: true, Answer: []byte("Zookeeper version: 3.8.0\nMode: standalone\n")}
+		return steps.TCPFact{Open: true, Answer: []byte("Zookeeper version: 3.8.0\nMode: " + m.zooKeeperMode() + "\n")}
 	case q.Send != "" && q.Send != "conf" && q.Send != "mntr":
 		w.unknown("%q to %s", q.Send, q.Address)
 	}

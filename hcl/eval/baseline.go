@@ -3,6 +3,7 @@ package eval
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -36,11 +37,11 @@ func (r *run) readBaseline(s config.Settings) {
 	}
 	text = lastComma.ReplaceAll(text, []byte("\n}"))
 	if err := json.Unmarshal(text, &r.baseline); err != nil {
-		line := 1
 		if at, invalid := diag.InvalidJSON(text); invalid {
-			line += bytes.Count(text[:at], []byte("\n"))
+			err = fmt.Errorf("line %d: %w", 1+bytes.Count(text[:at], []byte("\n")), err)
 		}
-		r.errorf(s.BaselineRange, "Baseline can't be read", "%s isn't a baseline: line %d: %s. Restore the file, or remove baseline: the plan then shows all differences.", s.Baseline, line, err)
+		r.errorf(s.BaselineRange, "Baseline can't be read", "%s isn't a baseline: %s. Restore the file, or remove "+
+			"baseline: the plan then shows all differences.", s.Baseline, err)
 	}
 }
 

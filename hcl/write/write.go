@@ -131,7 +131,7 @@ func values(variables []variable) (text string) {
 
 // lines writes a baseline with a line for each difference, so that one can be deleted.
 func lines(b plan.Baseline) string {
-	var out []string
+	out := []string{fmt.Sprintf(`  "format": %d`, plan.BaselineFormat)}
 	for _, key := range slices.Sorted(maps.Keys(b)) {
 		text, err := json.Marshal(b[key])
 		if err != nil {

@@ -43,8 +43,7 @@ func verify(ctx context.Context, l plan.Lane, items []*planner.Item, r *batchRes
 		if r.outcomes[i].Skipped || r.outcomes[i].Err != nil || it.Gate {
 			continue
 		}
-		claim := it.Spec.Claim()
-		c := it.Compare(plan.Input{Facts: got.Facts, Owned: &claim})
+		c := it.Verified(got.Facts)
 		r.clusters[i] = c.Cluster
 		if it.Change.Action == plan.Forget && len(it.Change.Ops) == 0 { // the reason may be on another lane
 			continue

@@ -91,6 +91,10 @@ func (p *run) book(lane string, by plan.Holder) *book {
 				}
 				b.ledger.Owned[string(it.Addr)] = e
 			}
+		} else if digest := p.NewDigest(it); digest != "" {
+			e := b.ledger.Owned[string(it.Addr)]
+			e.Digest = digest
+			b.ledger.Owned[string(it.Addr)] = e
 		}
 	}
 	return b

@@ -107,6 +107,7 @@ func (w *walker) endHistories(ctx context.Context, settled bool) {
 	for lane, b := range w.books {
 		r := &b.history.record
 		r.Outcome, r.Ended, r.Restored = outcome, now, slices.Contains(w.res.PutBack, lane)
+		r.Reverted = slices.Contains(w.res.Reverted, lane)
 	}
 }
 

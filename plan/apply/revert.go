@@ -125,6 +125,8 @@ func (w *walker) reverted(r *revert, out plan.Outcome, lost bool) {
 		text = "The rollback isn't finished: " + out.Err.Error()
 	case out.Err != nil:
 		text = "The rollback failed: " + out.Err.Error()
+	default:
+		w.res.Reverted = append(w.res.Reverted, r.failed.Lane)
 	}
 	text = strings.TrimRight(text, ". \n") + "."
 	w.account(r.diag, text)

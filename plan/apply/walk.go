@@ -46,7 +46,9 @@ type Result struct {
 	// PutBack names the members that failed and were taken back to their
 	// last good state.
 	PutBack []string
-	Elapsed time.Duration
+	// Reverted names the lanes of the apps whose failed change was rolled back.
+	Reverted []string
+	Elapsed  time.Duration
 	// Plan is the plan as it was made again under the locks.
 	Plan *planner.Plan
 }

@@ -52,6 +52,8 @@ type Record struct {
 	Adopted int      `json:"adopted,omitempty"`
 	// Restored: the lane failed, and went back to its last working configuration.
 	Restored bool `json:"restored,omitempty"`
+	// Reverted: the change of an app failed, and was rolled back.
+	Reverted bool `json:"reverted,omitempty"`
 	// Removed are hosts that the run set out to remove; they lose their own records.
 	Removed []string `json:"removed,omitempty"`
 }
@@ -68,6 +70,18 @@ func (r *Record) Revision() plan.Revision {
 type Run struct {
 	*Record
 	On map[string]*Record
+}
+
+// RolledBack reports whether the run failed, and undid its failure on each lane that had one.
+func (r Run) RolledBack() bool {
+	undid := false
+	for _, on := range r.On {
+		failed := slices.ContainsFunc(on.Changes, func(c Change) bool { return c.Outcome != "" })
+		if undid = undid || on.Restored || on.Reverted; on.Outcome != Failed || failed && !on.Restored && !on.Reverted {
+			return false
+		}
+	}
+	return undid
 }
 
 // Runs returns the runs in the histories of ledgers, the newest first.

@@ -27,10 +27,11 @@ type Ledger struct {
 	Schema int    `json:"schema"`
 	Name   string `json:"name"` // of the configuration
 	// ID is unique to the ledger and never changes. It is the key of the digests in it.
-	ID  string `json:"id,omitempty"`
-	Run string `json:"run"` // last run that wrote it
-	// By is who started that run, as user@workstation, and At when. Both are missing in
-	// ledgers of the first release.
+	ID string `json:"id,omitempty"`
+	// Release made its digests.
+	Release string `json:"release,omitempty"`
+	Run     string `json:"run"` // last run that wrote it
+	// By is who started that run, as user@workstation, and At when.
 	By string    `json:"by,omitempty"`
 	At time.Time `json:"at,omitzero"`
 	// Origin is that of the last configuration that was applied. Releases that don't know it drop it.
@@ -91,6 +92,7 @@ func Parse(b []byte) (*Ledger, error) {
 	if l.Members == nil {
 		l.Members = map[string]plan.MemberRef{}
 	}
+	l.migrate()
 	return l, nil
 }
 
@@ -175,6 +177,7 @@ func ParseAll(b []byte) (all []Ledger, err error) {
 		} else if err != nil {
 			return all, err
 		}
+		l.migrate()
 		all = append(all, l)
 	}
 }

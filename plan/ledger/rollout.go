@@ -23,10 +23,6 @@ type Rollout struct {
 	// Removed are the hosts that it removed, each with a group that it left, or "". Such a host
 	// loses its own record with its ledger.
 	Removed map[string]string `json:"removed,omitempty"`
-	// Ended and Step, like Since and Late of a Snapshot, are written by older releases. They are kept
-	// for these, and not used.
-	Ended bool   `json:"ended,omitempty"`
-	Step  string `json:"step,omitempty"`
 	// Back: it was rolled back. Another rollback then does nothing, even if other lanes
 	// remember earlier rollouts.
 	Back bool `json:"back,omitempty"`

@@ -104,6 +104,11 @@ func Outline(p *planner.Plan) *planfile.Outline {
 // Drift returns the outline of what changed on the hosts since the last apply, and counts the other changes. The
 // effects and the order are those of the apply that undoes it, so they are left out if that would do more.
 func Drift(p *planner.Plan) (out *planfile.Outline, intended int) {
+	for _, it := range p.Items { // an edit of the same resource must not hide its drift
+		c := it.Change
+		drifted := c.Drifted || slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool { return d.Drift })
+		it.Drift = it.Drift || drifted && c.IsChange()
+	}
 	out, intended = p.Outline().OnlyDrift()
 	if !out.Summary().Changes() {
 		return out, intended

@@ -118,7 +118,7 @@ func (p *Plan) Drift(s *Stage) plan.Examiner {
 			claim := r.Spec.Claim()
 			report := plan.Report{Of: r.Addr, Kind: claim.Kind, Name: claim.ID, Host: r.Lane,
 				Unknown: facts[r.Lane] == nil}
-			if c := r.Compare(plan.Input{Facts: facts[r.Lane], Owned: &claim}); c.IsChange() || c.Refusal != nil {
+			if c := r.Verified(facts[r.Lane]); c.IsChange() || c.Refusal != nil {
 				report.Findings = []plan.Finding{{Problem: "it is no longer as " + r.Addr.Block() + " declares it"}}
 			}
 			reports = append(reports, report)

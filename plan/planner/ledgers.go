@@ -18,7 +18,8 @@ import (
 func (p *Plan) Touched() []string {
 	set := map[string]bool{}
 	for _, it := range p.Items {
-		if it.Change.IsChange() || it.Change.Action == plan.Wait || p.Records(it) || p.takesBack(it.Lane) {
+		works := it.Change.IsChange() || it.Change.Action == plan.Wait || p.takesBack(it.Lane)
+		if !set[it.Lane] && (works || p.Records(it) || p.NewDigest(it) != "") {
 			set[it.Lane] = true
 		}
 		if it.Change.IsChange() {
@@ -110,6 +111,19 @@ func (p *Plan) Records(it *Item) bool {
 	return !ok || !at.IsAbout(it.Spec.Claim()) // its block was renamed
 }
 
+// NewDigest returns the digest of an unchanged item if its ledger has another, and "" otherwise. With the old one,
+// later drift would pass for an edit.
+func (p *Plan) NewDigest(it *Item) string {
+	o := p.Options
+	if it.Change.Action != plan.None || it.New || it.Removal || it.Change.Left || o.Rollback || o.Maintenance != "" {
+		return ""
+	}
+	if digest := p.Read.Ledgers[it.Lane].Digest(it.Spec); digest != it.Entry.Digest && !it.Spec.Claim().IsZero() {
+		return digest
+	}
+	return ""
+}
+
 // withdraws reports whether a claim lacks data of the recorded one, such as the wish to delete a directory's
 // contents. A later removal only has the record to go by.
 func withdraws(declared, recorded plan.Claim) bool {
@@ -186,8 +200,8 @@ func (p *Plan) Release() {
 // NextLedger returns the ledger that a run of the plan begins with on a lane. final are its members
 // once everything has ended well; nil keeps them.
 func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]plan.MemberRef) {
-	next = &ledger.Ledger{Schema: ledger.Schema, Name: p.Name, Owned: map[string]plan.Entry{},
-		Members: map[string]plan.MemberRef{}}
+	next = &ledger.Ledger{Schema: ledger.Schema, Release: plan.Release, Name: p.Name,
+		Owned: map[string]plan.Entry{}, Members: map[string]plan.MemberRef{}}
 	if old := p.Read.Ledgers[lane]; old != nil {
 		identity, _ := plan.Identity{}.In(p.Read.Facts[lane])
 		next.Cluster = cmp.Or(identity.ID, old.Cluster)

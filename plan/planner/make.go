@@ -335,7 +335,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	it.forgetGone()
 	if !it.New && !it.Removal && it.Change.IsChange() && it.Change.Action != plan.Forget {
 		it.digest = l.Digest(it.Spec)
-		it.Drift = !it.Entry.Applying && it.Entry.Digest != "" && it.Entry.Digest == it.digest && !inherits(it.Change)
+		it.Drift = !it.Entry.Applying && it.declaredAsApplied() && !inherits(it.Change)
 		it.Drift = it.Drift && !p.Options.Rollback // its goal isn't the declaration
 		if found := l.Keyed(it.Change.Content.Before); found != "" && it.Entry.Content != "" {
 			it.Change.Drifted = found != it.Entry.Content
@@ -344,12 +344,27 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 			return intended(p.ix.At(t))
 		})) {
 			// It follows an intended change; did it drift by itself, too?
-			in.Changed, in.Late = nil, nil
-			alone := it.Compare(in)
+			undisturbed := in
+			undisturbed.Changed, undisturbed.Late = nil, nil
+			alone := it.Compare(undisturbed)
 			onlyRestarts := len(alone.Deltas) > 0 && !slices.ContainsFunc(alone.Deltas, isDifference)
 			it.Drift = alone.IsChange() && !onlyRestarts
 		}
 	}
+}
+
+// declaredAsApplied reports whether the last apply had today's declaration. After one by another release, only the
+// claim can show an edit.
+func (it *Item) declaredAsApplied() bool {
+	if it.Entry.Digest != ledger.UnknownDigest {
+		return it.Entry.Digest != "" && it.Entry.Digest == it.digest
+	}
+	for key, value := range it.Spec.Claim().Data {
+		if it.Entry.Data[key] != value {
+			return false
+		}
+	}
+	return true
 }
 
 func isDifference(d plan.Delta) bool { return !d.Effect }

@@ -90,6 +90,9 @@ func (p *draft) toRecheck() (hosts []string) {
 // differ by host, so it also is if the lane's own spec at that address is still the same.
 func (p *draft) repeats(lane string) func(*Item) bool {
 	l, same, sameBlock := p.Read.Ledgers[lane], map[plan.Addr]bool{}, map[string]bool{}
+	if slices.Contains(l.Checks.Changes, ledger.UnknownDigest) {
+		return func(*Item) bool { return true }
+	}
 	for _, it := range p.Items {
 		if it.Lane == lane {
 			same[it.Addr] = it.isAmong(l)

@@ -67,13 +67,7 @@ func (p *Plan) ShownDeltas(it *Item, g Guesses) (shown []plan.Delta) {
 }
 
 // describe names an operation without the secrets that its description may have, such as the signature of a URL.
-func describe(op plan.Operation) string {
-	text := op.Describe()
-	for _, found := range guess.Secrets(text) {
-		text = strings.ReplaceAll(text, found, secret.Redacted)
-	}
-	return text
-}
+func describe(op plan.Operation) string { return guess.Hide(op.Describe(), secret.Redacted) }
 
 // UndeclaredSecrets returns the secrets that the plan hides although the configuration doesn't mark them. Hosts may
 // quote them in their errors.

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // shortest is the length below which a piece of a secret is not searched for
@@ -83,6 +85,34 @@ func (s *Set) Empty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.texts) == 0
+}
+
+// Declares reports whether Add was called with a text.
+func (s *Set) Declares(t Text) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.texts[t.Reveal()] == declared
+}
+
+// shortestDistinctive is the length from which a text doesn't occur by chance in the files of an image.
+const shortestDistinctive = 8
+
+// Distinctive returns the declared secrets that prove a leak wherever they are found. A word, a path or a name may also
+// stand for something else.
+func (s *Set) Distinctive() (texts []Text) {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for text, is := range s.texts {
+		text = strings.TrimSpace(text)
+		if is == declared && len(text) >= shortestDistinctive && !commonWord.MatchString(text) && !s.names[text] &&
+			guess.CanBeSecret(text) {
+			texts = append(texts, New(text))
+		}
+	}
+	return texts
 }
 
 // search finds the forms of a set's secrets. It never changes.

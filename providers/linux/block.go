@@ -178,14 +178,14 @@ func LocalFile(dir, file string) (*steps.Upload, error) {
 	if !filepath.IsAbs(p) {
 		p = filepath.Join(dir, p)
 	}
+	if st, err := os.Stat(p); err == nil && !st.Mode().IsRegular() { // opening a named pipe would wait for a writer
+		return nil, fmt.Errorf("%s isn't a regular file", file)
+	}
 	f, err := os.Open(p)
 	if err != nil {
 		return nil, unreadable(file, err)
 	}
 	defer f.Close()
-	if st, err := f.Stat(); err == nil && !st.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s isn't a regular file", file)
-	}
 	h := sha256.New()
 	n, err := io.Copy(h, f)
 	if err != nil {

@@ -27,7 +27,7 @@ type Directory struct {
 	// gone; otherwise it is removed only if it is empty.
 	RemoveAll bool
 	// Keeps says that it is for the data of a member of a group (plan.Claim).
-	Keeps bool `json:"-"`
+	Keeps bool
 	// block says that the user wrote these settings, in a directory block.
 	block bool
 }
@@ -55,6 +55,10 @@ func (s Directory) Diff(in plan.Input) plan.Change {
 	have, ok := steps.File{Path: s.Path}.In(in.Facts)
 	if !ok {
 		return unread()
+	}
+	if s.block && have.Kind == steps.Dir && wasFound(in) {
+		m := meta{s.Mode, s.Owner, s.Group}.over(have, in.Facts)
+		s.Mode, s.Owner, s.Group = m.mode, m.owner, m.group
 	}
 	owner, group := Ownership(s.Owner, s.Group, in.Facts)
 	switch have.Kind {
@@ -186,8 +190,8 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 
 type directoryBlock struct {
 	Path          providers.Attr[string]         `cf:"path,required" doc:"path on the host"`
-	Mode          providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: \"0755\""`
-	Owner         providers.Attr[string]         `cf:"owner" doc:"owner; default: root"`
+	Mode          providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: those of an existing directory, or \"0755\""`
+	Owner         providers.Attr[string]         `cf:"owner" doc:"owner; default: that of an existing directory, or root"`
 	Group         providers.Attr[string]         `cf:"group" doc:"group"`
 	Exclusive     providers.Attr[bool]           `cf:"exclusive" doc:"report undeclared entries"`
 	Entries       providers.Attr[providers.Refs] `cf:"entries,loose" doc:"other blocks and paths allowed in an exclusive directory"`

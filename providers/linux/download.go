@@ -38,7 +38,8 @@ func (s Download) Queries() []plan.Query {
 // file is the download as a file of the host, which it is once it is there.
 func (s Download) file() File {
 	up := &steps.Upload{Digest: s.Digest}
-	return File{Path: s.Path, Source: up, Mode: s.Mode, Parents: s.Parents, Original: s.Original}
+	return File{Path: s.Path, Source: up, Mode: s.Mode, Owner: s.Owner, Group: s.Group, Parents: s.Parents,
+		Original: s.Original, block: s.Original != ""}
 }
 
 // Claim implements plan.Spec. It is that of a file, so that two resources never
@@ -52,12 +53,10 @@ func (s Download) Diff(in plan.Input) plan.Change {
 	if !ok {
 		return unread()
 	}
-	owner, group := Ownership(s.Owner, s.Group, in.Facts)
-	if have.Kind == steps.Regular {
-		s.Mode, owner, group = keptMeta(in, have, s.Mode, owner, group)
-		if in.Ignores("sha256") {
-			s.Digest = have.Digest
-		}
+	placed := s.file().forHost(have, in)
+	owner, group := placed.Owner, placed.Group
+	if s.Mode = placed.Mode; have.Kind == steps.Regular && in.Ignores("sha256") {
+		s.Digest = have.Digest
 	}
 	meta := metaDeltas(s.mode(), owner, group, have)
 	set := steps.SetMeta{Path: s.Path, Mode: s.mode(), SetMode: true, Owner: owner, Group: group}
@@ -95,8 +94,8 @@ type downloadBlock struct {
 	URL     providers.Attr[string]         `cf:"url,required" reaches:"url" doc:"URL that the host downloads the file from"`
 	Path    providers.Attr[string]         `cf:"path,required" doc:"path on the host"`
 	SHA256  providers.Attr[string]         `cf:"sha256,required" doc:"digest of the file"`
-	Mode    providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: \"0644\""`
-	Owner   providers.Attr[string]         `cf:"owner" doc:"owner; default: root"`
+	Mode    providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: those of an existing file, or \"0644\""`
+	Owner   providers.Attr[string]         `cf:"owner" doc:"owner; default: that of an existing file, or root"`
 	Group   providers.Attr[string]         `cf:"group" doc:"group"`
 	Parents providers.Attr[bool]           `cf:"parents" doc:"create missing parent directories"`
 }

@@ -2,7 +2,6 @@ package linux
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -37,9 +37,12 @@ type File struct {
 	// Heading begins a first line whose rest only names the block. A file with another name there stays.
 	Heading string `json:"-"`
 	// Mode 0 means 0644, or 0600 for a secret. Owner and Group "" mean root
-	// in a session of root, and are left alone otherwise.
+	// in a session of root, and are left alone otherwise. See forHost for a file that exists.
 	Mode         fs.FileMode
 	Owner, Group string
+	// Unmarked names the part of the content that looks like a secret, "" for none. Reader is the group that must
+	// still be able to read such a file, "" for none.
+	Unmarked, Reader string
 	// Validate is a shell command that must accept the new content before it
 	// is put in place; %s stands for the path of a temporary file.
 	Validate string
@@ -49,16 +52,14 @@ type File struct {
 	// Original is where the file that was at Path before is kept, to be restored when the block
 	// is gone; "" keeps none. See OriginalPath.
 	Original string
-	// Keep is the same for files of other providers' blocks. Original is part of the digest in
-	// ledgers (plan.Digester), and the ledgers of those blocks were written without one.
-	Keep string `json:"-"`
-	// Added: older releases don't declare the file for its block. It gets a kind of claim that they
-	// don't know, so they leave it alone. Otherwise they would remove it, and restart its daemon.
-	Added bool `json:"-"`
 	// Risk of replacing the content; the zero Risk is Safe.
 	Risk plan.Risk
 	// Former is what earlier releases wrote for the same configuration; nil if that is the same.
 	Former *FormerContent `json:"-"`
+	// block says that the user wrote these settings, in a file block.
+	block bool
+	// keepsPrivate is that of its steps.WriteFile.
+	keepsPrivate bool
 }
 
 // FormerContent stays on the hosts where it works, so that a new release restarts no daemon.
@@ -81,13 +82,6 @@ func (s File) former() File {
 // with it.
 func OriginalPath(config, p string) string {
 	return "/var/lib/clusterform/" + config + "/original/" + plan.Hash([]byte(p))[:16]
-}
-
-func (s File) mode() fs.FileMode {
-	if s.Secret.IsSet() {
-		return Bits(s.Mode, 0o600)
-	}
-	return Bits(s.Mode, 0o644)
 }
 
 func (s File) digest() string {
@@ -150,17 +144,13 @@ func (s File) Claim() plan.Claim {
 	if !s.Secret.IsSet() {
 		sum = s.digest()
 	}
-	c.Data = kept(map[string]string{"sha256": sum, "original": s.original(), "parents": yes(s.Parents)})
+	c.Data = kept(map[string]string{"sha256": sum, "original": s.Original, "parents": yes(s.Parents),
+		"unmarked": yes(s.Unmarked != "")})
 	return c
 }
 
 func (s File) place() plan.Claim {
-	c := plan.Claim{Kind: "file", ID: s.Path,
-		Declared: plan.Declared{Owner: s.Owner, Group: s.Group}}
-	if s.Added {
-		c.Kind = addedFile
-	}
-	return c
+	return plan.Claim{Kind: "file", ID: s.Path, Declared: plan.Declared{Owner: s.Owner, Group: s.Group}}
 }
 
 // placeOf returns a claim of which only the paths and accounts are needed. It saves the digest of
@@ -171,9 +161,6 @@ func placeOf(s plan.Spec) plan.Claim {
 	}
 	return s.Claim()
 }
-
-// addedFile is the kind of claim of a File with Added.
-const addedFile = "added_file"
 
 func (s File) Diff(in plan.Input) plan.Change {
 	if s.Former != nil && s.Former.Stays(in) {
@@ -189,8 +176,18 @@ func (s File) Diff(in plan.Input) plan.Change {
 	if in.Found {
 		in.Owned = nil // what is there was never written by clusterform
 	}
-	owner, group := Ownership(s.Owner, s.Group, in.Facts)
-	var c plan.Change
+	s.keepsPrivate = s.block && have.Kind == steps.Absent && slices.ContainsFunc(in.Earlier, mayBringFiles) &&
+		meta{s.Mode, s.Owner, s.Group} == meta{}
+	c := s.forHost(have, in).change(have, in)
+	if s.explainClosing(&c, have, in); s.keepsPrivate {
+		c.Found = []string{s.Path}
+	}
+	return c
+}
+
+// change compares a result of forHost with the host's file.
+func (s File) change(have steps.FileFact, in plan.Input) (c plan.Change) {
+	owner, group := s.Owner, s.Group
 	switch have.Kind {
 	case steps.Dir:
 		return problem(fmt.Sprintf("%s is a directory, not a file. clusterform doesn't replace it: remove it by hand, or choose another path.", s.Path))
@@ -207,10 +204,6 @@ func (s File) Diff(in plan.Input) plan.Change {
 		c.Deltas = append([]plan.Delta{{Field: "type", Before: "symlink to " + have.Target, After: "file"}, s.contentDelta(steps.FileFact{}, nil)}, firstMeta(s.mode(), owner, group)...)
 		c.Notes = append(c.Notes, fmt.Sprintf("the symlink %s is replaced; its target %s stays unchanged", s.Path, have.Target))
 	default:
-		s.Mode, owner, group = keptMeta(in, have, s.Mode, owner, group)
-		if s.staysPrivate(have) {
-			s.Mode, owner, group = fs.FileMode(have.Mode), have.Owner, have.Group
-		}
 		if s.WithHeading(have).Digest != s.digest() && !in.Ignores("content") && !in.Ignores("source") {
 			c.Deltas = append(c.Deltas, s.contentDelta(have, in.Owned))
 			c.Why = append(c.Why, s.whyContent(have, in.Owned))
@@ -218,12 +211,12 @@ func (s File) Diff(in plan.Input) plan.Change {
 			c.Drifted = in.Made() && !slices.Contains(untouched, in.Owned.Data["sha256"])
 			c.NoteFinders, c.Content.Before = s.certificateNotes(), have.Digest
 		}
-		meta := metaDeltas(s.mode(), owner, group, have)
+		differs := metaDeltas(s.mode(), owner, group, have)
 		if len(c.Deltas) == 0 {
-			return s.leaving(have.Digest, s.metaOnly(meta, owner, group, s.Preserve(have, in)))
+			return s.leaving(have.Digest, s.metaOnly(differs, owner, group, s.Preserve(have, in)))
 		}
 		c.Action = plan.Update
-		c.Deltas = append(c.Deltas, meta...)
+		c.Deltas = append(c.Deltas, differs...)
 	}
 	ops, bad := s.parentOps(in.Facts, c.Action == plan.Create)
 	if bad != "" {
@@ -232,9 +225,9 @@ func (s File) Diff(in plan.Input) plan.Change {
 	c.Ops = append(append(ops, s.Preserve(have, in)...), steps.WriteFile{
 		Path: s.Path, Content: s.Content, Secret: s.Secret, Upload: s.Source,
 		Mode: s.mode(), Owner: owner, Group: group, Validate: s.Validate,
-		Backup: have.Kind == steps.Regular,
+		Backup: have.Kind == steps.Regular, KeepsPrivate: s.keepsPrivate,
 	})
-	c.Notes = slices.Concat(c.Notes, s.windowsLines(have), s.readableSecret())
+	c.Notes = slices.Concat(c.Notes, s.windowsLines(have))
 	c.Risk = s.Risk
 	return s.leaving(s.digest(), c)
 }
@@ -259,17 +252,15 @@ func (s File) WithHeading(have steps.FileFact) steps.FileFact {
 	return have
 }
 
-func (s File) original() string { return cmp.Or(s.Original, s.Keep) }
-
 // Preserve copies the existing file before its first change.
 func (s File) Preserve(have steps.FileFact, in plan.Input) []plan.Operation {
 	switch {
-	case s.original() == "" || have.Kind == steps.Absent:
+	case s.Original == "" || have.Kind == steps.Absent:
 	case in.Owned == nil, in.Found:
-		return []plan.Operation{steps.Copy{From: s.Path, To: s.original()}}
+		return []plan.Operation{steps.Copy{From: s.Path, To: s.Original}}
 	case in.Owned.Existed && in.Interrupted, in.Owned.Adopted && have.Digest != s.digest() && (in.Interrupted || have.Digest == in.Owned.Data["sha256"]):
 		// An interrupted run may have recorded the file in the ledger without copying it.
-		return []plan.Operation{steps.Copy{From: s.Path, To: s.original(), IfAbsent: true}}
+		return []plan.Operation{steps.Copy{From: s.Path, To: s.Original, IfAbsent: true}}
 	}
 	return nil
 }
@@ -424,12 +415,19 @@ type fileBlock struct {
 	Content   providers.Attr[providers.Text] `cf:"content" doc:"the content; use templatefile() for templates"`
 	Base64    providers.Attr[providers.Text] `cf:"content_base64" doc:"binary content, in base64"`
 	Source    providers.Attr[string]         `cf:"source" doc:"a file on the workstation with the content"`
-	Mode      providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; \"0644\", or \"0600\" for sensitive content"`
-	Owner     providers.Attr[string]         `cf:"owner" doc:"owner; default: root"`
+	Mode      providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: those of an existing file, or \"0644\"; for a secret, none for other users, or \"0600\""`
+	Owner     providers.Attr[string]         `cf:"owner" doc:"owner; default: that of an existing file, or root"`
 	Group     providers.Attr[string]         `cf:"group" doc:"group"`
 	Sensitive providers.Attr[bool]           `cf:"sensitive" doc:"never show the content"`
 	Validate  providers.Attr[string]         `cf:"validate" doc:"command that must accept the new content; %s is replaced by its path"`
 	Parents   providers.Attr[bool]           `cf:"parents" doc:"create missing parent directories"`
+}
+
+// guessFrom notes whether a block without a mode has a secret that nobody marked.
+func (s *File) guessFrom(content []byte) {
+	if s.Mode == 0 && guess.File(s.Path, content) {
+		s.Unmarked = "its content"
+	}
 }
 
 // decode turns content_base64 into content.
@@ -455,7 +453,7 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 	ds := append(checkPath(b.Path), b.decode()...)
 	s := File{
 		Path: b.Path.V, Mode: Mode(b.Mode), Owner: b.Owner.V, Group: b.Group.V,
-		Validate: b.Validate.V, Parents: b.Parents.V, Original: OriginalPath(in.World.Name, b.Path.V),
+		Validate: b.Validate.V, Parents: b.Parents.V, Original: OriginalPath(in.World.Name, b.Path.V), block: true,
 	}
 	switch {
 	case b.Content.Set && b.Source.Set:
@@ -463,8 +461,9 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 	case b.Source.Set:
 		up, more := localAttr(in, b.Source)
 		s.Source, ds = up, append(ds, more...)
-		if up != nil && up.Size <= shownContent {
-			if text, err := limits.ReadSmall(up.Local); err == nil && isText(text) {
+		if up != nil && up.Size <= guess.MostBytes {
+			text, _ := limits.ReadSmall(up.Local) // its digest was just read
+			if s.guessFrom(text); up.Size <= shownContent && isText(text) {
 				s.Shown = text
 				ds = append(ds, providers.WarnOfPublishedKey(b.Source.At, string(text))...)
 			}
@@ -485,6 +484,7 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 		}
 	default:
 		s.Content = []byte(b.Content.V.Reveal())
+		s.guessFrom(s.Content)
 	}
 	if b.Validate.Set && !strings.Contains(b.Validate.V, "%s") {
 		ds = append(ds, diag.Errorf(b.Validate.At, "Validation without a path", "The command must contain %%s, which is replaced by the path of the new content. Without it, the command would check the old file.")...)

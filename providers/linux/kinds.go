@@ -41,7 +41,6 @@ func Provider() providers.Provider {
 	p := providers.Provider{Name: "linux", Orphans: map[string]func(plan.Orphan) plan.Spec{}, Back: Back,
 		Disturbs: disturbs, Settle: settle}
 	p.Orphans["service"] = removeService // package daemon defines the block
-	p.Orphans[addedFile] = removeFile
 	for _, k := range kinds() {
 		p.Blocks = append(p.Blocks, k.block)
 		if k.remove != nil {

@@ -36,14 +36,13 @@ type Package struct {
 	// when it is not known.
 	FileVersion string
 	// Contents tells the build in Source from others of its version: PackageMeta.Contents. If it
-	// isn't known, the host remembers by digest which file was installed. It follows from Source,
-	// so that it isn't part of the digests in ledgers.
-	Contents string `json:"-"`
+	// isn't known, the host remembers by digest which file was installed.
+	Contents string
 	// Alternatives are all packages that hold the same files, with Name among them. This one
 	// replaces the others. The first one names the claim, whichever is installed.
-	Alternatives []string `json:"-"`
+	Alternatives []string
 	// Needs are parts of it that some distributions put into packages of their own, and only recommend.
-	Needs []string `json:"-"`
+	Needs []string
 	// NoStart keeps the package's scripts from starting services.
 	NoStart bool
 	// Risk of replacing or removing it; the zero Risk is Restart, since
@@ -169,9 +168,6 @@ func (s Package) Diff(in plan.Input) plan.Change {
 			if allTooNew(have.Available, s.Version) && len(in.Changed) == 0 {
 				c.Notes = append(c.Notes, fmt.Sprintf("apply fails unless an earlier step adds a repository: this "+
 					"host has no version before %s, and %q is declared", s.Oldest(in.Facts), s.Version))
-			} else if s.Version != "" {
-				c.Notes = append(c.Notes,
-					fmt.Sprintf("apply installs the newest version that matches %q, or none", s.Version))
 			}
 		case shown == before && s.fromFile():
 			shown += " (" + s.build() + ")"

@@ -36,8 +36,8 @@ func (s File) Since(in plan.Input, old plan.Orphan) (deltas []plan.Delta, comple
 	default:
 		deltas = []plan.Delta{s.contentDelta(have, &old.Claim)}
 	}
-	owner, group := Ownership(s.Owner, s.Group, in.Facts)
-	return append(deltas, metaDeltas(s.mode(), owner, group, have)...), true
+	s = s.forHost(steps.FileFact{}, in)
+	return append(deltas, metaDeltas(s.mode(), s.Owner, s.Group, have)...), true
 }
 
 // Since implements plan.Renamed.

@@ -23,11 +23,11 @@ type Repository struct {
 	Pin *File
 	// Replaced is a directory on the host for files that had the same repository with another
 	// key: the OriginalPath of Sources. They are restored when the repository is removed.
-	Replaced string `json:"-"`
+	Replaced string
 	// ByDistribution replaces Sources where the address depends on the host, by names such as "debian 12".
 	ByDistribution map[string]File `json:",omitempty"`
 	// Taken limits it to these packages, if it isn't nil; see repository_limit.go. Blocks add to it as they expand.
-	Taken *[]string `json:"-"`
+	Taken *[]string
 }
 
 func (s Repository) parts() []plan.Spec {

@@ -61,6 +61,7 @@ func (b *aptBlock) spec(in *providers.Instance) (Repository, diag.List) {
 	if len(b.URIs.V) == 0 || len(b.Suites.V) == 0 {
 		ds = append(ds, diag.Errorf(b.Range, "Repository without an address", "urls and suites each need at least one entry.")...)
 	}
+	ds = append(ds, r.Check(b.Range)...)
 	s.Sources = r.File(repositoryName(in))
 	s.Replaced = OriginalPath(in.World.Name, s.Sources.Path)
 	return s, ds
@@ -105,7 +106,7 @@ func keySuffix(name string) string {
 
 func (b *yumBlock) spec(in *providers.Instance) (Repository, diag.List) {
 	r := YumSection{BaseURL: b.BaseURL.V, GPGKey: b.GPGKey.V, GPGCheck: b.GPGCheck.Or(true), Options: b.Options.V}
-	var ds diag.List
+	ds := r.Check(b.Range)
 	if r.GPGCheck && !b.GPGKey.Set {
 		ds = diag.Errorf(b.Range, "Repository without a signing key", "gpgcheck needs gpgkey. Set it, or set gpgcheck = false to accept unsigned packages from anybody who answers at that address.")
 	}

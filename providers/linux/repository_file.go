@@ -5,6 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
+
+	"github.com/clusterform/clusterform/plan/diag"
 )
 
 // AptSources is a repository as apt reads it in the deb822 form (sources.list(5)).
@@ -71,4 +74,24 @@ func (r YumSection) File(name string) File {
 		fmt.Fprintf(&t, "%s=%s\n", k, lines[k])
 	}
 	return File{Path: "/etc/yum.repos.d/" + name + ".repo", Content: []byte(t.String())}
+}
+
+// Check refuses values that would add lines to the file.
+func (r AptSources) Check(at diag.Range) diag.List {
+	return checkOneLine(at, slices.Concat(r.Types, r.URIs, r.Suites, r.Components, r.Architectures))
+}
+
+// Check refuses values that would add lines to the file.
+func (r YumSection) Check(at diag.Range) diag.List {
+	return checkOneLine(at, append(slices.Sorted(maps.Values(r.Options)), r.BaseURL, r.GPGKey))
+}
+
+func checkOneLine(at diag.Range, values []string) diag.List {
+	for _, value := range values {
+		if strings.ContainsFunc(value, unicode.IsControl) {
+			return diag.Errorf(at, "Line break in a repository", "%q has a line break or another control character. "+
+				"Remove it. If the value comes from a file, use trimspace().", value)
+		}
+	}
+	return nil
 }

@@ -31,7 +31,7 @@ type Service struct {
 	// Settle is how long it must keep running after a start; 0 means 2 s.
 	Settle time.Duration
 	// Exits says that it ends by design, and that its service manager starts it again. A gate judges it.
-	Exits bool `json:"-"`
+	Exits bool
 	// Risk of a restart or stop; the zero Risk is Restart.
 	Risk plan.Risk
 	// Stale is the start time of a process that must not stay, because the rollout that is
@@ -39,7 +39,7 @@ type Service struct {
 	Stale time.Time `json:",omitzero"`
 	// Args are words that the command line of its process has when it was started as
 	// declared.
-	Args []string `json:"-"`
+	Args []string
 	// Named are files that its settings name, and that it reads at its start. Other blocks may declare them.
 	Named []string `json:"-"`
 	// Unit are the keys of resources that write its unit file or drop-ins. Install are those of
@@ -245,7 +245,8 @@ func (s Service) start(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	if have.Active != "" && have.Active != "inactive" {
 		before = have.Active
 	}
-	c.Deltas = append(c.Deltas, plan.Delta{Field: "running", Before: before, After: "true"})
+	c.Deltas = append(c.Deltas, plan.Delta{Field: "running", Before: before, After: "true",
+		Drift: in.Made() && in.Owned.Data["running"] != ""})
 	if have.Loaded {
 		c.Why, c.DiagnosticQuery = append(c.Why, s.whyDown(have)), steps.Logs(s.Name)
 	}

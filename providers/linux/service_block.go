@@ -68,8 +68,7 @@ func (b *ServiceBlock) add(m *maker, name, lane string) {
 	s.ReloadWatch, s.ReloadOn = reload.Paths, reload.Keys
 	triggers := append(restart.Keys, reload.Keys...)
 	for _, d := range b.DropIns {
-		f := File{Path: dropInPath(name, d.Name), Content: []byte(d.Content.V), Parents: true}
-		f.Keep = OriginalPath(m.in.World.Name, f.Path)
+		f := File{Path: dropInPath(name, d.Name), Content: []byte(d.Content.V), Parents: true}.OfDaemon(m.in.World.Name)
 		part := fmt.Sprintf("drop_in[%q]", d.Name)
 		r := m.add(part, lane, f)
 		r.Source, r.Words.Undo = d.Range, pathUndo{f, part, part}.explainer

@@ -198,7 +198,7 @@ func (h *host) drain(in plan.Input) plan.Change {
 	} else if h.Operation == Patch {
 		c.Finders = append(c.Finders, e.Restarted...)
 	}
-	c.Refusal = cmp.Or(c.Refusal, plan.Impossible(h.missing(in.Facts)))
+	c.Refusal = cmp.Or(c.Refusal, h.missing(in.Facts))
 	stage := cmp.Or(p.Stage, drained)
 	if h.Operation == Reboot {
 		stage = worked
@@ -211,21 +211,23 @@ func (h *host) drain(in plan.Input) plan.Change {
 }
 
 // missing refuses a host whose gates could never pass.
-func (h *host) missing(f plan.Facts) string {
+func (h *host) missing(f plan.Facts) *plan.Refusal {
 	for _, s := range h.services {
 		if s.isAbsentMember(f) {
-			return fmt.Sprintf("The service %s is declared, but isn't installed. Apply the configuration first, or "+
-				"skip the host: -limit='!%s'.", s.Name, h.name)
+			return plan.Impossiblef("The service %s is declared, but isn't installed. Apply the configuration first, "+
+				"or skip the host: -limit='!%s'.", s.Name, h.name)
 		}
-		// A command may be the repair.
-		if role, ok := s.Role.(minimum.Dependent); ok && h.Operation != Exec && role.RefuseStart(f) != "" {
-			return role.RefuseStart(f)
+		if role, ok := s.Role.(minimum.Dependent); ok {
+			// A command may be the repair of a daemon that can't start.
+			if r := role.RefuseStart(f); r != nil && (h.Operation != Exec || r.Unsafe) {
+				return r
+			}
 		}
 	}
 	if id, _ := steps.BootOf(f); id == "" && h.Reboot != Never {
-		return "The host has no boot id in /proc, so clusterform can't tell when it has rebooted."
+		return plan.Impossible("The host has no boot id in /proc, so clusterform can't tell when it has rebooted.")
 	}
-	return ""
+	return nil
 }
 
 func (h *host) patch(in plan.Input) plan.Change {

@@ -22,16 +22,6 @@ func (s *site) notes(words string, want bool) {
 	}
 }
 
-func TestNoteOnCurlUnlessThePlanInstallsIt(t *testing.T) {
-	s := newSite(t)
-	s.notes("need curl", false)
-	delete(s.w.hosts["a1"].Files, "/usr/bin/curl")
-	s.notes("need curl", true)
-	s.w.hosts["a1"].Offers["curl"] = []string{"7.88.1-10"}
-	s.others = []string{nestedBlock("package", "curl", args{"on": "host.a1"})}
-	s.notes("need curl", false)
-}
-
 func TestNoteOnReadersOnlyIfTheirFileChanges(t *testing.T) {
 	const note = "Marathon on this host also reads /etc/mesos/zk"
 	s := newSite(t)
@@ -51,10 +41,10 @@ func TestNoteOnReadersOnlyIfTheirFileChanges(t *testing.T) {
 }
 
 func TestAdviceComesWithItsChangeOnly(t *testing.T) {
-	const note = "the isolator disk/du only measures"
+	const note = "the isolator network/ports is unknown to agents"
 	s := newSite(t)
 	s.apply()
-	s.agents["isolators"] = texts("cgroups/cpu", "cgroups/mem", "disk/du")
+	s.agents["isolators"] = texts("cgroups/cpu", "cgroups/mem", "network/ports")
 	s.notes(note, true)
 	s.apply()
 	s.agents["logging_level"] = str("WARNING")

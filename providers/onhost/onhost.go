@@ -68,6 +68,7 @@ func (s File) Diff(in plan.Input) plan.Change {
 	for i, d := range c.Deltas {
 		if d.Field == "source" {
 			c.Deltas[i].Field, c.Deltas[i].After = "content", fmt.Sprintf("built from the source %.12s", p.ID)
+			c.Deltas[i].Inherited = id != "" // an intact program of another release is no drift
 		}
 	}
 	if c.Action == plan.Update {

@@ -52,7 +52,7 @@ func TestSourceIsLimited(t *testing.T) {
 	if got := written(t, apt, h); !strings.Contains(got, pin) {
 		t.Errorf("apt gets:\n%s", got)
 	}
-	got := written(t, of("yum", "baseurl", "https://x.example.com"), h)
+	got := written(t, of("yum", "baseurl", "https://x.example.com", "gpgcheck", "false"), h)
 	if !strings.Contains(got, "includepkgs=aventer-mesos marathon\n") || !strings.HasSuffix(got, "priority=150\n") {
 		t.Errorf("yum gets:\n%s", got)
 	}

@@ -187,6 +187,9 @@ func repositoryOf(f plan.Facts, from linux.Origin, host string, out *providers.B
 	if from.Yum {
 		b.SetText("baseurl", from.URI, host+":/etc/yum.repos.d")
 		b.SetText("gpgkey", from.KeyURL, "")
+		if from.KeyPath == "" && from.KeyURL == "" {
+			b.Set("gpgcheck", cty.False, "")
+		}
 		out.Block("yum", b)
 		return
 	}

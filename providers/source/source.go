@@ -171,7 +171,7 @@ type yumBlock struct {
 	BaseURL  providers.Attr[string] `cf:"baseurl,required" reaches:"tree" doc:"address of the repository"`
 	Key      providers.Attr[string] `cf:"key" doc:"the signing key, ASCII-armoured: file(\"key.asc\")"`
 	GPGKey   providers.Attr[string] `cf:"gpgkey" reaches:"url" doc:"address of the signing key, instead of key"`
-	GPGCheck providers.Attr[bool]   `cf:"gpgcheck" doc:"check signatures; true when a key is given"`
+	GPGCheck providers.Attr[bool]   `cf:"gpgcheck" doc:"check signatures; default: true"`
 }
 
 type fileBlock struct {
@@ -295,19 +295,22 @@ func (s *Source) apt(in *providers.Instance, b *aptBlock) diag.List {
 		r.Taken, r.Pin = nil, &linux.File{Path: linux.PinPath(name),
 			Content: fmt.Appendf(nil, "Package: *\nPin: origin \"%s\"\nPin-Priority: %d\n", host, b.Pin.V)}
 	}
-	r.Sources = linux.AptSources{URIs: []string{b.URI.V}, Suites: []string{b.Suite.V}, Components: b.Components.V, SignedBy: keyPath}.File(name)
+	sources := linux.AptSources{URIs: []string{b.URI.V}, Suites: []string{b.Suite.V}, Components: b.Components.V,
+		SignedBy: keyPath}
+	r.Sources, ds = sources.File(name), append(ds, sources.Check(b.Range)...)
 	r.Replaced = linux.OriginalPath(in.World.Name, r.Sources.Path)
 	s.repository = r
 	return ds
 }
 
 func (s *Source) yum(in *providers.Instance, b *yumBlock) diag.List {
-	check := b.GPGCheck.Or(b.Key.Set || b.GPGKey.Set)
+	check := b.GPGCheck.Or(true)
 	switch {
 	case b.Key.Set && b.GPGKey.Set:
 		return diag.Errorf(b.GPGKey.At, "Two signing keys", "key and gpgkey are mutually exclusive. Remove one of them.")
 	case check && !b.Key.Set && !b.GPGKey.Set:
-		return diag.Errorf(b.GPGCheck.At, "Repository without a signing key", "gpgcheck needs a key. Set key, or gpgkey to its address.")
+		return diag.Errorf(b.Range, "Repository without a signing key", "Set key, or gpgkey to its address. To accept "+
+			"unsigned packages from anybody who answers at that address, set gpgcheck = false.")
 	}
 	name := "clusterform-" + in.Label
 	r := linux.YumSection{BaseURL: b.BaseURL.V, GPGKey: b.GPGKey.V, GPGCheck: check}
@@ -317,5 +320,5 @@ func (s *Source) yum(in *providers.Instance, b *yumBlock) diag.List {
 		r.GPGKey = "file://" + s.repository.Key.Path
 	}
 	s.repository.Sources = r.File(name)
-	return nil
+	return r.Check(b.Range)
 }

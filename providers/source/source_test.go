@@ -65,8 +65,11 @@ func TestRefusals(t *testing.T) {
 		{"apt with a key from the net", of("apt", "uri", "https://x", "suite", "bookworm", "key_url", "https://x/key"), "Signing key without a digest"},
 		{"ClusterD without a key", of("clusterd"), "Signing key without a valid digest"},
 		{"ClusterD", of("clusterd", "key_sha256", digest), ""},
-		{"yum that checks with no key", of("yum", "baseurl", "https://x", "gpgcheck", "true"), "Repository without a signing key"},
-		{"family", "family = \"debian\"\n" + of("yum", "baseurl", "https://x"), "Unknown family of packages"},
+		{"a suite of two lines", of("apt", "url", "https://x", "suite", "a\nTrusted: yes", "key", "k"),
+			"Line break in a repository"},
+		{"yum without a key", of("yum", "baseurl", "https://x"), "Repository without a signing key"},
+		{"family", "family = \"debian\"\n" + of("yum", "baseurl", "https://x", "key", "k"),
+			"Unknown family of packages"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, _, ds := load(t, c.with)
@@ -114,11 +117,12 @@ func TestRepository(t *testing.T) {
 }
 
 func TestPackageOfFamily(t *testing.T) {
-	mirror := of("yum", "baseurl", "https://mirror.example.com")
+	mirror := of("yum", "baseurl", "https://mirror.example.com", "gpgcheck", "false")
 	for _, c := range []struct{ with, version, name, service string }{
 		{mirror, "1.11.0", "mesos", "mesos-slave"},
 		{mirror, "1.11.0-0.9.0", "aventer-mesos", "mesos-agent"},
-		{of("yum", "baseurl", "http://rpm.aventer.biz/AlmaLinux/8"), "1.11.0", "aventer-mesos", "mesos-agent"},
+		{of("yum", "baseurl", "http://rpm.aventer.biz/AlmaLinux/8", "key", "k"),
+			"1.11.0", "aventer-mesos", "mesos-agent"},
 		{"family = \"clusterd\"\npackage = \"mesos\"\n" + mirror, "1.11.0", "mesos", "mesos-agent"},
 	} {
 		s, _, ds := load(t, c.with)

@@ -110,7 +110,7 @@ func (e *ensemble) shellFile(path, text string) linux.File {
 	if e.options.secret {
 		return linux.File{Path: path, Secret: secret.New(heading + text), Mode: 0o640, Owner: "root", Group: e.user}
 	}
-	return linux.File{Path: path, Content: []byte(heading + text), Mode: 0o644}
+	return linux.File{Path: path, Content: []byte(heading + text), Mode: 0o644, Reader: e.user}
 }
 
 // classes adds to Debian's class path the library that TLS connections need. Without it, a

@@ -44,7 +44,8 @@ func (s myID) link() string { return path.Join(s.DataDir, "myid") }
 
 // written returns myid as an ordinary file.
 func (s myID) written() linux.File {
-	return linux.File{Path: s.path(), Content: []byte(strconv.Itoa(s.ID) + "\n"), Keep: linux.OriginalPath(s.config, s.path())}
+	return linux.File{Path: s.path(), Content: []byte(strconv.Itoa(s.ID) + "\n"),
+		Original: linux.OriginalPath(s.config, s.path())}
 }
 
 func (s myID) file() steps.File { return steps.File{Path: s.path(), Digest: true, Content: 256} }

@@ -310,6 +310,8 @@ func settingsOf(b *providers.Body, o server, at string) {
 		case k == "admin.enableServer" && v == "false":
 		case k == "peer_port", k == "election_port":
 			b.Set(k, cty.NumberIntVal(int64(number(v))), at)
+		case escaped(v) != v: // only a line keeps it as it is
+			lines = append(lines, setting.Key(k, v))
 		case keys().has(k) && keys().checkValue(diag.Range{}, k, providers.StringMap{Values: config}) == nil:
 			extra[k] = v
 		default:

@@ -70,10 +70,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 		minimum.ZooKeeper.Guard(cfg, pkg)
 	}
 	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir),
-		copies: e.copies(me, cfg.Key()), ensemble: e, host: host.Name}
-	if !e.unit {
-		role.scripted = &d.Service.Service
-	}
+		copies: e.copies(me, cfg.Key()), ensemble: e, host: host.Name, service: &d.Service.Service, scripted: !e.unit}
 	d.Service.Role = role
 	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
 	d.Service.Peers = daemon.Peers{e.file: func(text string) string {
@@ -126,7 +123,7 @@ func (e *ensemble) zooCfg(me member) linux.File {
 		return linux.File{Path: e.file, Secret: secret.New(string(text)), Mode: 0o600,
 			Owner: e.user, Group: e.ownerGroup(), Heading: cfgHeading}
 	}
-	return linux.File{Path: e.file, Content: text, Heading: cfgHeading}
+	return linux.File{Path: e.file, Content: text, Heading: cfgHeading, Reader: e.ownerGroup()}
 }
 
 // running asks for the zoo.cfg on a host. The answer has the text unless it is the one that servers

@@ -28,15 +28,16 @@ type voter struct {
 	// ensemble and host tell whether the server has left its ensemble.
 	ensemble *ensemble
 	host     string
-	// scripted is the service if it may be an init script, which systemd keeps active after its server has died.
-	scripted *linux.Service
+	service  *linux.Service
+	// scripted: the service may be an init script, which systemd keeps active after its server has died.
+	scripted bool
 }
 
 // askGone prints "gone" if no server runs.
 var askGone = steps.Output{Script: `grep -qsa 'zookeeper[.]server[.].*Main' /proc/[0-9]*/cmdline || echo gone`}
 
 func (v voter) Queries() []plan.Query {
-	if v.scripted != nil {
+	if v.scripted {
 		return []plan.Query{v.cfg, v.own, askGone}
 	}
 	return []plan.Query{v.cfg, v.own}
@@ -44,19 +45,36 @@ func (v voter) Queries() []plan.Query {
 
 // died reports whether the service counts as running without a server.
 func (v voter) died(f plan.Facts) bool {
-	if v.scripted == nil {
+	if !v.scripted {
 		return false
 	}
-	unit, _ := steps.Service{Name: v.scripted.Name}.In(f)
+	unit, _ := steps.Service{Name: v.service.Name}.In(f)
 	answer, _ := askGone.In(f)
 	own, _ := v.own.In(f)
 	return unit.Sub == "exited" && string(answer.Stdout) == "gone\n" && !own.Open
 }
 
+// strays reports whether the server runs standalone, although its zoo.cfg lists an ensemble.
+func (v voter) strays(f plan.Facts) bool {
+	e := v.ensemble
+	return e != nil && len(e.servers) > 1 && e.mode(f) == Standalone && e.hasList(f)
+}
+
+// whyRestart returns a reason for a restart that the service manager doesn't see, "" for none.
+func (v voter) whyRestart(f plan.Facts) string {
+	switch {
+	case v.died(f):
+		return "its server has died, and systemd doesn't notice that with an init script"
+	case v.strays(f):
+		return "it runs standalone, although its zoo.cfg lists an ensemble"
+	}
+	return ""
+}
+
 func (v voter) Weigh(c *plan.Change, in plan.Input) {
-	if !c.IsChange() && v.died(in.Facts) {
-		*c = v.scripted.Diff(plan.Input{Facts: in.Facts, Owned: in.Owned, Changed: []string{"server"}})
-		c.Why = []string{"its server has died, and systemd doesn't notice that with an init script"}
+	if why := v.whyRestart(in.Facts); !c.IsChange() && why != "" {
+		*c = v.service.Diff(plan.Input{Facts: in.Facts, Owned: in.Owned, Changed: []string{"server"}})
+		c.Why = []string{why}
 	}
 	if v.copies != nil && c.IsChange() {
 		c.Finders = append(c.Finders, v.copies(in)...)
@@ -95,11 +113,12 @@ var (
 )
 
 // RefuseStart implements minimum.Dependent. Only apply sets the data of a standalone server aside.
-func (v voter) RefuseStart(f plan.Facts) string {
-	if e := v.ensemble; e == nil || len(e.servers) == 1 || e.mode(f) != Standalone || !e.hasList(f) {
-		return ""
+func (v voter) RefuseStart(f plan.Facts) *plan.Refusal {
+	if !v.strays(f) {
+		return nil
 	}
-	return "Its ZooKeeper server runs standalone, and would join its ensemble with other data. Apply first."
+	return plan.Unsafe("Its ZooKeeper server runs standalone, and a restart would make it join its ensemble with " +
+		"other data. Apply first.")
 }
 
 // Note implements daemon.Returner.

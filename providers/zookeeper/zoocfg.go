@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"unicode"
+	"unicode/utf16"
 
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
@@ -46,7 +48,7 @@ func (s settings) render(name string, servers []member) []byte {
 		line(listenOnAll, "true")
 	}
 	for _, k := range slices.Sorted(maps.Keys(s.extra)) {
-		line(k, s.extra[k])
+		line(k, escaped(s.extra[k]))
 	}
 	for _, text := range s.lines {
 		b.WriteString(text + "\n")
@@ -100,6 +102,22 @@ func wordsIn(value string) []string {
 }
 
 var property = lazy.Compile(`^((?:\\.|[^\s=:])*)\s*[=:]?\s*(.*)$`)
+
+// escaped returns a value as java.util.Properties must get it. Its files are in Latin-1.
+func escaped(value string) string {
+	var b strings.Builder
+	for _, unit := range utf16.Encode([]rune(value)) {
+		switch {
+		case unit == '\\':
+			b.WriteString(`\\`)
+		case unit > unicode.MaxASCII:
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		default:
+			b.WriteByte(byte(unit))
+		}
+	}
+	return b.String()
+}
 
 // continues reports whether a line ends with a backslash that isn't escaped.
 func continues(line string) bool { return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 }

@@ -47,6 +47,14 @@ cf_own() {
   chown -h -- "$1" "$2"
 }
 
+# cf_keep_private PATH: sets cf_bits and cf_account to the mode and owner of a file that not everybody may read.
+cf_keep_private() {
+  [ -f "$1" ] && ! [ -L "$1" ] || return 0
+  cf_o=$(stat -c '%u:%g %a' -- "$1") || return 0
+  # shellcheck disable=SC2034 # the caller reads them
+  case $cf_o in *[0-3]) cf_account=${cf_o% *} cf_bits=${cf_o#* } ;; esac
+}
+
 # cf_flush: brings the content of the temporary file to the disk.
 cf_flush() { dd if=/dev/null of="$cf_t" conv=notrunc,fsync 2>/dev/null || cf_full; }
 

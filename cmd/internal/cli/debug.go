@@ -7,6 +7,8 @@ import (
 
 	"github.com/clusterform/clusterform/plan/debuglog"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // debugVariable names the file of the debug log, or is one of toStderr.
@@ -38,5 +40,6 @@ func (a *app) debugging(ctx context.Context) (context.Context, func(), diag.List
 		}
 		to, end = file, func() { _ = file.Close() } // each line is written already
 	}
-	return debuglog.Into(ctx, to, a.err.Redact), end, nil
+	redact := func(text string) string { return guess.Hide(a.err.Redact(text), secret.Redacted) }
+	return debuglog.Into(ctx, to, redact), end, nil
 }

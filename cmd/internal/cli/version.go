@@ -11,12 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // version of the program; the commit it was built from stands in the build
 // information.
-const version = "0.4.0"
+const version = plan.Release
 
 func (a *app) versionCommand() *cobra.Command {
 	c := &cobra.Command{Use: "version", Short: "Shows the version", Args: argsBetween(0, 0, ""),

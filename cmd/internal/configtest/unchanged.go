@@ -3,7 +3,6 @@ package configtest
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,9 +10,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/images/buildkit"
-	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/lazy"
-	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -56,13 +53,8 @@ func (f *file) declared(ctx context.Context, i int) (lines []string) {
 	}
 	add(res.Name)
 	for _, r := range res.Desired.Resources { // these have the files that blocks name by their paths
-		text, _ := json.Marshal(r.Spec) // one with functions only follows from its block, and has no digest in ledgers
-		if own, is := r.Spec.(plan.Digester); is {
-			text = []byte(own.Digest())
-		}
-		add(r.Key(), position.ReplaceAllString(string(text), ""))
+		add(r.Key(), ledger.Declaration(r.Spec))
 		add(r.Key(), providers.SortedSet(r.Needs), providers.SortedSet(r.Triggers))
-		secret.Each(r.Spec, func(t secret.Text) { add(r.Key(), t.Reveal()) })
 	}
 	builders := buildkit.New(nil, buildkit.Options{Env: o.Env})
 	defer builders.Close()
@@ -76,9 +68,6 @@ func (f *file) declared(ctx context.Context, i int) (lines []string) {
 	slices.Sort(lines)
 	return lines
 }
-
-// position matches a diag.Range in JSON. It moves with comments, and with the directory of a version.
-var position = lazy.Compile(`\{"filename":"[^"]*","start":\{[^}]*\},"end":\{[^}]*\}\}`)
 
 func describe(b providers.Body, path string, add func(...any)) {
 	for _, name := range slices.Sorted(maps.Keys(b.Attrs)) {

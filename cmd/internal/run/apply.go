@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"os/user"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
@@ -242,6 +244,10 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	drift, intended := overview.Drift(p)
 	if len(p.Items) > 0 || !ds.HasErrors() {
 		s.view.Plan(drift, view.PlanOptions{Expand: expand, Drift: true})
+		if slices.ContainsFunc(p.Items, driftSinceOtherRelease) {
+			s.view.Say("Another release of clusterform made the last apply. So a difference may also come from this " +
+				"release, or from an edit since then.")
+		}
 		if intended == 1 {
 			s.view.Say("1 change of the configuration isn't applied yet: clusterform plan shows it.")
 		} else if intended > 1 {
@@ -250,6 +256,10 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	}
 	s.view.Diagnostics(ds)
 	return drift.Summary().Changes(), ds
+}
+
+func driftSinceOtherRelease(it *planner.Item) bool {
+	return it.Drift && it.Entry.Digest == ledger.UnknownDigest
 }
 
 // Walk carries out an approved plan.

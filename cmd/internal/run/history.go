@@ -29,9 +29,6 @@ func (s *Session) History(ctx context.Context, hosts []string) ([]*view.PastRun,
 			errs[host] = err
 			continue
 		}
-		if len(l.History) == 0 && !l.At.IsZero() { // a release without history wrote it last
-			l.History = []*ledger.Record{{Run: l.Run, By: l.By, Begun: l.At}}
-		}
 		ledgers[host] = l
 		for _, r := range l.History {
 			if r == nil {

@@ -14,6 +14,8 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -83,7 +85,7 @@ func (d *daemonLogs) next(ctx context.Context, last bool) (logs [][]view.LogLine
 		if !l.read {
 			entries, lines, l.read = d.window.of(entries, false), d.window.of(lines, cut), true
 		}
-		logs = append(logs, entries, lines)
+		logs = append(logs, withoutSecrets(entries), withoutSecrets(lines))
 	}
 	if d.request.Follow > 0 && logs == nil && slices.ContainsFunc(d.logs, func(l *daemonLog) bool { return l.read }) {
 		logs = append(logs, nil) // its only host may come back
@@ -141,4 +143,12 @@ func (l *daemonLog) fileLines(answer string, last bool) (list []view.LogLine, cu
 		list = slices.DeleteFunc(list, func(x view.LogLine) bool { return !strings.Contains(x.Text, " "+x.Daemon+"[") })
 	}
 	return list, cut
+}
+
+// withoutSecrets hides what looks like a secret. A log also has those that the configuration no longer declares.
+func withoutSecrets(lines []view.LogLine) []view.LogLine {
+	for i, l := range lines {
+		lines[i].Text = guess.Hide(l.Text, secret.Redacted)
+	}
+	return lines
 }

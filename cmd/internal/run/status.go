@@ -263,12 +263,10 @@ func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 		if l.Run == "" {
 			continue
 		}
-		if l.At.IsZero() && l.Last != nil {
-			l.At = l.Last.Begun // written by the first release
-		}
+		rolledBack := func(r ledger.Run) bool { return r.Run == l.Run && r.RolledBack() }
 		if l.Checks != nil {
 			out = append(out, pendingChecks(name, l.Checks))
-		} else if l.Unsettled {
+		} else if l.Unsettled && !slices.ContainsFunc(runs, rolledBack) {
 			out = append(out, plan.Report{Kind: "host", Name: name, Host: name, Findings: []plan.Finding{{Problem: "the last run didn't finish here",
 				Remedy: "If no run is at work (clusterform lock status), finish it: clusterform apply"}}})
 		}

@@ -41,7 +41,7 @@ type Command struct {
 // Read reports whether the next word has a secret.
 func (c *Command) Read(word string) (isSecret bool) {
 	name, value, _ := strings.Cut(word, "=")
-	isSecret = assignment.MatchString(word) && byName(name, value) || byForm(word) || canBeSecret(c.passwordIn(word))
+	isSecret = assignment.MatchString(word) && byName(name, value) || byForm(word) || CanBeSecret(c.passwordIn(word))
 	c.previous = word
 	c.AddProgram(word)
 	return isSecret

@@ -2,13 +2,18 @@
 // checks of images all ask it, so they agree. Its knowledge is rows: names.go has the names of settings, values.go the
 // forms of values, and command.go the options of programs.
 //
-// Nothing that is stored may depend on a guess, because the rows grow; see Released. The package imports no other
+// No digest in a baseline may depend on a guess, because the rows grow; see Released. The package imports no other
 // package of clusterform. Start reading at Setting.
 package guess
 
 import (
+	"bytes"
 	"encoding/json"
+	"path"
+	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/plan/lazy"
 )
 
 // Setting reports whether a variable, flag, label or field looks like a secret. The path of a file with a secret isn't
@@ -29,6 +34,35 @@ func Text(text string) bool {
 		return amongWords(words)
 	}
 	return strings.ContainsAny(strings.TrimSpace(text), " \t\n=") && inShell(text)
+}
+
+// MostBytes is the size of the largest file that File examines. Larger ones are programs, archives or data.
+const MostBytes = 1 << 20
+
+// keyStores are the extensions of binary files that hold private keys or Kerberos keys.
+var keyStores = []string{".p12", ".pfx", ".keytab"}
+
+// File reports whether a file seems to contain a secret.
+func File(name string, content []byte) bool {
+	if len(content) > MostBytes {
+		return false
+	}
+	if bytes.IndexByte(content, 0) >= 0 {
+		return slices.Contains(keyStores, path.Ext(name)) && !strings.Contains(strings.ToLower(name), "trust")
+	}
+	return Text(noValue.ReplaceAllString(string(content), "\n"))
+}
+
+// noValue matches a separator that a sentence, code or HTML follows. A plan can afford to hide such a text, but a file
+// that is closed for it locks its readers out.
+var noValue = lazy.Compile(`(?m)(:| =) +([a-z]+ [a-z]|<).*$`)
+
+// Hide replaces the Secrets of a text.
+func Hide(text, with string) string {
+	for _, found := range Secrets(text) {
+		text = strings.ReplaceAll(text, found, with)
+	}
+	return text
 }
 
 // Login reports whether a value has the password of a proxy's user, or the hash of any password. name is its label,

@@ -34,6 +34,8 @@ var publicNames = anyOf(
 	`_(header|prefix|issuer|audience|scope|version|ttl|timeout|lifetime|expiry|expiration|interval|seconds)$`,
 	`_(length|size|count|limit|enabled|required)$`,
 	`(^|[_.])no_?passw(or)?d$`, // sudoers
+	// Variables that bundlers write into the code for browsers.
+	`^((next|nuxt|expo)_public|vite|react_app)_`,
 	// Keys that aren't secret.
 	`(^|[_.])(gpg|pgp|public|pub|host|site|partition|sort|range|routing|cache|primary|foreign|topology|label)_key$`,
 	// The upstreams of nginx.
@@ -69,7 +71,7 @@ func byName(name, value string) bool {
 	if name == "" || value == "" {
 		return false
 	}
-	return secretName(name) && canBeSecret(value) || loginLabel.MatchString(name)
+	return secretName(name) && CanBeSecret(value) || loginLabel.MatchString(name)
 }
 
 // secretName reports whether settings with this name usually hold a secret.

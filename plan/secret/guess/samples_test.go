@@ -79,7 +79,7 @@ func TestSamples(t *testing.T) {
 	for _, sample := range slices.Concat(secrets, ordinary) {
 		name, value, _ := strings.Cut(sample, "=")
 		for place, isSecret := range judges {
-			want := slices.Contains(secrets, sample) || place == "a daemon's file" && guess.Released(name, value)
+			want := slices.Contains(secrets, sample)
 			if got := isSecret(t, name, value); got != want {
 				t.Errorf("%s takes %s for a secret: %v", place, sample, got)
 			}
@@ -120,7 +120,7 @@ func settingIsSecret(_ *testing.T, name, value string) bool {
 }
 
 func fileStaysPrivate(_ *testing.T, name, value string) bool {
-	file := linux.File{Path: "/etc/default/shop", Content: []byte(name + "='" + value + "'\n"), Keep: "/original"}
+	file := linux.File{Path: "/etc/default/shop", Content: []byte(name + "='" + value + "'\n")}.OfDaemon("test")
 	have := steps.FileFact{Kind: steps.Regular, Mode: 0o600}
 	ops := file.Diff(plan.Input{Facts: plan.Facts{file.Queries()[0].Key(): have}}).Ops
 	return ops[len(ops)-1].(steps.WriteFile).Mode == fs.FileMode(have.Mode)

@@ -18,7 +18,8 @@ var noSecret = lazy.Compile(`^(` + strings.Join([]string{
 	`\$[A-Z_][A-Z\d_]*|\$[({].*|\{\{.*|<.*>|\(.*\)`,
 }, "|") + `)$`)
 
-func canBeSecret(value string) bool { return !noSecret.MatchString(value) }
+// CanBeSecret is false for values such as paths, switches and placeholders.
+func CanBeSecret(value string) bool { return !noSecret.MatchString(value) }
 
 // A form is a way to write a secret that needs no name.
 type form struct {
@@ -58,6 +59,14 @@ var forms = []form{
 	{"%", lazy.Compile(`(?:^|,)user(?:name)?=[^,%\s]*%([^,\s]+)`)},
 	// Docker's config.json.
 	{`"auth"`, lazy.Compile(`"auth"\s*:\s*"([\w+/=]{8,})"`)},
+	// An element of XML, as in Maven's settings.xml.
+	{"</", lazy.Compile(`(?i)<[\w.-]*(?:password|passphrase|secret|token)>\s*([^<\s]+)\s*</`)},
+	// The log of Marathon: the variables of a definition and of docker inspect, and its own flags.
+	{"EnvVarString(", lazy.Compile(`EnvVarString\((.*?)\)[,)]`)},
+	{`\"Env\"`, lazy.Compile(`\\"Env\\": \[(.*?)\\n *\]`)},
+	{"(*)", lazy.Compile(`(?:credentials|password|secret) \(\*\) = (.+)`)},
+	// netrc(5).
+	{"machine", lazy.Compile(`\bmachine\s+\S+\s+login\s+\S+\s+password\s+(\S+)`)},
 	// The settings of Redis.
 	{"requirepass", lazy.Compile(`(?m)^\s*requirepass +(\S+)`)},
 	{"auth", lazy.Compile(`(?m)^\s*(?:masterauth|sentinel auth-pass \S+) +(\S+)`)},
@@ -95,7 +104,7 @@ func (f form) find(text string) (found []string) {
 		return nil
 	}
 	for _, match := range f.pattern.FindAllStringSubmatch(text, -1) {
-		if canBeSecret(match[1]) {
+		if CanBeSecret(match[1]) {
 			found = append(found, match[1])
 		}
 	}
@@ -123,7 +132,7 @@ func assigned(text string) (found []string) {
 			continue
 		}
 		value := assignedValue.FindStringSubmatch(text[at[1]:])[1]
-		if canBeSecret(value) && !computed.MatchString(value) {
+		if CanBeSecret(value) && !computed.MatchString(value) {
 			found = append(found, value)
 		}
 	}

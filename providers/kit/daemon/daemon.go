@@ -64,8 +64,7 @@ func (d *Daemon) Resources() []*plan.Resource { return *d.resources }
 // address. A file that existed before clusterform is restored when the part is removed.
 func (d *Daemon) Add(name string, spec plan.Spec, needs ...string) *plan.Resource {
 	if f, ok := spec.(linux.File); ok {
-		f.Keep = linux.OriginalPath(d.in.World.Name, f.Path)
-		spec = f
+		spec = f.OfDaemon(d.in.World.Name)
 	}
 	r := d.in.Resource(strings.TrimRight(d.prefix+name, "._"), d.Host, spec)
 	r.Group, r.Needs, r.Source = d.Group, slices.Clone(needs), d.Source
@@ -139,7 +138,6 @@ func (d *Daemon) Unit(spec plan.Spec) *plan.Resource {
 
 // QuietDropIn adds a drop-in that systemd reads again without a restart of the process.
 func (d *Daemon) QuietDropIn(name string, file linux.File) *plan.Resource {
-	file.Added = true
 	r := d.RestartOn(d.Add(name, file, d.Needs...))
 	d.Service.Unit, d.Service.Quiet = append(d.Service.Unit, r.Key()), append(d.Service.Quiet, r.Key())
 	return r

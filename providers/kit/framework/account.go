@@ -69,12 +69,14 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 
 // declared returns the declared settings of an instance.
 func (f *Framework) declared(i Instance, inFiles setting.List) setting.List {
-	all := append(inFiles, f.flagSetting("hostname", i.hostname))
+	filtered := setting.Variable(logVariable, f.logOptions())
+	all := append(setting.List{filtered}, inFiles...)
+	all = append(all, f.flagSetting("hostname", i.hostname))
 	for name, flag := range f.of(i) {
 		all = append(all, f.flagSetting(name, flag.Value))
 	}
 	defaults := setting.List{f.flagSetting("hostname", i.address), f.flagSetting("mesos_user", "root"),
-		setting.Variable(libraryVariable, Library), setting.Variable("JDK_JAVA_OPTIONS", JDKOptions)}
+		setting.Variable(libraryVariable, Library), setting.Variable("JDK_JAVA_OPTIONS", JDKOptions), filtered}
 	return all.Imply(func(s setting.Setting) bool { return f.implied[s.Name] || defaults.Contains(s) })
 }
 

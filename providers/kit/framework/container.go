@@ -39,7 +39,8 @@ exec docker run --rm --name %[1]s --net host --log-driver none --ulimit nofile=1
 
 // startScript returns the script that the unit runs.
 func (f *Framework) startScript(i Instance) linux.File {
-	passed := append([]string{f.prefix() + "*", "LIBPROCESS_*", "JAVA_OPTS", "JDK_JAVA_OPTIONS"}, slices.Sorted(maps.Keys(f.variables))...)
+	passed := append([]string{f.prefix() + "*", "LIBPROCESS_*", "JAVA_OPTS", "JDK_JAVA_OPTIONS", logVariable},
+		slices.Sorted(maps.Keys(f.variables))...)
 	var words []string
 	share := func(dir, mode string) {
 		if dir != "" {

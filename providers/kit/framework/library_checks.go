@@ -111,11 +111,11 @@ func (f *Framework) unfit(l library, facts plan.Facts) string {
 var _ minimum.Dependent = Role{}
 
 // RefuseStart implements minimum.Dependent.
-func (s Role) RefuseStart(facts plan.Facts) string {
+func (s Role) RefuseStart(facts plan.Facts) *plan.Refusal {
 	if cause := s.f.unfit(s.f.library(s.i.Host.Name), facts); cause != "" {
-		return minimum.JavaBindings.Refusal(cause)
+		return plan.Impossible(minimum.JavaBindings.Refusal(cause))
 	}
-	return ""
+	return nil
 }
 
 // checkLibrary is the report of doctor.

@@ -407,6 +407,9 @@ func (r *Running) rest(b *providers.Body, at string) {
 		values[r.of.flag(name)], secrets[r.of.flag(name)] = v, row.Secret
 	}
 	b.SetSecrets("flags", values, at, func(name, _ string) bool { return secrets[name] })
+	if strings.Contains(r.Env[logVariable], logFilterFile) {
+		delete(r.Env, logVariable)
+	}
 	for name, usual := range map[string]string{libraryVariable: Library, "JDK_JAVA_OPTIONS": JDKOptions} {
 		if r.Env[name] == usual {
 			delete(r.Env, name)

@@ -83,6 +83,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	}
 	if !f.directory() {
 		d.QuietDropIn("restart_delay", f.restartDelay())
+		f.filterLog(d, etc)
 		d.Service.WithoutSystemd = f.withoutSystemd
 	}
 	d.Service.Role, d.Service.Exits = Role{f, i}, true

@@ -163,7 +163,7 @@ func (s *Software) Settle(rs []*plan.Resource) diag.List {
 			if changes(lib.bring, facts) || lib.way == foreign && mayBring {
 				return nil
 			}
-			return plan.Impossible(own.RefuseStart(facts))
+			return own.RefuseStart(facts)
 		})
 	}
 	return nil

@@ -154,8 +154,9 @@ type Limited interface {
 // Dependent is the role of a daemon that runs on after its pair broke, and fails at its next start.
 type Dependent interface {
 	daemon.Role
-	// RefuseStart returns the refusal of a start on the host as it is, "" for none.
-	RefuseStart(plan.Facts) string
+	// RefuseStart returns the refusal of a start on the host as it is, nil for none. It is unsafe if the start
+	// would succeed, and do harm.
+	RefuseStart(plan.Facts) *plan.Refusal
 }
 
 // LimitOf returns the limit of a spec, nil for none.

@@ -249,10 +249,6 @@ func (s *settling) agentAuthentication(w access) {
 			s.file("http_credentials", secretFile(httpCredentialsPath, s.c.credentialsText(w.overHTTP)))
 		}
 	}
-	if a.HTTPReadwrite.V && !a.HTTPExecutors.V {
-		s.note("with http_readwrite, pods can't start, because their executors have no token: " +
-			"to run pods, set jwt_key and http_executors")
-	}
 	if a.JWTKey.Set {
 		name := "executor_secret_key"
 		if release.JWTKeys.In(s.c.Version) {

@@ -8,9 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/release"
-	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -30,7 +28,6 @@ func (p *Preflight) advise(c *plan.Change, now Running, f plan.Facts) {
 	sys, _ := steps.System{}.In(f)
 	if !now.Read {
 		c.Notes = append(c.Notes, p.advice(sys)...)
-		c.NoteFinders = append(c.NoteFinders, missingCurl{})
 		return
 	}
 	running := *p
@@ -42,7 +39,7 @@ func (p *Preflight) advise(c *plan.Change, now Running, f plan.Facts) {
 
 // advice is what an operator should know about an agent with these flags.
 func (p *Preflight) advice(sys steps.SystemFact) []string {
-	notes := p.pins(sys)
+	var notes []string
 	if sys.Enforcing && p.docker() != "" {
 		notes = append(notes, "SELinux is enforcing on this host: if the Docker engine runs with --selinux-enabled "+
 			"(the default of CentOS 7's docker package, in /etc/sysconfig/docker), tasks can't access their sandbox")
@@ -66,22 +63,6 @@ func (p *Preflight) pullTimeout(running map[string]string) []string {
 		"set it in flags to choose another value", flag, was, p.Want[flag])}
 }
 
-// pins suggests resources for an agent that would measure them.
-func (p *Preflight) pins(sys steps.SystemFact) []string {
-	named := message.ParseResources(p.Want["resources"])
-	if _, json := named["resources"]; json || sys.CPUs == 0 || sys.MemTotal == 0 {
-		return nil
-	}
-	for n := range named {
-		if bare := message.BareName(n); bare == "cpus" || bare == "mem" || bare == "disk" {
-			return nil
-		}
-	}
-	return []string{fmt.Sprintf("resources doesn't set cpus, mem or disk, so the agent detects them and won't "+
-		"restart after a hardware change; resources = { cpus = %d, mem = \"%dMB\", disk = … } pins them",
-		sys.CPUs, MemoryOf(sys))}
-}
-
 func (p *Preflight) isolatorNotes() []string {
 	var notes []string
 	for _, i := range p.isolators() {
@@ -95,11 +76,6 @@ func (p *Preflight) isolatorNotes() []string {
 		if i.Note != "" {
 			notes = append(notes, fmt.Sprintf("isolator %s: %s", i.Name, i.Note))
 		}
-		f := i.QuotaFlag
-		if f != "" && settings.Truth(cmp.Or(p.Want[f], "false")) == "false" && release.DiskQuotas.In(p.Version) {
-			notes = append(notes, fmt.Sprintf("the isolator %s only measures; "+
-				"%s = true makes it enforce disk quotas", i.Name, f))
-		}
 	}
 	if slices.Contains(strings.Split(p.Want["containerizers"], ","), "docker") {
 		if _, set := p.Want["executor_registration_timeout"]; !set {
@@ -110,20 +86,10 @@ func (p *Preflight) isolatorNotes() []string {
 	return notes
 }
 
-// missingCurl notes a host without curl, unless the plan brings it. Executors run it for HTTP health checks
-// (src/checks/checker_process.cpp), and packages of Mesos depend only on its library.
-type missingCurl struct{}
-
 var curl = steps.File{Path: "/usr/bin/curl"}
 
-func (missingCurl) Notes(q *plan.Inquiry, lane string) []string {
-	if !LacksCurl(q, lane) {
-		return nil
-	}
-	return []string{"HTTP health checks of tasks need curl, which this host lacks. Add a package block for it"}
-}
-
-// LacksCurl reports whether a host is known to have no curl after the plan.
+// LacksCurl reports whether a host is known to have no curl after the plan. Executors run it for HTTP health checks
+// (src/checks/checker_process.cpp), and packages of Mesos depend only on its library.
 func LacksCurl(q *plan.Inquiry, lane string) bool {
 	comes := slices.ContainsFunc(q.PlannedOn(lane), func(c plan.Planned) bool {
 		return slices.ContainsFunc(c.Change.Ops, installsCurl)

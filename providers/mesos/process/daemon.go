@@ -20,8 +20,8 @@ import (
 // Daemon is the role of a master's or an agent's service. It compares the flags of the running
 // process with the declared ones, and refuses changes that the host or the cluster wouldn't accept.
 type Daemon struct {
-	// Service is a copy of the declaration, which the digest in ledgers covers.
-	Service linux.Service
+	// Service is a copy of the declaration.
+	Service linux.Service `json:"-"`
 	// Foreign says that another tool made the service: the daemon needn't be its main process.
 	Foreign bool `json:",omitempty"`
 	// onlyArguments ignores the flags in its variables; see AsReleased.
@@ -43,11 +43,11 @@ type Daemon struct {
 	// Plain says that nothing declares TLS for it.
 	Plain bool
 	// Host is what the daemon needs from its host, Jump the change from the installed version,
-	// Cluster the cluster that it belongs to.
-	Host    *Preflight
-	Jump    *VersionChange
-	Cluster any
-	Role    Role
+	// Cluster the cluster that it belongs to. They and Role only judge a change, and tell of other resources.
+	Host    *Preflight     `json:"-"`
+	Jump    *VersionChange `json:"-"`
+	Cluster any            `json:"-"`
+	Role    Role           `json:"-"`
 	// NoWayBack says why a rollback can't undo the restart, "" if it can. May be nil.
 	NoWayBack func(plan.Facts) string `json:"-"`
 }

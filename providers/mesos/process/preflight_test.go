@@ -30,27 +30,6 @@ const goodHost = `/proc/net/fib_trie-           |-- 10.0.0.21
 /proc/cgroups:freezer	6	1	1
 `
 
-// A plan suggests resources that aren't declared.
-func TestPreflightNotes(t *testing.T) {
-	host := steps.SystemFact{CPUs: 4, MemTotal: 16 << 30}
-	for _, c := range []struct {
-		name string
-		want map[string]string
-		sys  steps.SystemFact
-		note string
-	}{
-		{"nothing is named", map[string]string{"resources": "ports:[31000-32000]"}, host, `resources = { cpus = 4, mem = "15360MB", disk = … } pins them`},
-		{"a small host", nil, steps.SystemFact{CPUs: 1, MemTotal: 1 << 30}, `mem = "512MB"`},
-		{"one is named", map[string]string{"resources": "cpus(prod):2"}, host, ""},
-		{"the host could not be read", nil, steps.SystemFact{}, ""},
-	} {
-		p := Preflight{Version: version.Must(version.NewVersion("1.11.0")), Of: release.Agent, IP: "10.0.0.21", Port: 5051, Want: c.want}
-		if text := strings.Join(p.advice(c.sys), "\n"); !strings.Contains(text, c.note) || c.note == "" && text != "" {
-			t.Errorf("%s: %q, want %q", c.name, text, c.note)
-		}
-	}
-}
-
 // TestPreflight: what a daemon needs of its host, in a plan. The cases with a
 // number in testdata/startup.json were seen with a real one.
 func TestPreflight(t *testing.T) {
@@ -118,8 +97,6 @@ func TestPreflight(t *testing.T) {
 		{name: "modules file missing", files: map[string]string{"modules": "/nonexistent.json"}, notes: []string{"modules refers to /nonexistent.json"}},
 		{name: "modules file there", files: map[string]string{"modules": "/m.json"}, there: []string{"/m.json"}},
 		{name: "notes are for starts", files: map[string]string{"modules": "/nonexistent.json"}, settled: true, up: true},
-		{name: "disk that is only measured", want: map[string]string{"isolation": "posix/cpu,disk/du"}, notes: []string{"enforce_container_disk_quota = true"}},
-		{name: "disk that is enforced", want: map[string]string{"isolation": "posix/cpu,disk/du", "enforce_container_disk_quota": "true"}},
 		{name: "a build of its own", want: map[string]string{"isolation": "posix/cpu,network/ports"}, notes: []string{"--enable-network-ports-isolator", "libnl3"}},
 		{name: "ports of the kernel", ephemeral: [][2]uint64{{40000, 41000}}, local: "32768\t60999", notes: []string{"and 32768-60999"}},
 		{name: "ports beside the kernel's", ephemeral: [][2]uint64{{61000, 62000}}, local: "32768\t60999"},

@@ -26,7 +26,7 @@ type Unit struct {
 	Docker bool
 	// Config is the name of the configuration, which keeps a file that was there before; see
 	// linux.OriginalPath.
-	Config string `json:"-"` // ledgers have digests of units without it
+	Config string
 }
 
 const madeMark = "# Made by clusterform."
@@ -142,7 +142,7 @@ func (s Unit) wrapper() string {
 
 func (s Unit) File(init string) linux.File {
 	f := linux.File{Path: unitPath(init, s.Service)}
-	f.Keep = linux.OriginalPath(s.Config, f.Path)
+	f.Original = linux.OriginalPath(s.Config, f.Path)
 	switch init {
 	case "systemd":
 		after, extra := "", ""

@@ -25,7 +25,6 @@ const (
 	QuotaRules         Feature = "1.0.0"  // update_quotas: docs/authorization.md
 	SeveralRoles       Feature = "1.3.0"  // of one framework: docs/roles.md
 	NestedRoles        Feature = "1.4.0"  // docs/roles.md; with them, reservations can be refined
-	DiskQuotas         Feature = "1.4.0"  // isolators can enforce disk quotas
 	GoneAgents         Feature = "1.5.0"  // MARK_AGENT_GONE: docs/operator-http-api.md
 	JWTKeys            Feature = "1.5.0"  // the flag jwt_secret_key, until then executor_secret_key
 	ExclusiveIsolators Feature = "1.5.0"  // agents exit with two of a kind

@@ -46,11 +46,10 @@ type Isolator struct {
 	CgroupsV1 bool `json:"cgroups_v1"`
 	// Options are kernel options that the isolator needs (without CONFIG_), each with its module,
 	// "" for an option that can't be a module.
-	Options   map[string]string
-	Build     string // without this option it is unknown
-	Program   string // that must be on the host
-	QuotaFlag string `json:"quota_flag"`
-	Note      string
+	Options map[string]string
+	Build   string // without this option it is unknown
+	Program string // that must be on the host
+	Note    string
 }
 
 // Tuning is a flag that only has an effect with one of these isolators, or with a containerizer

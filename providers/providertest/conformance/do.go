@@ -56,6 +56,9 @@ func (h *Host) do(op plan.Operation) error {
 		case o.Content == nil && o.Upload != nil:
 			n.Digest, n.Size = o.Upload.Digest, o.Upload.Size
 		}
+		if old := h.Files[o.Path]; o.KeepsPrivate && old.Kind == steps.Regular && old.Mode&0o004 == 0 {
+			n.Mode, o.Owner, o.Group = old.Mode, old.Owner, old.Group
+		}
 		return h.put(o.Path, n, o.Owner, o.Group)
 	case steps.Fetch:
 		return h.put(o.Path, Node{Kind: steps.Regular, Digest: o.Digest, Mode: uint32(o.Mode)}, "", "")
