@@ -328,6 +328,8 @@ type Template struct {
 	Owner string  `json:",omitempty"`
 	// Quoting is that of variables without their own.
 	Quoting rules.Quoting `json:",omitempty"`
+	// Implied says that Quoting follows from the name of the file.
+	Implied bool `json:"-"`
 }
 
 // Envsubst is GNU gettext's program. From is what it is copied from with the

@@ -25,6 +25,9 @@ var pathUses = map[string]PathUse{
 
 // UseOf returns the use of a path of a host.
 func UseOf(hostPath string) PathUse {
+	if ext := path.Ext(hostPath); ext == ".sock" || ext == ".socket" {
+		return SystemPath
+	}
 	for p := path.Clean(hostPath); p != path.Dir(p); p = path.Dir(p) {
 		if use, known := pathUses[p]; known {
 			return use

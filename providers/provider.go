@@ -130,6 +130,12 @@ type World struct {
 	Digest func(image string) (string, error)
 }
 
+// Packer is the handle of a block that takes the files of a directory, such as the context of a build.
+type Packer interface {
+	// LeaveOut is called at the end of the evaluation, with the files that the run reads secrets from.
+	LeaveOut(files []string)
+}
+
 // IPv4 is the IPv4 address of a host that is declared with that address or with a name;
 // named says which.
 func (w *World) IPv4(address string) (ip string, named bool, err error) {

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clusterform/clusterform/acceptance/harness/suite"
 )
 
 // TestPlantedSecret gives secrets to steps in all ways there are, prints them in the
@@ -22,7 +24,8 @@ import (
 func TestPlantedSecret(t *testing.T) {
 	needBuildKit(t)
 	began := time.Now()
-	planted := []string{"sesame-value-7f3a91c2", "sesame-file-51be0d77", "sesame-env-c0ffee42"}
+	planted := []string{"sesame-value-7f3a91c2", "sesame-file-51be0d77", "sesame-env-c0ffee42",
+		"sesame-variable-90ab", "sesame-licence-12cd", "sesame-xml-77ef"}
 	d := at(t, map[string]string{"main.cf.hcl": `
 variable "images" { type = string }
 
@@ -31,9 +34,19 @@ variable "password" {
   sensitive = true
 }
 
+variable "unused" { sensitive = true }
+output "secrets" {
+  value     = [var.unused, sensitive(file("licence.txt"))]
+  sensitive = true
+}
 image "a" {
   from = "${var.images}/debian:12"
   tags = ["` + shared.Registry.Host + `/team/secret:1"]
+  copy {
+    source = "."
+    to     = "/app"
+  }
+  secret "xml" { file = "settings.xml" }
 
   secret "value" { value = var.password }
   secret "file" { file = "token" }
@@ -43,10 +56,12 @@ image "a" {
     command = <<-EOT
       cat /run/secrets/value /etc/token
       echo "the variable is $TOKEN"
+      sed 's/<[^>]*>//g' /run/secrets/xml
       cat /run/secrets/value /etc/token | wc -c >/length
       printf %s "$TOKEN" | wc -c >>/length
     EOT
     secret "value" {}
+    secret "xml" {}
     secret "file" { target = "/etc/token" }
     secret "env" { env = "TOKEN" }
   }
@@ -64,8 +79,10 @@ image "a" {
   }
 }
 `})
-	if err := os.WriteFile(filepath.Join(d.Path, "token"), []byte(planted[1]), 0o600); err != nil {
-		t.Fatal(err)
+	onPurpose := map[string]string{"token": planted[1], "secrets.auto.cfvars.yaml": "unused: " + planted[3],
+		"licence.txt": planted[4] + "\n", "settings.xml": "<password>" + planted[5] + "</password>"}
+	for name, text := range onPurpose {
+		suite.Write(t, d, name, text)
 	}
 	d.Env = append(d.Env, "CLUSTERFORM_VAR_password="+planted[0], "OWN_TOKEN="+planted[2])
 	var said strings.Builder
@@ -77,9 +94,10 @@ image "a" {
 	if err != nil || strings.Join(strings.Fields(string(length)), " ") != "41 19" {
 		t.Fatalf("the step did not get the secrets: %q %v", length, err)
 	}
-	// The file that has the secret on purpose doesn't count.
-	if err := os.Remove(filepath.Join(d.Path, "token")); err != nil {
-		t.Fatal(err)
+	for name := range onPurpose {
+		if err := os.Remove(filepath.Join(d.Path, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	search(t, planted, "what was printed", strings.NewReader(said.String()))
 	dirs := []string{d.Path, shared.Registry.Dir}

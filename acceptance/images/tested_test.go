@@ -152,7 +152,7 @@ func TestTestedDockerfile(t *testing.T) {
 
 func TestFindingsBeforePush(t *testing.T) {
 	needBuildKit(t)
-	d := at(t, map[string]string{".npmrc": "//localhost/:_authToken=x\n", ".env": "TOKEN=x\n", ".env.example": "TOKEN=\n",
+	d := at(t, map[string]string{".npmrc": "fund=false\n", ".env": "PORT=80\n", ".env.example": "TOKEN=\n",
 		"main.cf.hcl": fmt.Sprintf(`image "files" {
   from = "scratch"
   copy {

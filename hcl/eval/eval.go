@@ -149,6 +149,7 @@ func (r *run) result() (*Result, diag.List) {
 	if o.Placement != nil {
 		res.SSH = o.Placement.SSH
 	}
+	r.withholdSecretFiles()
 	// Conflicts are reported even if there are other errors or missing values.
 	ds = append(ds, r.settle()...)
 	ds = append(ds, r.conflicts()...)
@@ -215,6 +216,7 @@ type run struct {
 	apis        map[string]any // see plan.Desired.APIs
 	checks      diag.List
 	baseline    plan.Baseline
+	secretFiles []string // see readsSecretsFrom
 	baselineKey secret.Text
 
 	ds   diag.List

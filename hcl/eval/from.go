@@ -39,6 +39,9 @@ func (s *scope) read(it *item, in input) (input, bool) {
 			return in, false
 		}
 	}
+	if it.variable.Sensitive {
+		r.readsSecretsFrom(dir, cmp.Or(from.SOPS.V, from.Terraform.V))
+	}
 	if r.opts.Read != nil {
 		from.Sensitive = it.variable.Sensitive
 		v, ds := r.opts.Read(from, dir)

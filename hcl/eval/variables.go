@@ -182,6 +182,7 @@ func (r *run) inputFile(p *program, vars *config.Vars, ds diag.List) {
 		return
 	}
 	r.sources[vars.Name] = covered(p, vars)
+	r.readsSecretsFrom("", vars.Path)
 	for _, a := range vars.Attrs {
 		it := p.names["var."+a.Name]
 		if it == nil && r.opts.SpareVars {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -18,8 +19,27 @@ import (
 // mostFindings is how many findings a build lists, apart from credentials.
 const mostFindings = 10
 
-// announce lists the warnings about an image before its first delivery. Credentials are also a warning
-// at the end of the run, with their remedy.
+const keepOut = "Leave files out with ignore, .dockerignore or the step's exclude. " +
+	"Set variables in the app or as a secret of the step."
+
+// refuseCredentials stops the delivery of an image whose own layers certainly have a credential.
+func refuseCredentials(r *images.Recipe, findings []minimal.Finding) error {
+	var lines, allowed []string
+	for _, f := range findings {
+		if entry := strconv.Quote(f.Rule + ":" + f.Path); f.Certain && !f.Base && !slices.Contains(allowed, entry) {
+			lines, allowed = append(lines, "    "+f.Path+": "+f.Why), append(allowed, entry)
+		}
+	}
+	if lines == nil {
+		return nil
+	}
+	return &solve.RefusedError{At: r.At.Ptr(), Text: fmt.Sprintf("the image has credentials, so it isn't delivered.\n"+
+		"%s\n\n%s To deliver it anyway, set allow = [%s]", strings.Join(lines, "\n"), keepOut,
+		strings.Join(allowed, ", "))}
+}
+
+// announce lists the warnings about an image before its first delivery. What may be a credential is also a warning
+// at the end of the run, with its remedy.
 func (l *lane) announce(r *images.Recipe, warn func(string)) {
 	examined, _ := l.findings.LoadAndDelete(r.Addr)
 	findings, _ := examined.([]minimal.Finding)
@@ -40,10 +60,8 @@ func (l *lane) announce(r *images.Recipe, warn func(string)) {
 	}
 	if places != nil {
 		l.b.warn(diag.Warnf(r.At, "Image may contain credentials", "Everybody who pulls %s can read:\n    %s\n\n"+
-			"Leave files out with ignore, .dockerignore or the step's exclude. "+
-			"Set variables in the app or as a secret of the step. "+
-			"Replace secrets that were pushed. If one of these isn't a secret, set allow = [%q].",
-			r.Addr, strings.Join(places, "\n    "), minimal.Credential+":"+places[0]))
+			"%s Replace secrets that were pushed. If one of these isn't a secret, set allow = [%q].",
+			r.Addr, strings.Join(places, "\n    "), keepOut, minimal.Credential+":"+places[0]))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit/solve"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/limits"
 )
 
 // Inspection is what is known about a finished image. For an image with several platforms, it
@@ -131,7 +133,11 @@ func (l *lane) openImage(ctx stdcontext.Context, where, tmp string) (store.Item,
 
 // openLayout opens the one image of an OCI layout.
 func openLayout(dir, where string) (store.Item, error) {
-	idx, err := layout.ImageIndexFromPath(dir)
+	var idx v1.ImageIndex
+	_, err := limits.ReadLarge(filepath.Join(dir, "index.json")) // the library has no limit
+	if err == nil {
+		idx, err = layout.ImageIndexFromPath(dir)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is no OCI layout: %w", where, err)
 	}

@@ -226,7 +226,7 @@ func (l *lane) examineKept(ctx context.Context, p *images.Product, digest string
 }
 
 // examine checks an image before it is delivered. It rejects an image that is too large for any of
-// its platforms and, with delivered, an image that can't start.
+// its platforms and, with delivered, an image that can't start or has credentials.
 func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, delivered bool) error {
 	if p.MaxSize == 0 && !delivered {
 		return nil
@@ -243,9 +243,13 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 	if err != nil {
 		return err
 	}
+	o := minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: l.b.store}
+	if delivered {
+		o.Secrets = l.solver.DeclaredSecrets(p.Recipe)
+	}
 	var findings []minimal.Finding
 	for _, x := range list {
-		r, err := minimal.Check(ctx, x.Image, minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: l.b.store})
+		r, err := minimal.Check(ctx, x.Image, o)
 		if err != nil {
 			return err
 		}
@@ -277,6 +281,9 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 		}
 	}
 	if delivered {
+		if err := refuseCredentials(p.Recipe, findings); err != nil {
+			return err
+		}
 		l.findings.Store(p.Recipe.Addr, findings)
 	}
 	l.fit.Store(key, digest)

@@ -91,6 +91,19 @@ func Head(ctx context.Context, git, dir string) (id string, modified bool) {
 	return id, modified
 }
 
+// Uncommitted returns the paths below a directory that are changed, untracked or ignored. Those of whole directories
+// end with a slash. If git can't tell, that is all of the directory.
+func Uncommitted(ctx context.Context, git, dir string) []string {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	changed, err := run(ctx, git, dir, "--no-optional-locks", "diff", "-z", "--name-only", "--relative", "HEAD")
+	others, also := run(ctx, git, dir, "ls-files", "-z", "--others", "--directory", "--no-empty-directory")
+	if err != nil || also != nil {
+		return []string{"./"}
+	}
+	return strings.FieldsFunc(changed+others, func(r rune) bool { return r == 0 })
+}
+
 func run(ctx context.Context, git, dir string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, git, args...)
 	cmd.Dir = dir

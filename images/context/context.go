@@ -196,6 +196,12 @@ func (w *walker) excepted(dir string) bool {
 	})
 }
 
+// Reads reports whether Read may take a path, or files below one that ends with a slash.
+func (o Options) Reads(p string) bool {
+	ignored, _ := patternmatcher.MatchesOrParentMatches(path.Clean(p), o.Ignore) // Read reports an invalid list
+	return !ignored && (o.Paths == nil || p == "./" || needed(path.Clean(p), o.Paths, strings.HasSuffix(p, "/")))
+}
+
 // needed reports whether a path is one of the patterns, below one, or, for a
 // directory, on the way to one.
 func needed(p string, patterns []string, dir bool) bool {

@@ -49,8 +49,9 @@ type Finding struct {
 	Kind     Kind     `json:"kind"`
 	Severity Severity `json:"severity"`
 	Path     string   `json:"path,omitempty"`
-	Layer    int      `json:"layer,omitempty"` // counted from 1, the lowest; 0 when it is not about a layer
-	Base     bool     `json:"base,omitempty"`  // the layer came with the base image
+	Layer    int      `json:"layer,omitempty"`   // counted from 1, the lowest; 0 when it is not about a layer
+	Base     bool     `json:"base,omitempty"`    // the layer came with the base image
+	Certain  bool     `json:"certain,omitempty"` // of a credential: it is no guess, and stops a delivery
 	Files    int      `json:"files,omitempty"`
 	Size     int64    `json:"size,omitempty"` // bytes that would be saved, unpacked
 	Why      string   `json:"why"`            // what is wrong and why it matters, in sentences
@@ -124,6 +125,8 @@ type Options struct {
 	Ignore []string
 	// Memory spares reading layers again; may be nil.
 	Memory Memory
+	// Secrets are texts that the image must not have.
+	Secrets []string
 	// Files lists every file in the report.
 	Files bool
 }
@@ -150,7 +153,12 @@ func Check(ctx context.Context, img v1.Image, o Options) (Report, error) {
 	if o.Files {
 		r.Files = t.files()
 	}
-	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.secretVariables(), t.missing(), t.tooLarge(r))
+	declared, err := t.declaredSecrets(ctx, img, o.Secrets)
+	if err != nil {
+		return Report{}, err
+	}
+	r.Findings = slices.Concat(t.unneeded(), t.wasted(), t.risks(), t.secretVariables(), declared, t.missing(),
+		t.tooLarge(r))
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return t.ignores(f.Rule, f.Path) })
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(

@@ -18,6 +18,8 @@ import (
 // Credential is the rule for files and variables that look like credentials.
 const Credential = "credential"
 
+const useSecretMount = "Use a secret mount in the step, and pass the secret to the app when it starts."
+
 // credentials are names of files that mostly hold a secret. They count in lower
 // layers too: what was deleted later can still be pulled.
 var credentials = []struct{ dir, name string }{
@@ -49,12 +51,19 @@ var (
 		"/**/*kubeconfig{,.yaml,.yml}", "/**/.s3cfg"}
 	// published are the directories of installed libraries, whose keys are samples for their tests.
 	published = []string{"/**/{node_modules,site-packages,dist-packages,gems}", "/**/python3*/test", "/usr/share/doc"}
+	// nothingElse are files that only exist to hold a secret.
+	nothingElse = []string{"/**/{.pgpass,.vault-token,secring.gpg}", "/**/config/master.key", "/**/private-keys-v1.d"}
+	// doubtful are places where a key or a password is often harmless: samples, hashes, and the keys that packages make.
+	doubtful = []string{"/**/{test,tests,testdata,testing,fixtures,spec,examples,samples,vendor}", "/**/go/pkg/mod",
+		"/usr/{lib,local/lib,local/go}", "/usr/share/{java,mariadb,mysql,perl*,python*}",
+		"/**/.htpasswd", "/etc/ssl/private/ssl-cert-snakeoil.key",
+		"/etc/ssh/ssh_host_*"}
 )
 
 // hasSecret searches the start of a file.
 func hasSecret(file string, head []byte) bool {
 	key := guess.PrivateKey(head) || isBinaryKey(head)
-	return (key || isSettings(file) && guess.Text(string(head))) && !Covers(published, file)
+	return (key || (isSettings(file) || isCredential(file)) && guess.Text(string(head))) && !Covers(published, file)
 }
 
 // keyStores are recognised by their first bytes, and by the object identifier that comes with each
@@ -86,16 +95,18 @@ func isSettings(file string) bool {
 	return slices.ContainsFunc(settings, func(p string) bool { return doublestar.MatchUnvalidated(p, file) })
 }
 
-// credentialIn says why a file of a layer counts as a credential, "" if it doesn't. The contents of
-// a base image don't count: its maker has published them already.
-func (t *tree) credentialIn(file string, layer int, secret bool) string {
-	switch {
-	case isCredential(file):
-		return "Files with this name usually contain a secret"
-	case secret && !t.layers[layer-1].Base:
-		return "It contains a private key or a password"
+// credentialIn returns the finding of a file that counts as a credential. Its Why lacks the end of the sentence. The
+// contents of a base image don't count: its maker has published them already.
+func (t *tree) credentialIn(file string, layer int, secret bool) (f Finding, is bool) {
+	f = Finding{Rule: Credential, Kind: Risk, Severity: Warning, Path: file, Layer: layer, Files: 1,
+		Why: "Files with this name usually contain a secret"}
+	own := !t.layers[layer-1].Base
+	if secret && own {
+		f.Why = "It contains a private key or a password"
 	}
-	return ""
+	is = secret && own || isCredential(file)
+	f.Certain = is && own && (secret || Covers(nothingElse, file)) && !Covers(doubtful, file) && !Covers(published, file)
+	return f, is
 }
 
 // assignment finds variables in a step of the history, where Dockerfiles also record their arguments. It skips values

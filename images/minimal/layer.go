@@ -48,7 +48,7 @@ func (e *member) content() *content {
 // the type member, with the guess of secrets, and with what is looked for in programs.
 var form = func() string {
 	var text strings.Builder
-	text.WriteString("11")
+	text.WriteString("12")
 	for _, n := range needs {
 		text.WriteString(fmt.Sprintf(" %q", n.markers))
 	}

@@ -334,18 +334,17 @@ func (t *tree) risks() []Finding {
 		if n.typ != tar.TypeReg || n.content.size == 0 {
 			return
 		}
-		if why := t.credentialIn(p, n.layer, n.content.secret); why != "" {
-			out = append(out, Finding{Rule: Credential, Kind: Risk, Severity: Warning, Path: p, Layer: n.layer, Files: 1,
-				Why: why + ", which everybody who pulls the image can read.",
-				Do:  "Use a secret mount in the step, and pass the secret to the app when it starts."})
+		if f, is := t.credentialIn(p, n.layer, n.content.secret); is {
+			f.Why, f.Do = f.Why+", which everybody who pulls the image can read.", useSecretMount
+			out = append(out, f)
 		}
 	})
 	for _, h := range t.hidden {
-		if why := t.credentialIn(h.path, h.layer, h.secret); why != "" {
-			out = append(out, Finding{Rule: Credential, Kind: Risk, Severity: Warning, Path: h.path, Layer: h.layer, Files: 1,
-				Why: fmt.Sprintf("%s. Layer %d deletes it, but everybody who pulls the image can still read it in layer %d.",
-					why, h.by, h.layer),
-				Do: "Use a secret mount in the step, and replace the secret."})
+		if f, is := t.credentialIn(h.path, h.layer, h.secret); is {
+			f.Why += fmt.Sprintf(". Layer %d deletes it, but everybody who pulls the image can still read it in "+
+				"layer %d.", h.by, h.layer)
+			f.Do = "Use a secret mount in the step, and replace the secret."
+			out = append(out, f)
 		}
 	}
 	const do = "Delete it, or remove the privilege (chmod ug-s, setcap -r) in the step that installs it; an app that doesn't switch users doesn't need it. The option no_new_privileges of the runtime disables all of them."

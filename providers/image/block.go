@@ -225,7 +225,7 @@ type templateBlock struct {
 	Content   providers.Attr[string]               `cf:"content" doc:"text of the template, instead of source"`
 	To        providers.Attr[string]               `cf:"to,required" doc:"path of the rendered file in the container"`
 	Variables providers.Attr[Variables]            `cf:"variables" doc:"variables to replace: {} for a required variable, { default = \"80\" } for an optional variable; all other text is unchanged. Each variable can have its own quoting, and file = true to read NAME_FILE despite a default"`
-	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, toml, properties, env, env-expand, javascript, url, or none (default)"`
+	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, toml, properties, env, env-expand, javascript, url or none; default: that of the file's extension"`
 	Keep      providers.Attr[providers.StringList] `cf:"keep" doc:"names whose ${NAME} is meant for the app, and causes no warning"`
 	Mode      providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the rendered file; default: \"0644\" in containers that start as root, else \"0600\""`
 	Owner     providers.Attr[string]               `cf:"owner" doc:"user or user:group that owns the rendered file, in containers that start as root; default: the container's user"`

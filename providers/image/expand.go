@@ -176,6 +176,17 @@ func (x *expander) leaveOut() {
 	}
 }
 
+// LeaveOut implements providers.Packer.
+func (h *Handle) LeaveOut(files []string) {
+	for _, r := range append(namedDirectories(h.Product.Recipe), h.Product.Recipe) {
+		for _, file := range files {
+			if r.Context != nil {
+				ignore(r, file, false)
+			}
+		}
+	}
+}
+
 // configuration returns patterns of the files that clusterform itself reads, except those
 // that a step takes by name.
 func configuration(r *images.Recipe) []string {
@@ -183,7 +194,7 @@ func configuration(r *images.Recipe) []string {
 	if r.Dockerfile != nil {
 		used = r.Dockerfile.Needs.Sources
 	}
-	suffixes := []string{".cf.hcl", ".cf.json", ".cfvars.hcl", ".cfvars.json"}
+	suffixes := []string{".cf.hcl", ".cf.json", ".cfvars.hcl", ".cfvars.json", ".cfvars.yaml", ".cfvars.yml"}
 	out := providers.Map(suffixes, func(s string) string { return "**/*" + s })
 	for _, u := range used {
 		if slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(u, s) }) {

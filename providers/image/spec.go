@@ -91,6 +91,9 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	switch {
 	case was.Recipe != "":
 		c.Why = input.Changed(was)
+		if was.Recipe != input.Recipe && was.Recipe == withoutImpliedQuoting(s.Product.Recipe).Digest() {
+			c.Why[0] = `templates now quote their values by default; quoting = "none" keeps the image`
+		}
 	case foreign:
 		c.Why = []string{"the existing image wasn't built from this configuration"}
 	}
@@ -98,11 +101,6 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		was = input
 	}
 	if now, before := images.ShortDigest(input.Digest()), shortInput(was); now != before {
-		// The build adds the builder's platform and the digests of bases, where the plan lacks them.
-		unknownPlatform := input.Platform == "" && len(s.Product.Recipe.Platforms) == 0
-		if unknownPlatform || slices.Contains(slices.Collect(maps.Values(input.Bases)), "") {
-			c.Notes = append(c.Notes, "the digest of the input is provisional; image inspect shows the final one")
-		}
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "input", Before: before, After: now})
 	}
 	for _, ref := range slices.Sorted(maps.Keys(input.Bases)) {
@@ -131,6 +129,17 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: string(o.Kind), Before: images.ShortDigest(f.Outputs[o.Key()].Digest), After: o.String()})
 	}
 	return c
+}
+
+func withoutImpliedQuoting(r *images.Recipe) *images.Recipe {
+	plain := *r
+	plain.Templates = providers.Map(r.Templates, func(t images.Template) images.Template {
+		if t.Implied {
+			t.Quoting = ""
+		}
+		return t
+	})
+	return &plain
 }
 
 // mayStartRegistry reports whether the resource with a key belongs to another block than an image.

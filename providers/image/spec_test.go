@@ -178,17 +178,3 @@ func TestRef(t *testing.T) {
 		t.Error(a, b)
 	}
 }
-
-func TestProvisionalInput(t *testing.T) {
-	s := theImage()
-	for _, c := range []struct {
-		platform, base string
-		provisional    bool
-	}{{"linux/amd64", "sha256:d", false}, {"", "sha256:d", true}, {"linux/amd64", "", true}} {
-		input := images.Input{Recipe: wanted.Recipe, Platform: c.platform, Bases: map[string]string{"debian": c.base}}
-		got := s.Diff(plan.Input{Facts: plan.Facts{s.Queries()[0].Key(): images.StatusFact{Input: input}}})
-		if strings.Contains(fmt.Sprint(got.Notes), "provisional") != c.provisional {
-			t.Errorf("%+v: the notes are %q", c, got.Notes)
-		}
-	}
-}

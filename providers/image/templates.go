@@ -2,7 +2,6 @@ package image
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
@@ -25,9 +24,12 @@ func (x *expander) templates() {
 			continue
 		}
 		t := images.Template{Name: b.Name, At: b.Range, Content: text, To: b.To.V, Mode: bits(b.Mode), Owner: b.Owner.V}
-		// "none" only silences a warning unless it overrides something, and must not rebuild the image.
+		// "none" is the same as no quoting unless it overrides something, and must not rebuild the image.
+		unquoted := b.unquoted(text)
 		if b.Quoting.V.Quotes() {
 			t.Quoting = b.Quoting.V.Quoting
+		} else if unquoted != nil && b.syntax() != "" && x.b.Envsubst == nil {
+			t.Quoting, t.Implied, unquoted = b.syntax(), true, nil
 		}
 		for _, v := range b.Variables.V {
 			if t.Quoting == "" && v.Quoting == rules.None {
@@ -36,7 +38,7 @@ func (x *expander) templates() {
 			t.Variables = append(t.Variables, v)
 		}
 		x.r.Templates = append(x.r.Templates, t)
-		x.unquoted(b, text)
+		x.checkQuoting(b, text, unquoted)
 		x.unlisted(b, text)
 	}
 	if e := x.b.Envsubst; e != nil {
@@ -87,31 +89,32 @@ func (t templateBlock) syntax() rules.Quoting {
 // inOtherQuotes matches a string in single quotes that begins with a variable.
 var inOtherQuotes = lazy.Compile(`'\$\{?\w+\}?[^'"\n]*'`)
 
-// unquoted warns of variables whose values could break a file of a known syntax, and of secrets in any file.
-func (x *expander) unquoted(t templateBlock, text []byte) {
+// unquoted returns the variables without a quoting whose values could break a file of a known syntax, and the secrets
+// in any other file.
+func (t templateBlock) unquoted(text []byte) (names []string) {
+	for _, v := range t.Variables.V {
+		used := regexp.MustCompile(`\$\{?` + regexp.QuoteMeta(v.Name) + `\b`).Match(text)
+		if used && !t.Quoting.Set && v.Quoting == "" && (t.syntax() != "" || v.File || guess.Name(v.Name)) {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
+// checkQuoting warns of the variables that no default can quote.
+func (x *expander) checkQuoting(t templateBlock, text []byte, names []string) {
 	if t.Quoting.V.Quoting == rules.JSON && t.syntax() == rules.JavaScript && inOtherQuotes.Match(text) {
 		x.ds = append(x.ds, diag.Warnf(t.Quoting.At, "Quoting doesn't fit the file", "The template %q has a "+
 			"variable in single quotes, which JSON lacks, so the app would get another value. Set quoting = %q.",
 			t.Name, rules.JavaScript)...)
 	}
-	if t.Quoting.Set {
-		return
-	}
-	var names []string
-	for _, v := range t.Variables.V {
-		used := regexp.MustCompile(`\$\{?` + regexp.QuoteMeta(v.Name) + `\b`).Match(text)
-		if used && v.Quoting == "" && (t.syntax() != "" || v.File || guess.Name(v.Name)) {
-			names = append(names, v.Name)
-		}
-	}
 	if names == nil {
 		return
 	}
-	remedy := fmt.Sprintf("Set quoting = %q", t.syntax())
-	if t.syntax() == "" {
-		remedy = `Set the quoting that fits the file, such as "json" for double quotes with backslashes`
-	}
-	if x.b.Envsubst != nil {
+	remedy := `Set the quoting that fits the file, such as "json" for double quotes with backslashes`
+	if t.syntax() != "" {
+		remedy = "Remove the envsubst block: GNU's program can't quote"
+	} else if x.b.Envsubst != nil {
 		remedy += " and remove the envsubst block"
 	}
 	x.ds = append(x.ds, diag.Warnf(t.To.At, "Template has no quoting", "The template %q writes %s unchanged, so a "+

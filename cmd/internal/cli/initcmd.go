@@ -16,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/examples"
 	"github.com/clusterform/clusterform/hcl/bake"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -31,7 +32,8 @@ state to set up, and no need to run init again.
 
 With -from, it first writes one of the shipped examples to an empty directory. If
 the example has variables without a default, it also writes my.auto.cfvars.hcl for
-you to fill in, and a .gitignore that keeps this file out of version control.
+you to fill in. A .gitignore keeps that file, and the example's new private key, out
+of version control.
 
 If -from is a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
 with an image block for each target of the default group, or each build section. It
@@ -112,22 +114,28 @@ func nextCommands(dir string, onlyImages bool) string {
 		"  clusterform apply" + at + "     change it\n"
 }
 
-const variablesFile = "my.auto.cfvars.hcl"
+const variablesFile, exampleKey = "my.auto.cfvars.hcl", "tls/key.pem"
 
 // writeVariablesForm writes the file in which the user sets the variables of an example. The values
 // may be secrets, so only the user can read it, and git ignores it.
 func (a *app) writeVariablesForm(dir, form string) diag.List {
-	for _, f := range []struct {
-		name, text string
-		mode       fs.FileMode
-	}{
-		{variablesFile, "# Set each variable, and remove the # before its name.\n" + form, 0o600},
-		{".gitignore", variablesFile + "\n", 0o644},
-	} {
-		path := filepath.Join(dir, f.name)
-		if err := os.WriteFile(path, []byte(f.text), f.mode); err != nil {
-			return fileProblem(path, "Example cannot be written", err)
-		}
+	path := filepath.Join(dir, variablesFile)
+	text := "# Set each variable, and remove the # before its name.\n" + form
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		return fileProblem(path, "Example cannot be written", err)
+	}
+	a.out.Println("wrote " + path)
+	return a.gitIgnore(dir, variablesFile)
+}
+
+// gitIgnore adds a file with secrets to the .gitignore of a new example.
+func (a *app) gitIgnore(dir, file string) diag.List {
+	path := filepath.Join(dir, ".gitignore")
+	before, missing := limits.ReadSmall(path)
+	if err := os.WriteFile(path, append(before, file+"\n"...), 0o644); err != nil {
+		return fileProblem(path, "Example cannot be written", err)
+	}
+	if missing != nil {
 		a.out.Println("wrote " + path)
 	}
 	return nil
@@ -168,5 +176,8 @@ func (a *app) writeExample(name, dir string) diag.List {
 		}
 		return err
 	})
+	if _, err := fs.Stat(example, exampleKey); err == nil {
+		return a.gitIgnore(dir, exampleKey)
+	}
 	return nil
 }

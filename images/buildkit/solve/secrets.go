@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 )
 
 // secretValues reads the secrets of recipes.
@@ -42,12 +43,31 @@ func (l *Solver) secretValues(recipes []*images.Recipe) (map[string][]byte, erro
 // settingValue matches the value in a line of a file such as .env, .npmrc, .netrc or a document in YAML or JSON.
 var settingValue = lazy.Compile(`(?m)(?:=|:\s|\bpassword\s)[ \t]*["']?([^\r\n]*?)["']?,?[ \t\r]*$`)
 
+// fiveDigits matches a number that is too short for a derived secret, and longer than most ports and sizes.
+var fiveDigits = lazy.Compile(`^[0-9]{5}$`)
+
 // hide keeps a secret out of the log. If it is a file of settings, a step may also print one of its values.
 func hide(known *secret.Set, text string) {
 	known.Add(secret.New(strings.TrimSpace(text)))
 	for _, found := range settingValue.FindAllStringSubmatch(text, -1) {
-		known.AddDerived(secret.New(found[1]))
+		if known.AddDerived(secret.New(found[1])); fiveDigits.MatchString(found[1]) {
+			known.Add(secret.New(found[1]))
+		}
 	}
+	for _, found := range guess.Secrets(text) {
+		if !strings.HasPrefix(found, "-----BEGIN") { // programs that read keys have that line too
+			known.Add(secret.New(found))
+		}
+	}
+}
+
+// DeclaredSecrets returns the texts that an image must not have: the secrets of the run, and those of its steps.
+func (l *Solver) DeclaredSecrets(r *images.Recipe) (texts []string) {
+	_, _ = l.secretValues(r.All()) // an image that is only delivered needs none of them
+	for _, t := range l.Secrets.Distinctive() {
+		texts = append(texts, t.Reveal())
+	}
+	return texts
 }
 
 func (l *Solver) secretValue(s images.Secret) ([]byte, error) {

@@ -62,7 +62,7 @@ func (l *Solver) session(ctx stdcontext.Context, c *builder.Conn, makes map[int]
 			return nil, err
 		}
 		if t.files != keptTimes {
-			since = max(since, t.epoch+1)
+			since = max(since, t.latest+1)
 		}
 	}
 	dirs, err := localDirs(recipes, since)

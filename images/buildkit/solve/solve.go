@@ -274,7 +274,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	}
 	// Docker's own image store doesn't rewrite times.
 	if err == nil && (times.files == clampedTimes || times.files == fixedTimes && c.Docker != nil) {
-		desc, err = l.clamp(ctx, desc, times, metadata, g.fresh)
+		desc, err = l.clamp(ctx, m.Name(), desc, times, metadata, g.fresh)
 	}
 	if err == nil && r.Config.Docker { // here, so that all builders give the same manifest
 		desc, err = l.Store.AsDocker(desc)

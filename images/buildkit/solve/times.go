@@ -1,6 +1,7 @@
 package solve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/images/buildkit/store"
 	"github.com/clusterform/clusterform/images/commit"
+	buildcontext "github.com/clusterform/clusterform/images/context"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -37,11 +39,22 @@ const (
 type timing struct {
 	files fileTimes
 	epoch int64 // the image's time of creation, in seconds since 1970
+	// latest and spread are the Epoch and the Spread of store.Clamping.
+	latest, spread int64
 }
+
+const (
+	// besideCommit is the spread for files that aren't committed. It is small, so that later commits get later times.
+	besideCommit = 256
+	// withoutCommit is that outside of Git: from 1980 to 1997.
+	withoutCommit = 1 << 29
+)
+
+func fixedAt(epoch int64) timing { return timing{files: fixedTimes, epoch: epoch, latest: epoch} }
 
 func (l *Solver) timing(r *images.Recipe) (timing, error) {
 	if r.Epoch != nil {
-		return timing{fixedTimes, *r.Epoch}, nil
+		return fixedAt(*r.Epoch), nil
 	}
 	if v := l.Env(epochVariable); v != "" {
 		n, err := strconv.ParseInt(v, 10, 64)
@@ -49,21 +62,26 @@ func (l *Solver) timing(r *images.Recipe) (timing, error) {
 			return timing{}, fmt.Errorf("%s is %q, but must be a number of seconds since 1970, as date +%%s prints it",
 				epochVariable, v)
 		}
-		return timing{fixedTimes, n}, nil
+		return fixedAt(n), nil
 	}
-	t := timing{clampedTimes, images.DefaultEpoch}
+	t := timing{files: clampedTimes, epoch: images.DefaultEpoch}
 	switch {
 	case r.Dockerfile != nil && slices.Contains(r.Dockerfile.Needs.Args, epochVariable):
 		t.files = fixedTimes
 	case r.KeepsTimes(), r.SBOM != "", r.Provenance != "": // attestations name the builder's digest
 		t.files = keptTimes
 	}
-	if r.Context == nil {
-		return t, nil
+	var last lastCommit
+	if r.Context != nil {
+		last = l.lastCommit(r.Context.Dir)
 	}
-	last := l.lastCommit(r.Context.Dir)
-	if last.Time != 0 {
-		t.epoch = last.Time
+	t.epoch = cmp.Or(last.Time, t.epoch)
+	switch t.latest = t.epoch; {
+	case t.files != clampedTimes:
+	case last.Time == 0:
+		t.latest, t.spread = t.epoch+withoutCommit, withoutCommit
+	case slices.ContainsFunc(last.uncommitted, reads(r)):
+		t.spread = besideCommit
 	}
 	if last.doubt != "" && t.files != keptTimes {
 		l.warn(diag.Warnf(r.Context.At, "Image may differ elsewhere", "Files get the time of the last commit that "+
@@ -73,10 +91,20 @@ func (l *Solver) timing(r *images.Recipe) (timing, error) {
 	return t, nil
 }
 
+// reads returns whether a recipe takes a path of its context.
+func reads(r *images.Recipe) func(string) bool {
+	o := buildcontext.Options{Ignore: r.Context.Ignored()}
+	if paths, whole := r.Paths(); !whole {
+		o.Paths = append([]string{}, paths...)
+	}
+	return o.Reads
+}
+
 // lastCommit is the result of commit.Last.
 type lastCommit struct {
 	commit.Commit
-	doubt string
+	doubt       string
+	uncommitted []string
 }
 
 func (l *Solver) lastCommit(dir string) lastCommit {
@@ -88,6 +116,9 @@ func (l *Solver) lastCommit(dir string) lastCommit {
 	}
 	git, _ := builder.LookPath(l.Env, "git") // Last tells if it is missing
 	last.Commit, last.doubt = commit.Last(context.Background(), git, dir)
+	if last.Time != 0 {
+		last.uncommitted = commit.Uncommitted(context.Background(), git, dir)
+	}
 	if l.commits == nil {
 		l.commits = map[string]lastCommit{}
 	}
@@ -96,9 +127,13 @@ func (l *Solver) lastCommit(dir string) lastCommit {
 }
 
 // clamp sets back the times in the layers that an image doesn't have from its bases. metadata is that of its build.
-func (l *Solver) clamp(ctx context.Context, image ocispecs.Descriptor, t timing, metadata map[string][]byte,
-	fresh bool) (ocispecs.Descriptor, error) {
-	c := store.Clamping{Epoch: t.epoch, Force: t.files == fixedTimes, Reuse: t.files == clampedTimes && !fresh}
+func (l *Solver) clamp(ctx context.Context, addr string, image ocispecs.Descriptor, t timing,
+	metadata map[string][]byte, fresh bool) (ocispecs.Descriptor, error) {
+	c := store.Clamping{Epoch: t.latest, Spread: t.spread, Force: t.files == fixedTimes,
+		Reuse: t.files == clampedTimes && !fresh}
+	if earlier, built := l.Store.Last(addr); built && c.Reuse {
+		c.Earlier, _ = l.Store.DiffIDs(earlier) // without them, a changed layer still gets another time
+	}
 	for key, config := range metadata {
 		if !strings.HasPrefix(key, exptypes.ExporterImageBaseConfigKey) || len(config) == 0 {
 			continue

@@ -6,12 +6,14 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"path"
 	"runtime"
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/errgroup"
@@ -25,6 +27,11 @@ import (
 type Clamping struct {
 	// Epoch is the latest time of a file, in seconds since 1970.
 	Epoch int64
+	// Spread is set if the files may change without the epoch. Each layer is then up to so many seconds older, depending
+	// on its content: web servers derive ETags from times.
+	Spread int64
+	// Earlier are the diff ids of the image's last build. A changed layer gets a later time than these have.
+	Earlier []digest.Digest
 	// Except are the diff ids of the layers that stay as they are.
 	Except []digest.Digest
 	// Reuse lets a layer that was clamped for an earlier commit keep that time, and so its digest.
@@ -38,6 +45,10 @@ type layerTimes struct {
 	Latest int64
 	// Recorded is the latest time of another file that one of its files may have recorded.
 	Recorded int64
+	// Content is a hash of all but the times.
+	Content uint64
+	// Clamped says that this store has set the times.
+	Clamped bool `json:",omitempty"`
 }
 
 type clampedLayer struct {
@@ -116,7 +127,7 @@ func (s *Store) examine(ctx context.Context, id digest.Digest, blob ocispecs.Des
 	layerRecord, error) {
 	r := s.record(id)
 	r.Blob = blob
-	if r.Times == nil {
+	if r.Times == nil || r.Times.Content == 0 {
 		r.Times = &layerTimes{}
 		err := s.readLayer(blob, func(archive io.Reader) error { return eachFile(ctx, archive, r.Times.add) })
 		if err == nil {
@@ -126,15 +137,31 @@ func (s *Store) examine(ctx context.Context, id digest.Digest, blob ocispecs.Des
 			return r, err
 		}
 	}
-	was := r.Clamped
+	was, epoch := r.Clamped, s.epochOf(r.Times.Content, c)
 	switch {
-	case was != nil && was.Blob.MediaType == blob.MediaType && s.has(was.Blob) && (c.Reuse || was.Epoch == c.Epoch):
-	case r.Times.Latest > c.Epoch:
-		r.Clamped = &clampedLayer{Epoch: c.Epoch}
+	case was != nil && was.Blob.MediaType == blob.MediaType && s.has(was.Blob) && (c.Reuse || was.Epoch == epoch):
+	case r.Times.Latest > epoch:
+		r.Clamped = &clampedLayer{Epoch: epoch}
 	default:
 		r.Clamped = nil
 	}
 	return r, nil
+}
+
+// epochOf returns the latest time in a layer with a content.
+func (s *Store) epochOf(content uint64, c Clamping) int64 {
+	epoch := c.Epoch
+	if c.Spread > 0 {
+		epoch -= 1 + int64(content%uint64(c.Spread))
+	}
+	for _, id := range c.Earlier {
+		if t := s.record(id).Times; t != nil && t.Clamped && t.Content == content {
+			return t.Latest
+		} else if t != nil && t.Clamped {
+			epoch = max(epoch, t.Latest+1)
+		}
+	}
+	return epoch
 }
 
 // invalidates reports whether clamping may change a time that another file has recorded.
@@ -151,8 +178,10 @@ func invalidates(records []layerRecord) bool {
 }
 
 func (t *layerTimes) add(h *tar.Header, content io.Reader) error {
-	changed := h.ModTime.Unix()
+	changed, sum := h.ModTime.Unix(), xxhash.New()
 	t.Latest = max(t.Latest, changed)
+	fmt.Fprintln(sum, t.Content, h.Name, h.Linkname, h.Mode, h.Uid, h.Gid)
+	content = io.TeeReader(content, sum)
 	switch {
 	case minimal.IsClassArchive(h.Name):
 		t.Recorded = max(t.Recorded, changed)
@@ -164,7 +193,9 @@ func (t *layerTimes) add(h *tar.Header, content io.Reader) error {
 			t.Recorded = max(t.Recorded, int64(header.SourceTime))
 		}
 	}
-	return nil
+	_, err := io.Copy(io.Discard, content)
+	t.Content = sum.Sum64()
+	return err
 }
 
 // clampLayer makes the blob that r.Clamped lacks.
@@ -179,7 +210,8 @@ func (s *Store) clampLayer(ctx context.Context, id digest.Digest, r layerRecord)
 	if err != nil {
 		return err
 	}
-	return s.setRecord(id, r)
+	times := &layerTimes{Latest: c.Epoch, Content: r.Times.Content, Clamped: true}
+	return errors.Join(s.setRecord(c.DiffID, layerRecord{Blob: c.Blob, Times: times}), s.setRecord(id, r))
 }
 
 // clamp copies an archive, in which nothing is then later than the epoch.
