@@ -35,7 +35,9 @@ func TestAcceptanceApps(t *testing.T) {
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accapps", suite.JavaBase, "m1")
 	d := suite.NewDir(t, map[string]string{"main.cf.hcl": mesostest.WithPackages(t, mesostest.AppsClusterHCL),
-		"app.cf.hcl": mesostest.AppHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true)})
+		"app.cf.hcl": mesostest.AppHCL, "hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
+		"files.cf.hcl": unmarkedSecrets})
+	suite.On(t, s, "m1", "install -m 0640 -o daemon -g daemon /dev/null /etc/store.conf")
 	said := func(r harness.Result, patterns ...string) {
 		t.Helper()
 		if strings.Contains(r.Stdout+r.Stderr, "open-sesame") {
@@ -76,6 +78,8 @@ func TestAcceptanceApps(t *testing.T) {
 	if now := tasks(); strings.Count(now, "sleep 1001") < 3 || !strings.Contains(now, "sleep 1005") {
 		t.Errorf("these tasks run:\n%s", now)
 	}
+	wantSecretsClosed(t, s, "m1", "open-sesame")
+	suite.Want(t, suite.On(t, s, "m1", "stat -c '%a %U:%G' /etc/store.conf"), "^640 daemon:daemon")
 	// The plan rejects an app that doesn't fit on any agent.
 	back = suite.Edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus      = 64")
 	said(suite.Must(t, d, 1, "plan"), "a task needs 64 of cpus, and the largest suitable agent has 2")

@@ -230,7 +230,7 @@ func TestStoppedAppOfACopyLosesItsServicePort(t *testing.T) {
 	}
 }
 
-func TestUpdateGoesLiveBeforeItsProtection(t *testing.T) {
+func TestProtectionComesBeforeTheUpdate(t *testing.T) {
 	edge := proxyOf("marathon.main", "")
 	before := proxiedBy(t, edge+appRouted("a", `host = "a"`, ""))
 	after := proxiedBy(t, edge+appRouted("a", `host = "a"; networks = ["10.0.0.0/8"]`, ""))
@@ -243,7 +243,7 @@ func TestUpdateGoesLiveBeforeItsProtection(t *testing.T) {
 			}
 		}
 		got := after.effectsOf(changes, before.files)
-		if strings.Contains(got, "opens the new version of /a at http://a/") != isNew {
+		if got != "protects http://a/" {
 			t.Errorf("with a new version (%t), the effects are %s", isNew, got)
 		}
 	}

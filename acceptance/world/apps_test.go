@@ -1,10 +1,12 @@
 package world
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +21,8 @@ func TestAppsWayBack(t *testing.T) {
 		{"scaling keeps tasks and limits", scaling},
 		{"an app stays until its successor is healthy", successor},
 		{"an app of another configuration stays", takenOver},
+		{"an app stays with its data", staysWithData},
+		{"tasks that might share their data stop first", stopTogether},
 	})
 }
 
@@ -109,4 +113,84 @@ func takenOver(c *cluster) {
 	c.more = ""
 	c.must(0, apply, `it now belongs to the configuration "other"`)
 	c.ask(http.MethodGet, "m1", ":8080/v2/apps/site", "")
+}
+
+const dataVolume = `volume "/data" { host = "/srv/notes" }`
+
+// hostsOf returns where the tasks of an app run.
+func (c *cluster) hostsOf(id string) (hosts []string) {
+	var answer struct {
+		App struct{ Tasks []struct{ Host string } }
+	}
+	if err := json.Unmarshal([]byte(c.ask("GET", "m1", ":8080/v2/apps"+id, "")), &answer); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, t := range answer.App.Tasks {
+		hosts = append(hosts, t.Host)
+	}
+	return slices.Sorted(slices.Values(hosts))
+}
+
+// keepsData runs a command, and wants the tasks of /notes on the same hosts, and never two versions at once.
+func (c *cluster) keepsData(code int, args string, patterns ...string) {
+	c.t.Helper()
+	before, both := c.hostsOf("/notes"), false
+	stop := c.Watch(func(answers []string) {
+		both = both || count(answers, "/notes one") > 0 && count(answers, "/notes two") > 0
+	})
+	c.must(code, args, patterns...)
+	stop()
+	if after := c.hostsOf("/notes"); both || !slices.Equal(before, after) {
+		c.t.Errorf("%s: two versions at once: %t; the hosts %v became %v", args, both, before, after)
+	}
+}
+
+func staysWithData(c *cluster) {
+	c.more = app("notes", "one", 1, dataVolume)
+	c.must(0, apply)
+	c.keepsData(0, "app restart notes -auto-approve")
+	c.more = app("notes", "two", 1, dataVolume)
+	c.keepsData(0, apply, "keeps the app with the data in /srv/notes")
+	c.more = app("notes", Broken, 1, dataVolume)
+	c.keepsData(1, apply, "rolled back")
+	c.more = app("notes", "two", 1, dataVolume)
+	c.must(0, "status")
+	c.must(0, "plan -detailed-exitcode")
+	c.must(7, "app scale notes 2 -auto-approve", "shares the data in /srv/notes")
+	c.more = app("notes", "one", 1, strings.Replace(dataVolume, "notes", "notes/", 1))
+	c.keepsData(0, apply)
+	c.more = app("notes", "one", 1, strings.Replace(dataVolume, "notes", "other", 1))
+	c.must(7, apply, "leaves behind the data in /srv/notes")
+	c.more = app("renamed", "one", 1, dataVolume)
+	c.must(7, apply, "leaves behind the data in /srv/notes for app.renamed")
+
+	c.more = app("notes", "two", 1, dataVolume+"\n"+fmt.Sprintf(
+		`marathon { constraints = [["hostname", "UNLIKE", %q]] }`, c.hostsOf("/notes")[0]))
+	c.must(7, apply, "leaves behind the data in /srv/notes", "-allow=data-loss")
+	c.more = app("notes", "two", 1, "volume \"/data\" {\nhost = \"/srv/notes\"\ndata = \"disposable\"\n}")
+	c.must(0, apply, "constraints")
+}
+
+func stopTogether(c *cluster) {
+	const spread = dataVolume + "\n" + `marathon { constraints = [["hostname", "UNIQUE"]] }`
+	c.more = app("notes", "one", 2, spread)
+	c.must(0, apply)
+	c.more = app("notes", "two", 2, spread)
+	c.must(7, apply, "stops all tasks of /notes at once", "overlap = false")
+	c.keepsData(0, apply+" -allow=kills")
+	c.wantAnswers("/notes two", 2)
+
+	before := c.hostsOf("/notes")
+	c.more = app("notes", "two", 3, spread)
+	c.must(0, apply+" -allow=kills")
+	if after := c.hostsOf("/notes"); len(slices.Compact(after)) != 3 {
+		c.t.Errorf("the hosts %v became %v", before, after)
+	}
+	c.must(7, "app scale notes 1 -auto-approve", "leaves behind the data")
+	c.more = app("notes", "two", 2, spread)
+	c.must(7, apply+" -allow=kills", "leaves behind the data in /srv/notes on a")
+	c.must(0, apply+" -allow=kills -allow=data-loss")
+	if after := c.hostsOf("/notes"); !slices.Equal(before, after) {
+		c.t.Errorf("the first hosts %v became %v", before, after)
+	}
 }

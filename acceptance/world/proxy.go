@@ -55,11 +55,14 @@ func (m *machine) follow() {
 	c := table.Compiler{App: m.edge.app}
 	text := []byte(m.Files[table.ConfigDir+"/"+table.TableFile].Content)
 	status := table.Status{At: time.Now(), Table: table.Digest(text)}
-	var declared table.Table
+	protections := []byte(m.Files[table.ConfigDir+"/"+table.ProtectionsFile].Content)
+	status.Protections = table.Digest(protections)
+	var declared, coming table.Table
 	// A run may not have written these files yet.
 	_ = json.Unmarshal(text, &declared)
+	_ = json.Unmarshal(protections, &coming)
 	_ = json.Unmarshal([]byte(m.Files[table.ConfigDir+"/"+table.SettingsFile].Content), &c.Settings)
-	for _, r := range declared {
+	for _, r := range declared.Protected(coming) {
 		c.Declare(r)
 		status.Backends = append(status.Backends, table.WithoutLabels(r.Backends)...)
 	}

@@ -115,7 +115,8 @@ func (r scale) State(in plan.Input) State {
 	if !s.Exists || s.Instances == s.Wanted {
 		return s
 	}
-	s.Deltas = []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted)}}
+	s.Deltas = []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted),
+		Inherited: true}}
 	if s = s.with(r.Resource.App.Capacity(in, s)); differs {
 		s.Impossible = "" // it is about the declared definition
 	}

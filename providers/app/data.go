@@ -112,6 +112,40 @@ func (s State) localData(successor plan.Spec) (effects []plan.Effect) {
 	return effects
 }
 
+var dataOfRenamedApp = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
+	When:   "One run removes an app, and creates another that writes to the same directory of the hosts.",
+	Unless: "None for logs, caches and temporary files."}
+
+// dataOfNewApps has the local data of an app that is removed. Another block may be the same app under a new label.
+type dataOfNewApps []string
+
+// Effects implements plan.EffectFinder.
+func (sources dataOfNewApps) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
+	for _, c := range q.Planned {
+		next, isApp := c.Spec.(Resource)
+		if !isApp || c.Change.Action != plan.Create {
+			continue
+		}
+		for _, source := range sources {
+			if next.writesTo(source) && placement.MayHoldData(source) {
+				e := dataOfRenamedApp.On("the data in "+source+" for "+string(c.Addr), "the new app may start "+
+					"without it on another host, or beside the old app", "To rename only the block, set name to the "+
+					"app's present name. Otherwise remove the old app first, and bind the new one to its hosts.")
+				effects = append(effects, placement.Excuse(source, e))
+			}
+		}
+	}
+	return effects
+}
+
+// writesTo reports whether the app keeps data in a directory or a volume of its hosts.
+func (r Resource) writesTo(source string) bool {
+	declares := func(v Volume) bool { return v.keepsData() && path.Clean(v.Host.V) == path.Clean(source) }
+	storing, tells := r.App.(Storing)
+	return slices.ContainsFunc(r.Volumes, declares) ||
+		tells && slices.Contains(storing.Stores(), source) && !r.Portable(source)
+}
+
 // DisposablePaths returns the mount points whose data the app can do without.
 func (s *Spec) DisposablePaths() (paths []string) {
 	for _, v := range s.Volumes {

@@ -260,6 +260,9 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 		c.Ends = append(c.Ends, r.ends()...)
 		c.Effects = append(c.Effects, s.localData(in.Successor)...)
 		c.Finders = append(c.Finders, deletedVolumes{r.App.Name(), s.DeletedVolumes})
+		if in.Successor == nil && len(s.LocalData) > 0 {
+			c.Finders = append(c.Finders, dataOfNewApps(s.LocalData))
+		}
 	}
 	if next, replaced := in.Successor.(Resource); replaced {
 		if c.Action == plan.Forget && !s.Declared { // the app stays, but its routes lead to the successor
@@ -340,6 +343,9 @@ func (s State) traffic() string {
 	case s.Persistent:
 		return fmt.Sprintf("replaces %s; each ends before its successor starts, which needs its volumes; "+
 			"at least %d of %d keep serving", providers.Count(s.Running, "task"), s.Least, s.Running)
+	case s.Hold != nil && s.Least > 0:
+		return fmt.Sprintf("replaces %s, one at a time; at least %d of %d keep serving",
+			providers.Count(s.Running, "task"), s.Least, s.Running)
 	case s.Least == 0:
 		return fmt.Sprintf("stops %s before others start, so the app has downtime", providers.Count(s.Running, "task"))
 	case s.NoHealthCheck && s.Least < min(s.Running, s.Wanted):

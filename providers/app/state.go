@@ -127,9 +127,19 @@ type Capacity struct {
 	Displaced int
 	// NoHealthCheck says that nothing checks whether a new task serves before an old one ends.
 	NoHealthCheck bool
+	// Hold is set if the change keeps the tasks with the data on their hosts.
+	Hold *Hold
 	// Consequences are those of starting and ending its tasks, such as data that the new ones go on without. They
 	// also count for the commands that restart and scale an app.
 	plan.Consequences
+}
+
+// Hold says how tasks are replaced that have data on their hosts: each stops before its successor starts.
+type Hold struct {
+	// Hosts are those that the successors must run on, as the platform names them; nil leaves that to the declaration.
+	Hosts []string
+	// AtOnce says that all tasks stop before the first successor starts.
+	AtOnce bool
 }
 
 // with returns the state with the capacity for its change.

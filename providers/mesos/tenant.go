@@ -75,12 +75,20 @@ type Tasks struct {
 	Users      []string // "" for that of the framework
 	Persistent bool     // they have persistent volumes
 	Image      bool
+	Pod        bool
 }
 
 // CheckTasks refuses tasks that the cluster would never start.
 func (t *Tenant) CheckTasks(tasks Tasks) (ds diag.List) {
 	if t == nil {
 		return nil
+	}
+	runsPods := func(g *cluster.Group) bool {
+		return !g.On("authenticate_http_readwrite") || g.On("authenticate_http_executors")
+	}
+	if groups := t.cluster.Groups; tasks.Pod && len(groups) > 0 && !slices.ContainsFunc(groups, runsPods) {
+		ds = diag.Errorf(tasks.At, "Pods can't start", "With http_readwrite, the executors of %s need a token. In the "+
+			"authentication block, apply jwt_key first, and then http_executors = true.", tasks.Of)
 	}
 	role := cmp.Or(tasks.Role, t.role)
 	needs := []acl.Need{t.register(role)}

@@ -14,7 +14,8 @@ import (
 
 // checkDeployments makes the deployments of routed apps wait until each host of the proxy can connect to their new
 // tasks. A platform checks a task from its own host, so it also calls one healthy that listens only on loopback.
-// The followers change first: with an old password, they wouldn't learn of the new tasks.
+// The followers change first: with an old password, they wouldn't learn of the new tasks. So do the protections
+// of routes, which the new version may rely on.
 func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 	routed := map[string][]int{} // indexes of ports, by ID of an app
 	for _, r := range declared {
@@ -54,6 +55,9 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 		for _, t := range p.tables {
 			s = s.Reached(awaitReached(t.Lane, a, slices.Compact(slices.Clone(ports))))
 			res.Watchers = append(res.Watchers, p.follower(t.Lane))
+		}
+		for _, r := range p.protections {
+			res.Watchers = append(res.Watchers, r.Key())
 		}
 		res.Spec = s
 	}

@@ -264,9 +264,9 @@ func (f *forecast) withoutHTTP(port string, before access) plan.Effect {
 	return e
 }
 
-var versionUnprotected = plan.Rule{Kind: plan.Opens,
-	When: "One run updates an app and gives its route a protection. The new version serves without it until " +
-		"all apps are deployed."}
+var versionUnprotected = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
+	When: "One run updates an app, and gives a protection to an address that labels or another route have served. " +
+		"The new version serves without it until all apps are deployed."}
 
 // protectedLate names the apps whose update goes live before their address gets its new protections.
 func (f *forecast) protectedLate(address string, after access) (out []plan.Effect) {
@@ -275,9 +275,8 @@ func (f *forecast) protectedLate(address string, after access) (out []plan.Effec
 	for _, b := range early.Backends {
 		if f.apps[app.ClaimID(b)].NewVersion && lacks != nil {
 			version := fmt.Sprintf("the new version of %s at %s", b.App, f.after.spell(address))
-			detail := fmt.Sprintf("without %s, until all apps are deployed. To avoid that, apply the route first",
-				strings.Join(lacks, ", "))
-			out = append(out, versionUnprotected.On(version, detail, ""))
+			detail := fmt.Sprintf("without %s, until all apps are deployed", strings.Join(lacks, ", "))
+			out = append(out, versionUnprotected.On(version, detail, "Apply the route first, and then the new version."))
 		}
 	}
 	return out

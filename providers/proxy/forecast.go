@@ -50,7 +50,7 @@ type forecast struct {
 	files    map[string]plan.Planned // by path
 	apps     map[string]appChange    // by ID
 
-	// between is the state in which the apps have changed, and the table hasn't yet.
+	// between is the state in which the apps have changed, and the table has only got its new protections.
 	before, between, after served
 	// known are the platforms whose present apps could be read.
 	known []string
@@ -204,7 +204,7 @@ func (f *forecast) read() {
 		f.after = after.compile()
 	}
 	between := after
-	between.table = before.table
+	between.table = table.Table(before.table).Protected(after.table)
 	between.apps = maps.Clone(before.apps) // removals come after the table
 	maps.Copy(between.apps, after.apps)
 	f.between = between.compile()

@@ -108,7 +108,7 @@ type proxy struct {
 	certificates map[string]string
 	signer       *tls.Signer
 	// signed and tables are resources that settle completes.
-	signed, tables []*plan.Resource
+	signed, protections, tables []*plan.Resource
 }
 
 func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expansion, diag.List) {
@@ -128,11 +128,13 @@ func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expa
 		p.describe(d)
 	})
 	for _, host := range hosts {
-		r := in.Resource("routes", host, routes{proxy: p})
-		r.Needs = append([]string{p.follower(host), p.routedApps()}, p.needs...)
-		p.tables = append(p.tables, r)
+		early, r := in.Resource("protections", host, comingProtections{}), in.Resource("routes", host, routes{proxy: p})
+		early.Needs, early.Words.Generated = append([]string{p.follower(host)}, p.needs...), true
+		r.Needs = append([]string{early.Key(), p.routedApps()}, early.Needs...)
+		p.protections, p.tables = append(p.protections, early), append(p.tables, r)
 	}
-	x.Resources, x.Groups = slices.Concat(feeds.Resources, x.Resources, p.tables), append(x.Groups, feeds.Groups...)
+	x.Resources = slices.Concat(feeds.Resources, x.Resources, p.protections, p.tables)
+	x.Groups = append(x.Groups, feeds.Groups...)
 	x.Resources = append(x.Resources, p.nameResources(in, hosts)...)
 	return x, append(ds, more...)
 }

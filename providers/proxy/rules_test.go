@@ -123,9 +123,9 @@ func TestSituationsAndTheirConsent(t *testing.T) {
 	}{
 		"a new proxy": {after: edge(open), want: "opens port 80; opens http://shop/"},
 		"a new login": {before: edge(open), after: edge(guarded), want: "protects http://shop/"},
-		"a new login and a new version": {edge(open), edge(guarded), func(f *forecast) {
+		"a late login and a new version": {edge(open), edge(guarded), func(f *forecast) {
 			f.change(plan.Update, func(c *appChange) { c.NewVersion = true })
-		}, "protects http://shop/; opens the new version of /shop at http://shop/"},
+		}, "protects http://shop/; opens the new version of /shop at http://shop/ access"},
 		"a login on a service port": {before: edge(port(table.Route{Hosts: shop, Login: shopLogin, OpenPort: true})),
 			after: edge(port(table.Route{Hosts: shop, Login: shopLogin})), want: "closes port 7000 access"},
 		"another balancer": {before: edge(limited), after: edge(limited).with(trusting),

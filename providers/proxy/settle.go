@@ -109,6 +109,9 @@ func (p *proxy) serve(all []app.Routed, rs []*plan.Resource) (ds diag.List) {
 		r.Spec, r.Words.Explain = spec, spec.explain(rs)
 		r.Words.Undo = undoRoutes(rs).Undo
 	}
+	for _, r := range p.protections {
+		r.Spec = newComingProtections(spec.list)
+	}
 	for _, r := range p.signed {
 		c := r.Spec.(tls.Certificate)
 		c.DNS = providers.SortedSet(names)

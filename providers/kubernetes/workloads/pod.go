@@ -89,6 +89,10 @@ func (w *writer) programs(s *app.Spec, b *Block) (drain time.Duration) {
 			}
 		}
 		w.probes(out, c.Health, own)
+		isRouted := func(p port) bool { return len(p.Routes) > 0 && p.protocol() == "TCP" }
+		if at := slices.IndexFunc(own, isRouted); at >= 0 && c.Health == nil && b.Readiness == nil {
+			out["readinessProbe"] = object{"tcpSocket": object{"port": own[at].number}, "periodSeconds": 2}
+		}
 		if r := b.Readiness; r != nil && len(s.Containers) > 0 {
 			w.errorf(r.Range, "Readiness check of several containers",
 				"Use the health block of each container instead.")

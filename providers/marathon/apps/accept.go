@@ -64,6 +64,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	}
 	a := w.app()
 	a.agents, a.declared = agentsOf(in, s)
+	a.overlaps, a.listening = s.Overlap.V, w.listeningChecks()
 	for _, v := range s.Volumes {
 		mount, found := mountOf(w.Def, v)
 		if v.Annotates() && !found {
@@ -104,7 +105,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 // tasksOf describes the tasks of a definition to their cluster.
 func tasksOf(in *providers.Instance, def object) mesos.Tasks {
 	t := mesos.Tasks{Of: string(in.Addr), At: in.Range, Role: text(def["role"]), Users: []string{text(def["user"])},
-		Persistent: hasPersistent(def), Image: hasImage(def)}
+		Persistent: hasPersistent(def), Image: hasImage(def), Pod: isPod(def)}
 	if isPod(def) {
 		t.Users = providers.Map(containers(def), func(c object) string { return cmp.Or(text(c["user"]), t.Users[0]) })
 	}

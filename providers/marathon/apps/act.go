@@ -25,17 +25,32 @@ func (a App) restart(s app.State) steps.Call {
 		return a.settled(now, f)
 	}
 	ensure := steps.Ensure(done, func(f plan.Facts) (steps.Ask, string) {
-		if !isPod(a.def) {
+		if !isPod(a.def) && s.Hold == nil {
 			return a.request(http.MethodPost, fmt.Sprintf("%s/restart?force=%t", a.path(), s.Forced), nil), ""
 		}
 		now, why := a.now(f)
-		return a.put(a.successor(now, s.Interrupted).label(now.with(nil)), false), cmp.Or(why, now.missing())
+		if why = cmp.Or(why, now.missing()); why != "" {
+			return steps.Ask{}, why
+		}
+		if s.Hold == nil { // the pod as it is, also with fields that we don't know
+			return a.put(a.successor(now, s.Interrupted).label(now.with(nil)), false), ""
+		}
+		return a.put(sendable(a.renewed(s, now)), false), ""
 	})
 	return a.call("restart "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
 		m := ensure(f, t)
 		m.Settle = steady
 		return m
 	})
+}
+
+// renewed returns the definition that Marathon has now, with a label that replaces its tasks.
+func (a App) renewed(s app.State, now shown) object {
+	def := copied(now.def)
+	for _, name := range readOnly {
+		delete(def, name)
+	}
+	return a.successor(now, s.Interrupted).label(held(def, s.Hold, now.Instances))
 }
 
 // Images implements app.Workload.

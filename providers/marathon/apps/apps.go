@@ -188,8 +188,10 @@ type App struct {
 	fallback bool
 	// portable are the directories of the host that its tasks may leave behind.
 	portable []string
-	// tested: its block allows a test instance.
-	tested bool
+	// tested: its block allows a test instance. overlaps: it asks for successors beside old tasks.
+	tested, overlaps bool
+	// listening has the checks that it gets with its next change, by their fields; see listeningChecks.
+	listening object
 }
 
 var _ app.App = App{}
@@ -204,6 +206,9 @@ func (a App) WithName(name string) app.Workload {
 
 // Apply implements app.Workload.
 func (a App) Apply(goal app.Goal, s app.State) []plan.Operation {
+	if s.Hold != nil && s.Hold.AtOnce && slices.Contains([]app.Goal{app.Deploy, app.GoBack, app.Restart}, goal) {
+		return a.replaceAtOnce(goal, s)
+	}
 	call := a.deploy
 	switch goal {
 	case app.Follow:

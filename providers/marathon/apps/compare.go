@@ -39,6 +39,9 @@ func (a App) Queries() []plan.Query {
 	if len(a.agents.API.Servers) > 0 {
 		out = append(append(out, a.agents), a.Tenant.Queries()...)
 	}
+	if a.heldData(a.def) != nil {
+		out = append(out, a.one()) // for the hosts of its tasks
+	}
 	if a.foreign() {
 		out = append(out, a.ask(infoPath))
 	}
@@ -136,11 +139,12 @@ func explained(err error) error {
 // includes the values that Marathon chose. left reports whether the configuration ignores a
 // field.
 func (a App) compared(s shown, left func(string) bool) (have, want object) {
-	have, want = normal(s.def, a.Version), normal(a.def, a.Version)
+	have, want = withoutListening(normal(s.def, a.Version)), withoutListening(normal(a.def, a.Version))
 	assigned(want, have, a.role())
 	if a.def["instances"] == nil || left("instances") {
 		want["instances"] = have["instances"]
 	}
+	have = a.withoutHold(have, want)
 	for prefix, env := range environments(have) {
 		for name := range env {
 			if v, sensitive := a.hidden[prefix+name]; sensitive && env[name] == v.Reveal() {
@@ -238,7 +242,8 @@ func (a App) Compare(in plan.Input) app.State {
 	if !out.ExternallyScaled {
 		out.Wanted = int(a.def["instances"].(float64))
 	}
-	if out.Deltas = a.differs(s, in); len(out.Deltas) > 0 {
+	out.Deltas = append(a.differs(s, in), a.repinned(in.Facts, s, out.Wanted)...)
+	if len(out.Deltas) > 0 {
 		out.Consequences.Effects = out.Takeover(in, app.Apps, a.id)
 	}
 	out.Replaces = out.Redefines()
@@ -246,7 +251,6 @@ func (a App) Compare(in plan.Input) app.State {
 		out.OnlyLabels = onlyIn(out.Deltas, "labels")
 		out.Consequences.Finders = a.pullFinders()
 		out.Consequences.Effects = append(out.Consequences.Effects, a.withdrawnRouters(s.def)...)
-		out.Consequences.Effects = append(out.Consequences.Effects, a.leftByUpdate(in.Facts, s.def)...)
 	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version
@@ -265,9 +269,21 @@ func (a App) Compare(in plan.Input) app.State {
 func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	now, _, _ := a.read(in.Facts)
 	refused, kept := "", 0
-	c.NoHealthCheck = len(healthChecks(a.def)) == 0 && a.def["readinessChecks"] == nil
+	c.NoHealthCheck = len(healthChecks(a.def))+len(a.listening) == 0 && a.def["readinessChecks"] == nil
+	if s.Exists && s.Replaces {
+		c.Hold, c.Effects = a.hold(in.Facts, now, s)
+		if len(a.listening) > 0 && len(healthChecks(now.def)) == 0 && !s.Restarts {
+			c.Notes = append(c.Notes, "it has a route and no health block, so it gets a check that its port accepts "+
+				"connections on 127.0.0.1")
+		}
+		a.def = held(a.def, c.Hold, s.Wanted)
+	} else if len(a.heldData(now.def)) > 0 {
+		a.def, c.Effects = pinned(a.def, pinnedHosts(now.def)), a.scaledOnPins(now, s.Wanted)
+	}
 	if s.Exists {
-		c.Least, c.Accepted = a.least(s)
+		if c.Least, c.Accepted = a.least(s); c.Hold != nil && c.Hold.AtOnce {
+			c.Least = 0
+		}
 		// No request spares these tasks, so a refusal would only hold up the repair.
 		if c.Displaced = a.displaced(now, s); c.Displaced > 0 {
 			c.Least, c.Accepted = c.Least-c.Displaced, true

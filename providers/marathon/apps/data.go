@@ -10,7 +10,6 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/placement"
 	mesosapi "github.com/clusterform/clusterform/providers/mesos/message"
-	"github.com/clusterform/clusterform/providers/mesos/workload"
 )
 
 // persistentNames returns the names of a definition's persistent volumes.
@@ -43,52 +42,48 @@ func localData(def object) (sources []string) {
 			sources = append(sources, source)
 		}
 	}
-	slices.Sort(sources)
-	return slices.Compact(sources)
+	return providers.SortedSet(providers.Map(sources, path.Clean))
 }
-
-var updateLeavesData = plan.Rule{Kind: plan.LeavesBehind,
-	When: "A deployment replaces tasks that can write to a directory or a Docker volume of their hosts, and may " +
-		"start them on other agents. A `shared` or `disposable` volume doesn't count.",
-	Unchecked: "whether it has files, and everything while the plan doesn't know all agents"}
 
 // boundData returns the directories and volumes of hosts that the tasks of a definition may keep data in.
 func (a App) boundData(def object) []string {
 	portable := providers.Map(a.portable, path.Clean)
 	return providers.Filter(localData(def), func(source string) bool {
-		return placement.MayHoldData(source) && !slices.Contains(portable, path.Clean(source))
+		return placement.MayHoldData(source) && !slices.Contains(portable, source)
 	})
 }
 
-// leftByUpdate returns the local data of a running definition that the new tasks may start without.
-func (a App) leftByUpdate(f plan.Facts, old object) (effects []plan.Effect) {
-	sources := a.boundData(old)
-	if len(sources) == 0 || hasPersistent(old) || !a.mayMove(f, old) { // a persistent volume holds its task
+// leftByTask returns the local data that the successor of one task may start without.
+func (a App) leftByTask(f plan.Facts, now shown, t task) (effects []plan.Effect) {
+	suitable, known := a.suitableHosts(f, now.def)
+	others := providers.Filter(now.Tasks, func(other task) bool { return !other.is(t) && other.mayRun() })
+	taken := func(host string) bool {
+		return slices.ContainsFunc(others, func(o task) bool { return o.Host == host })
+	}
+	if spreads := len(pinnedHosts(now.def)) > 1 || onePerHost(now.def); spreads {
+		suitable = slices.DeleteFunc(suitable, taken)
+	}
+	if taken(t.Host) || known && !slices.ContainsFunc(suitable, func(host string) bool { return host != t.Host }) {
 		return nil
 	}
-	for _, source := range sources {
-		effects = append(effects, updateLeavesData.On("the data in "+source,
-			"a new task may start without it on another agent", ""))
+	for _, source := range a.heldData(now.def) {
+		effects = append(effects, placement.DataLeft(source, "the data in "+source+" on "+a.Mesos.HostOf(t.Host),
+			"the new task may start without it on another agent",
+			"Restart the whole app, which keeps it with its data."))
 	}
 	return effects
 }
 
-// mayMove reports whether the new tasks may leave an agent that can run the old definition.
-func (a App) mayMove(f plan.Facts, old object) bool {
-	all, _, _ := a.registered(f)
-	hostsOf := func(def object) []string {
-		agents, _ := shapeOf(def, workload.AnyRole).Suitable(all)
-		return providers.SortedSet(providers.Map(agents, func(g agent) string { return g.Hostname }))
-	}
-	def := normal(a.def, a.Version)
-	holders, next := hostsOf(old), hostsOf(def)
-	admits := func(host string) bool { return slices.Contains(next, host) }
+func onePerHost(def object) bool {
 	isUnique := func(c []string) bool { return slices.Equal(c, []string{"hostname", "UNIQUE"}) }
-	instances := number(a.def["instances"], number(old["instances"], 1))
-	w := placement.Workload{Keeps: admits, Takes: admits, New: int(instances),
-		OnePerNode: slices.ContainsFunc(constraintsOf(def), isUnique)}
-	hosts := providers.SortedSet(slices.Concat(holders, next))
-	return slices.ContainsFunc(holders, func(host string) bool { return w.Parting(host, hosts) != placement.Stays })
+	return slices.ContainsFunc(constraintsOf(def), isUnique)
+}
+
+// mayLeave reports whether so many new tasks of a definition may leave one of the holders without a task.
+func mayLeave(holders, suitable []string, def object, instances int) bool {
+	admits := func(host string) bool { return slices.Contains(suitable, host) }
+	w := placement.Workload{Keeps: admits, Takes: admits, New: instances, OnePerNode: onePerHost(def)}
+	return slices.ContainsFunc(holders, func(host string) bool { return w.Parting(host, suitable) != placement.Stays })
 }
 
 // podWrites reports whether a container of a pod can write to one of its volumes.

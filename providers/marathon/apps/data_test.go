@@ -160,7 +160,7 @@ func TestSuccessorLacksWhatOthersHaveSet(t *testing.T) {
 	}
 }
 
-// updateEffects returns the effects of a new variable for an app that runs on one of two agents.
+// updateEffects returns the effects of a new variable for an app that runs on a1, one of two agents.
 func updateEffects(t *testing.T, fields string) []plan.Effect {
 	t.Helper()
 	const def = `{"id": "/shop/db", "role": "shop", "cmd": "serve", "env": {"A": "%d"}, %s}`
@@ -177,11 +177,14 @@ func updateEffects(t *testing.T, fields string) []plan.Effect {
 	f := listed(running(normal(old.def, old.Version)))
 	f[next.agents.Key()] = steps.HTTPFact{Status: 200, Body: []byte(`{"slaves": [
 		{"id": "S1", "hostname": "a1", ` + resources + `}, {"id": "S2", "hostname": "a2", ` + resources + `}]}`)}
-	s := next.Compare(plan.Input{Facts: f, Owned: &plan.Claim{}})
+	live := running(normal(old.def, old.Version))
+	live["tasks"] = []any{object{"id": "t1", "host": "a1", "state": "TASK_RUNNING"}}
+	f[next.one().Key()] = steps.HTTPFact{Status: 200, Body: encoded(object{"app": live})}
+	s := app.Resource{App: next}.State(plan.Input{Facts: f, Owned: &plan.Claim{}})
 	if !s.Replaces {
 		t.Fatalf("no task is replaced: %+v", s)
 	}
-	return s.Consequences.Effects
+	return s.Effects
 }
 
 func hostVolume(dir string) string {
@@ -201,13 +204,4 @@ func TestCasesOfAllPlatforms(t *testing.T) {
 		}
 		return updateEffects(t, `"instances": 1, `+fields)
 	}, datatest.Update)
-}
-
-func TestOneTaskPerAgentStaysWithItsData(t *testing.T) {
-	for instances, want := range map[int]int{1: 1, 2: 0} {
-		fields := fmt.Sprintf(`"instances": %d, "constraints": [["hostname", "UNIQUE"]], `, instances)
-		if got := updateEffects(t, fields+hostVolume("/srv/db")); len(got) != want {
-			t.Errorf("with %d instances: %v", instances, got)
-		}
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -143,7 +144,7 @@ func (a App) deploy(s app.State) steps.Call {
 		if scales {
 			return a.put(now.scaled(s.Wanted), true), now.missing()
 		}
-		return a.put(a.next(s, now), false), ""
+		return a.put(sendable(a.next(s, now)), false), ""
 	})
 	call := a.call("deploy "+a.id, func(f plan.Facts, t steps.Turn) steps.Move {
 		m := ensure(f, steps.Turn{Sent: t.Sent, Expired: t.Expired})
@@ -171,17 +172,31 @@ func (a App) deploy(s app.State) steps.Call {
 
 // next returns the whole definition that takes the place of what Marathon has now.
 func (a App) next(s app.State, now shown) object {
-	def := copied(a.def)
-	switch {
-	case now.def == nil:
-	case a.has(now): // another label would replace the tasks
-		def["labels"] = now.def["labels"]
-	default:
-		a.successor(now, s.Interrupted).label(def)
-	}
+	def, hold := copied(a.def), s.Hold
 	if s.ExternallyScaled && now.def != nil {
 		def["instances"] = float64(now.Instances)
 	}
+	if !s.Exists && a.heldData(now.def) != nil && !a.overlaps && !a.has(now) { // Marathon didn't answer the plan
+		hold = &app.Hold{Hosts: now.holders()}
+	}
+	added := a.listening
+	if a.has(now) && (hold == nil || slices.Equal(hold.Hosts, pinnedHosts(now.def))) {
+		hold, added = nil, object{} // any other value of these would replace the tasks
+		live, checks := copied(now.def), slices.Collect(maps.Keys(a.listening))
+		for _, field := range append(checks, "labels", "constraints", "upgradeStrategy") {
+			added[field] = take(live, field)
+		}
+	} else if now.def != nil {
+		a.successor(now, s.Interrupted).label(def)
+	}
+	for field, v := range copied(added) {
+		place(def, field, v)
+	}
+	return held(def, hold, int(number(def["instances"], 1)))
+}
+
+// sendable returns a whole definition in the form of its API.
+func sendable(def object) object {
 	if isPod(def) {
 		return toPod(def)
 	}

@@ -81,8 +81,9 @@ func (o overview) definitions() (out []object) {
 			out = append(out, fromPod(one.Spec))
 		}
 	}
-	for _, def := range out {
+	for i, def := range out {
 		delete(member(def, "labels"), replacesLabel)
+		out[i] = withoutListening(pinned(def, nil))
 	}
 	return out
 }

@@ -53,7 +53,7 @@ func (a App) ReplaceTask(ask app.Ask, id string) (r app.Replacement, _ error) {
 	}
 	old := found[0]
 	f, _ := ask() // Queries has the agents
-	r.Effects = a.leftByUpdate(f, before.def)
+	r.Effects = a.leftByTask(f, before, old)
 	r.Tasks, r.Left = []app.LiveTask{a.leaving(old)}, len(providers.Filter(before.Tasks, before.ready))
 	if before.ready(old) { // as in a rollout, one task may always be away, unless it is the only one
 		r.Left, r.Needed = r.Left-1, max(1, min(keeps(before.def, before.Instances), before.Instances-1))

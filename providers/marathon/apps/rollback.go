@@ -193,7 +193,7 @@ func (a App) restored(f plan.Facts, version string) (App, error) {
 		}
 	}
 	place(def, "labels."+ownerLabel, member(a.def, "labels")[ownerLabel])
-	a.def, a.hidden, a.restores = def, hidden, version
+	a.def, a.hidden, a.restores, a.listening = pinned(def, nil), hidden, version, nil
 	return a, nil
 }
 

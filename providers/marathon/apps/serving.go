@@ -2,8 +2,10 @@ package apps
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -89,6 +91,10 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		End:      App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	out.Version, _ = def["version"].(string)
+	if hosts := pinnedHosts(def); len(hosts) > 0 {
+		out.Held = fmt.Sprintf(" It stays on %s with its data in %s. %s", diag.Listed(hosts, 5),
+			strings.Join(localData(def), ", "), sharedRemedy)
+	}
 	if declared := s.seen.app(s.Platform, id); declared.tested && canBeCopied(def) {
 		out.Try = func(hostname string) []steps.Call {
 			return declared.testInstance(def, hostname).calls(workload.PullFailed)

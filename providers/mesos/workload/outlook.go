@@ -75,7 +75,7 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 		}
 		if room, why, lacks := lacksRoom(a); lacks {
 			refuse("App would have nowhere to run", stranded, a.Name, providers.Count(a.Serving, "serving task"),
-				why, room, a.Name, Setting)
+				why+a.Held, room, a.Name, Setting)
 		}
 	}
 	if i := slices.IndexFunc(changes, func(x Change) bool { return x.ClosesAPI }); i >= 0 {

@@ -61,6 +61,8 @@ type App struct {
 	UsesAgentAPI bool
 	// Portable are the directories of the host that its block calls shared or disposable.
 	Portable []string
+	// Held says why it stays on its hosts without constraints of its own, in sentences after a space; mostly "".
+	Held string
 
 	framework string // its id
 	inDocker  bool   // the containerizer docker runs some of its tasks

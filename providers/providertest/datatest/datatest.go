@@ -71,8 +71,8 @@ var (
 	podWaits          = difference{Kubernetes, named, "the plan says that the pod is down until its node is back"}
 	settingsOnMesos   = difference{Mesos, silent,
 		"tasks often mount /etc or /usr/lib writable and only read them, and their drains must not need consent"}
-	updateOnMesos = difference{Mesos, named,
-		"a deployment reads no agent, so it can't tell data from an empty directory or a network file system"}
+	updateOnMesos = difference{Mesos, silent, "the deployment keeps the tasks on their hosts"}
+	logsOnMesos   = difference{Mesos, silent, "logs hold no deployment back"}
 )
 
 type except []difference
@@ -96,8 +96,8 @@ var rows = []struct {
 
 	{Case{Update, free, Volume}, consent, except{boundOnMesos, boundOnKubernetes}},
 	{Case{Update, free, Directory}, consent, except{updateOnMesos}},
-	{Case{Update, free, Logs}, named, nil},
-	{Case{Update, free, Temporary}, named, nil},
+	{Case{Update, free, Logs}, named, except{logsOnMesos}},
+	{Case{Update, free, Temporary}, named, except{logsOnMesos}},
 	{Case{Update, free, Sockets}, silent, nil},
 	{Case{Update, pinned, Volume}, silent, nil},
 	{Case{Update, pinned, Directory}, silent, nil},

@@ -68,3 +68,39 @@ func WithoutLabels(backends []Backend) []Backend {
 	}
 	return backends
 }
+
+// Protections returns the addresses of the protected routes, with nothing but their protections.
+func (t Table) Protections() (out Table) {
+	for _, r := range t {
+		if r.Protections() != nil {
+			out = append(out, Route{Hosts: r.Hosts, Paths: r.Paths, Listen: r.Listen, TCP: r.TCP, OpenPort: r.OpenPort,
+				Login: r.Login, Allow: r.Allow, HTTPSOnly: r.HTTPSOnly})
+		}
+	}
+	return out
+}
+
+// Protected returns the table with the protections of the coming routes that share an address with its own.
+func (t Table) Protected(coming Table) Table {
+	byAddress := map[string]Route{}
+	for _, r := range coming {
+		for _, address := range r.Addresses() {
+			byAddress[address] = r
+		}
+	}
+	t = slices.Clone(t)
+	for i := range t {
+		r := &t[i]
+		for _, address := range r.Addresses() {
+			next := byAddress[address]
+			if len(next.Allow) > 0 {
+				r.Allow = next.Allow
+			}
+			if next.Login != nil && !r.TCP {
+				r.Login, r.OpenPort = next.Login, next.OpenPort
+			}
+			r.HTTPSOnly = r.HTTPSOnly || next.HTTPSOnly && len(r.Hosts) > 0
+		}
+	}
+	return t
+}

@@ -14,6 +14,8 @@ type Status struct {
 	// Error says why HAProxy doesn't run the present routes.
 	Error string `json:"error,omitempty"`
 	Table string `json:"table"` // digest of the table that it has read
+	// Protections is the digest of the ProtectionsFile that it has read.
+	Protections string `json:"protections,omitempty"`
 	// Waiting says, by name of a route, why its declared back ends aren't in force yet.
 	Waiting map[string]string `json:"waiting,omitempty"`
 	// Draining counts the connections to servers that have left, for DrainTimeout after the table changed.

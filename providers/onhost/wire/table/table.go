@@ -23,9 +23,10 @@ import (
 const (
 	ConfigDir       = "/etc/clusterform-proxy"
 	SettingsFile    = "settings.json"
-	PlatformsFile   = "platforms.json" // a list of feed.Access
-	TableFile       = "routes.json"    // a Table
-	CertificatesDir = "certificates"   // *.pem, each with its key inside or in *.pem.key
+	PlatformsFile   = "platforms.json"   // a list of feed.Access
+	TableFile       = "routes.json"      // a Table
+	ProtectionsFile = "protections.json" // a result of Table.Protections, which apply writes before the apps
+	CertificatesDir = "certificates"     // *.pem, each with its key inside or in *.pem.key
 
 	StateDir    = "/var/lib/clusterform-proxy" // HAProxy reads *.cfg from it
 	StateFile   = "state.json"

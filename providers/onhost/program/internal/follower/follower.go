@@ -64,14 +64,15 @@ type follower struct {
 	state     state
 	status    table.Status
 
-	tableRead time.Time // when the table changed
-	tableErr  error
-	dials     dialer
-	checks    checker
-	metrics   atomic.Pointer[snapshot]
-	written   map[string]string // digests of its files, by path
-	refused   refusal
-	names     naming
+	tableRead   time.Time // when the table changed
+	tableErr    error
+	protections table.Table
+	dials       dialer
+	checks      checker
+	metrics     atomic.Pointer[snapshot]
+	written     map[string]string // digests of its files, by path
+	refused     refusal
+	names       naming
 }
 
 // Run follows until the context ends.
@@ -135,6 +136,7 @@ func (f *follower) loop(ctx context.Context, answers <-chan answer) {
 	defer signal.Stop(signals)
 	for {
 		due := f.readTable() || f.drained() != f.status.Drained
+		due = f.readProtections() || due
 		due = f.readNames() || due
 		select {
 		case <-ctx.Done():
@@ -203,6 +205,17 @@ func (f *follower) readTable() bool {
 	}
 	f.state.Routes, f.status.Table, f.tableRead = routes, digest, time.Now()
 	f.reread()
+	return true
+}
+
+// readProtections reports whether they have changed. They stay if their file is missing or invalid.
+func (f *follower) readProtections() bool {
+	text, err := os.ReadFile(filepath.Join(f.ConfigDir, table.ProtectionsFile))
+	var list table.Table
+	if err != nil || table.Digest(text) == f.status.Protections || json.Unmarshal(text, &list) != nil {
+		return false
+	}
+	f.protections, f.status.Protections = list, table.Digest(text)
 	return true
 }
 

@@ -116,7 +116,7 @@ func weights(sides []side) map[string]int {
 func (f *follower) declared() (routes, unproven []table.Route) {
 	inForce := map[string][]table.Backend{}
 	f.status.Waiting = map[string]string{}
-	for _, r := range f.state.Routes {
+	for _, r := range table.Table(f.state.Routes).Protected(f.protections) {
 		name, why, serving := r.Name(), "", false
 		before := f.state.InForce[name]
 		if !slices.EqualFunc(before, r.Backends, sameShare) {

@@ -30,7 +30,7 @@ type refusal struct {
 // sync makes HAProxy serve what the follower knows, and records that.
 func (f *follower) sync(ctx context.Context) {
 	last := f.status
-	f.status = table.Status{Table: last.Table, PID: os.Getpid(), Drained: f.drained()}
+	f.status = table.Status{Table: last.Table, Protections: last.Protections, PID: os.Getpid(), Drained: f.drained()}
 	c, unusable := f.config()
 	f.checks.start()
 	err := errors.Join(f.publish(), f.enforce(ctx, c, unusable))

@@ -147,7 +147,7 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 	for i, rule := range rules { // after all redirects, so that no client sends its password in plain text
 		if rule.Login != nil {
 			f.line("  http-request auth realm %s if%s !{ http_auth(%s) }",
-				quote(rule.Login[0]), rule.condition, userlist(r, i))
+				quote(inHeaderQuotes.Replace(rule.Login[0])), rule.condition, userlist(r, i))
 		}
 	}
 	if r.Root != "" {
@@ -183,3 +183,6 @@ func (c Config) requests(f *file, r table.Route, rules []rule) {
 	}
 	f.own(c.Lines.Backend)
 }
+
+// inHeaderQuotes escapes a quoted-string of HTTP (RFC 9110, 5.6.4). HAProxy only adds the quotes.
+var inHeaderQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
