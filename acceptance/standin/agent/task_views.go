@@ -2,6 +2,7 @@ package agent
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"os"
@@ -159,5 +160,14 @@ func (a *Agent) readFile(w http.ResponseWriter, r *http.Request) {
 	if n, err := strconv.Atoi(q.Get("length")); err == nil && n >= 0 && n < len(data) {
 		data = data[:n]
 	}
-	endpoint.JSON(w, info.Object{{Name: "data", Value: string(data)}, {Name: "offset", Value: offset}})
+	quoted := []byte{'"'}
+	for _, b := range data { // as the real agent, it sends bytes that aren't UTF-8 unchanged
+		if b < ' ' || b == '"' || b == '\\' {
+			quoted = fmt.Appendf(quoted, `\u%04X`, b)
+		} else {
+			quoted = append(quoted, b)
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	fmt.Fprintf(w, `{"data":%s","offset":%d}`, quoted, offset)
 }

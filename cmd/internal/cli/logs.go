@@ -81,12 +81,21 @@ include a time zone.`,
 		f.Bytes = max(f.Lines*run.LogLineBytes, leastBytes)
 		asJSON := f.objects()
 		return a.with(ctx, f.hostFlags, dirOf(args[1:]), "", func(s *session) int {
-			return s.report(s.Logs(s.ctx, f.request(args[0]), func(lines []view.LogLine) {
-				view.List(a.out, lines, asJSON)
-			}))
+			return a.showLogs(s, f.request(args[0]), func(lines []view.LogLine) { view.List(a.out, lines, asJSON) })
 		})
 	})
 	return c
+}
+
+// showLogs follows logs only as long as somebody reads them.
+func (a *app) showLogs(s *session, r run.LogRequest, show func([]view.LogLine)) int {
+	ctx, stop := context.WithCancel(s.ctx)
+	defer stop()
+	return s.report(s.Logs(ctx, r, func(lines []view.LogLine) {
+		if show(lines); readerLeft(a.Stdout) {
+			stop()
+		}
+	}))
 }
 
 func (f *logFlags) setSince(text string) (err error) {
@@ -115,9 +124,9 @@ func (a *app) logs(block string, names func(*eval.Result) []string, c *cobra.Com
 		f.Run = argument(args, 1)
 		asJSON := f.objects()
 		return a.with(ctx, f.hostFlags, a.dir, "", func(s *session) int {
-			return s.report(s.Logs(s.ctx, f.request(args[0]), func(lines []view.LogLine) {
+			return a.showLogs(s, f.request(args[0]), func(lines []view.LogLine) {
 				view.List(a.out, providers.Map(lines, view.LogLine.OfApp), asJSON)
-			}))
+			})
 		})
 	})
 	return c

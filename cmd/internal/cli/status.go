@@ -75,6 +75,8 @@ don't affect the exit code.`,
 				switch {
 				case ds.HasErrors():
 					return exitCode(ds)
+				case watch > 0 && readerLeft(a.Stdout):
+					return exitOK
 				case watch > 0:
 					select {
 					case <-s.ctx.Done():

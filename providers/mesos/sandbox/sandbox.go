@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -111,7 +110,7 @@ type sandbox struct {
 	agent     steps.API
 	directory string
 	container string // its id in Mesos
-	at        int    // how much of the file was read; -1 at first
+	log       cursor
 }
 
 // locate finds the sandboxes of tasks: the masters know the agents, and the agents know the
@@ -126,7 +125,7 @@ func (c Cluster) locate(ask app.Ask, tasks []app.Instance) (boxes []*sandbox, er
 		if g, listed := agents[t.Node]; listed {
 			api := steps.API{Authorization: c.Masters.Authorization, TLS: c.Masters.TLS,
 				Servers: []steps.Server{{URL: scheme + "://" + g.Address()}}}
-			boxes = append(boxes, &sandbox{task: t, agent: api, at: -1})
+			boxes = append(boxes, &sandbox{task: t, agent: api, log: cursor{at: -1}})
 		}
 	}
 	if len(boxes) == 0 {
@@ -171,42 +170,4 @@ func each[T any](ask app.Ask, boxes []*sandbox, what string, path func(*sandbox)
 		err = take(boxes[i], answer)
 	}
 	return err
-}
-
-// page is how many bytes an agent returns per request (Mesos src/files/files.cpp).
-const page = 16 * 4096
-
-// routineLine matches the information that an executor or the fetcher writes to the task's stderr, such as each health
-// check. Their warnings and errors are no routine.
-var routineLine = lazy.Compile(`^I\d+ [\d:.]+ +\d+ (checker_process|exec|executor|fetcher|logging)\.cpp:`)
-
-// Logs implements app.Workload.Logs.
-func (c Cluster) Logs(ask app.Ask, tasks []app.Instance, stream string,
-	last int) (func() ([]app.LogChunk, error), error) {
-	// The answer for the offset -1 has the size of the file as its offset.
-	type part struct {
-		Data   string
-		Offset int
-	}
-	path := func(b *sandbox) string {
-		return "/files/read?" + url.Values{"path": {b.directory + "/" + stream},
-			"offset": {fmt.Sprint(b.at)}, "length": {fmt.Sprint(page)}}.Encode()
-	}
-	what := "the " + stream + " of its task"
-	boxes, err := c.locate(ask, tasks)
-	if err == nil {
-		err = each(ask, boxes, what, path, func(b *sandbox, p part) error {
-			b.at = max(0, p.Offset-last)
-			return nil
-		})
-	}
-	return func() (out []app.LogChunk, err error) {
-		err = each(ask, boxes, what, path, func(b *sandbox, p part) error {
-			if b.at += len(p.Data); p.Data != "" {
-				out = append(out, app.LogChunk{Task: b.task, Text: []byte(p.Data), Routine: routineLine})
-			}
-			return nil
-		})
-		return out, err
-	}, err
 }

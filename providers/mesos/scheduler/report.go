@@ -191,15 +191,15 @@ func output(ctx context.Context, c *Client, agent, framework, task, file string)
 func readAll(ctx context.Context, c *Client, agent, file string) (string, error) {
 	var out strings.Builder
 	for out.Len() < maxOutput {
-		var piece struct{ Data string }
+		var piece message.FilePart
 		err := c.get(ctx, fmt.Sprintf("%s/files/read?path=%s&offset=%d&length=65536", agent, url.QueryEscape(file), out.Len()), &piece)
 		if err != nil {
 			return "", err
 		}
-		if piece.Data == "" {
+		if len(piece.Data) == 0 {
 			break
 		}
-		out.WriteString(piece.Data)
+		out.Write(piece.Data)
 	}
 	return out.String(), nil
 }
