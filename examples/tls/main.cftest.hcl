@@ -2,9 +2,6 @@
 #
 #   clusterform test -var mesos_deb=mesos.deb
 
-# Isolated hosts get the certificate with their own addresses in it.
-lab { isolated = true }
-
 run "answers only with TLS" {
   assert {
     condition     = try(jsondecode(http("https://${host.m1.address}:5050/state").body).activated_slaves, 0) == 1

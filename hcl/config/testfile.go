@@ -26,9 +26,10 @@ type Test struct {
 
 // TestLab is the lab block: how the hosts of a test differ from the declared ones.
 type TestLab struct {
-	// Isolated hosts connect to nothing but each other and Reach.
+	// Isolated adapts the blocks of a file that only plans as for hosts, which are always isolated.
 	Isolated bool
-	Reach    []Word
+	// Reach is all that the hosts can connect to, apart from each other.
+	Reach []Word
 	// Omit are the addresses of blocks that the test leaves out.
 	Omit []Word
 	// MaxAgents is the number of hosts to which a larger group of agents shrinks; 0 keeps all.
@@ -174,7 +175,10 @@ func (d *decoder) testLab(b *hcl.Block) (lab TestLab) {
 	for _, a := range attributes(content.Attributes) {
 		switch a.Name {
 		case "isolated":
-			d.literal(a, &lab.Isolated)
+			if d.literal(a, &lab.Isolated) && !lab.Isolated {
+				d.errorf(Range(a.Expr.Range()), "Tests are always isolated", "Remove isolated, and list the servers "+
+					"that the hosts may connect to in reach. For all, set reach = [\"0.0.0.0/0\"].")
+			}
 		case "reach":
 			lab.Reach = d.words(a)
 		case "omit":
@@ -186,10 +190,6 @@ func (d *decoder) testLab(b *hcl.Block) (lab TestLab) {
 				d.errorf(Range(a.Expr.Range()), "Invalid value", "max_agents is a number of hosts, or 0 for all.")
 			}
 		}
-	}
-	if len(lab.Reach) > 0 && !lab.Isolated {
-		d.errorf(lab.Reach[0].Range, "Argument without effect",
-			"These hosts can reach everything. Set isolated = true, or remove reach.")
 	}
 	return lab
 }

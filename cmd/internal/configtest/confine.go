@@ -14,6 +14,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/cmd/internal/mirror"
+	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
@@ -50,7 +51,7 @@ func (a *adapter) confine(in *providers.Instance) bool {
 	})
 	for name, v := range in.Body.Attrs {
 		reaches, value := in.Schema.Attrs[in.Schema.Current(name)].Reaches, stringIn(v.Value)
-		isForeign := has(reaches, providers.ReachesServer) && !a.isOwn(value, in.World)
+		isForeign := has(reaches, providers.ReachesServer) && !a.isOwn(value, in.World) && !a.mayReach(value)
 		if value != "" && (isForeign || has(reaches, providers.ReachesExisting)) {
 			a.omitted[in.Addr.Block()] = fmt.Sprintf("because its %s names a server outside the test", name)
 			return false
@@ -82,8 +83,9 @@ func (a *adapter) confineBody(in *providers.Instance, b providers.Body, schema *
 			if v.Value == cty.NilVal || v.Value.IsNull() {
 				a.noteRead(in, reach.Kind, attribute.Default(), diag.Range{})
 			}
+			isBlock := reach.Kind == providers.ReachesImage && stringIn(v.Value) == "" // such as image.web
 			eachString(name, v.Value, func(key, text string) {
-				if reach.Key == "" || reach.Key == key {
+				if reach.Key == "" && (!isBlock || key == "ref") || reach.Key == key {
 					a.noteRead(in, reach.Kind, text, v.At)
 				}
 			})
@@ -163,7 +165,8 @@ func (a *adapter) noteRead(in *providers.Instance, kind providers.ReachKind, tex
 	case providers.ReachesPlain:
 		a.plain = append(a.plain, text)
 	case providers.ReachesTag:
-		if push := in.Body.Attrs["push"].Value; push == cty.NilVal || !push.RawEquals(cty.False) {
+		push, onHost := in.Body.Attrs["push"].Value, hostsNamedIn(registryOf(text), in.World) != nil
+		if !onHost && (push == cty.NilVal || !push.RawEquals(cty.False)) {
 			a.pushed, a.pulled = append(a.pushed, text), append(a.pulled, registryOf(text))
 			a.remark("%s is pushed to a registry of the test, instead of %s.", in.Addr, registryOf(text))
 		}
@@ -215,6 +218,18 @@ func (a *adapter) isOwn(address string, w *providers.World) bool {
 	}
 	isOwn := func(word string) bool { return slices.Contains(own, word) }
 	return hostsNamedIn(address, w) != nil || slices.ContainsFunc(hostWord.FindAllString(address, -1), isOwn)
+}
+
+// mayReach reports whether an address names a server that the lab block lists in reach.
+func (a *adapter) mayReach(address string) bool {
+	if u, err := url.Parse(address); err == nil && u.Host != "" {
+		address = u.Host
+	}
+	words := hostWord.FindAllString(address, -1)
+	return slices.ContainsFunc(a.lab.Reach, func(w config.Word) bool {
+		host, _, _ := strings.Cut(w.Text, ":")
+		return slices.Contains(words, host)
+	})
 }
 
 // addAlias notes a name under which the blocks know a host.

@@ -67,9 +67,15 @@ func (f *file) isolate(ctx context.Context) error {
 		}
 	}
 	names, diverted := s.served(m.Gateway)
+	own := map[string]string{}
+	for host, h := range hosts {
+		for _, name := range append([]string{host, h.Address}, s.aliases[host]...) {
+			own[name] = h.Address
+		}
+	}
 	var err error
 	m.mirror, err = mirror.Start(mirror.Options{Dir: filepath.Join(m.Dir, "mirror"), Address: m.Gateway,
-		Clients: m.Network, Names: names, Sources: s.sources, Tags: s.pushed,
+		Clients: m.Network, Names: names, Sources: s.sources, Tags: s.pushed, Hosts: own,
 		Upstream: f.upstream()})
 	if err == nil {
 		err = m.Isolate(ctx, lab.Isolation{Reachable: reachable, Diverted: diverted, Target: m.mirror.Address})
@@ -101,8 +107,12 @@ func (f *file) blameIsolation(r view.TestResult) {
 	}
 	if failures == nil && r.Status == view.TestError &&
 		blocked.MatchString(fmt.Sprint(r.Diagnostics.Err(), r.Journals)) {
-		f.View.Note("If this needs a server outside the test, let the hosts reach one (-reach), or leave " +
-			"the block out (-omit).")
+		reach, omit := "reach in the lab block", "omit"
+		if f.isRehearsal() {
+			reach, omit = "-reach", "-omit"
+		}
+		f.View.Note(fmt.Sprintf("If this needs a server outside the test, let the hosts reach one (%s), or leave "+
+			"the block out (%s).", reach, omit))
 	}
 }
 

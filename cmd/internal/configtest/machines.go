@@ -46,7 +46,8 @@ type Machines struct {
 	Gateway netip.Addr
 	Network netip.Prefix
 	// Plug connects a host to the network, or cuts it off.
-	Plug    func(ctx context.Context, host string, in bool) error
+	Plug func(ctx context.Context, host string, in bool) error
+	// Isolate is nil for machines without a network.
 	Isolate func(context.Context, lab.Isolation) error
 	Remove  func(context.Context) error
 	Kept    string // says how to look at the hosts and how to remove them
@@ -55,7 +56,7 @@ type Machines struct {
 	// Slowdown is about how many times longer than usual programs take on them; 0 means 1.
 	Slowdown time.Duration
 
-	mirror *mirror.Mirror // nil unless they are isolated
+	mirror *mirror.Mirror // nil until they are isolated
 }
 
 // engines are packages of container engines, which need hosts of their own kind.
@@ -104,7 +105,7 @@ func (f *file) provide(ctx context.Context) (first int, err error) {
 	} else {
 		f.machines, err = f.Make(ctx, f.site.wanted(), f.Lab.Suite)
 	}
-	if err == nil && f.Lab.Isolated {
+	if err == nil && f.machines.Isolate != nil {
 		f.View.Running("hosts", "isolating them", false)
 		err = f.isolate(ctx)
 	}

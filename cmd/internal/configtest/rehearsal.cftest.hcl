@@ -1,5 +1,4 @@
 lab {
-  isolated   = true
   max_agents = MAX_AGENTS
   reach      = REACH
   omit       = OMIT

@@ -17,6 +17,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/image"
 )
 
 // site adapts the configurations of a test file to its hosts, as the lab block asks. It learns what they need while
@@ -119,6 +120,9 @@ func (s *site) unknownOmissions() (ds diag.List) {
 func (s *site) expanded(handle any) {
 	if builder, ok := handle.(*images.Builder); ok {
 		s.registries = append(s.registries, builder.Registries...)
+	}
+	if h, ok := handle.(*image.Handle); ok && h.Builder.Host != "" { // that host pulls the bases
+		s.pulled = append(s.pulled, providers.Map(h.Product.Recipe.Bases(), registryOf)...)
 	}
 	AddAgents(s.machines, handle)
 }

@@ -88,7 +88,13 @@ type file struct {
 }
 
 func (t *Tests) open(f *config.Test) *file {
-	return &file{Tests: t, Test: f, site: newSite(f.Lab), sources: Sources([]*config.Test{f})}
+	lab := f.Lab
+	lab.Isolated = lab.Isolated || needsHosts(f)
+	return &file{Tests: t, Test: f, site: newSite(lab), sources: Sources([]*config.Test{f})}
+}
+
+func needsHosts(f *config.Test) bool {
+	return slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
 }
 
 // lacks returns the result of all files with hosts if this machine lacks something for one of them, or else nil.
@@ -110,10 +116,7 @@ func (t *Tests) lacks(ctx context.Context, files []*file) *view.TestResult {
 	return &lacks
 }
 
-func (f *file) makesHosts() bool {
-	return !f.unchanged && f.failed == nil &&
-		slices.ContainsFunc(f.Runs, func(r *config.TestRun) bool { return r.Command != "plan" })
-}
+func (f *file) makesHosts() bool { return !f.unchanged && f.failed == nil && needsHosts(f.Test) }
 
 // run runs a prepared file. Only the first file with hosts shows the diagnostics of lacks.
 func (f *file) run(ctx context.Context, lacks *view.TestResult) bool {

@@ -15,7 +15,7 @@ import (
 	"github.com/clusterform/clusterform/providers/all"
 )
 
-// Only the second file needs a builder and a scanner, and the first one would make hosts before it.
+// Only the second file needs a builder, and the first one would make hosts before it.
 func TestNoHostIsMadeIfThisMachineLacksSomething(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const main = `
@@ -24,7 +24,6 @@ host "h" { address = "h.example.com" }
 image "a" {
   count = var.images
   from  = "scratch"
-  scan { command = ["no-such-scanner"] }
 }`
 	if err := os.WriteFile("main.cf.hcl", []byte(main), 0o644); err != nil {
 		t.Fatal(err)
@@ -50,7 +49,7 @@ image "a" {
 		t.Error("the tests passed")
 	}
 	for text, want := range map[string]int{"The lab needs root": 1, "No builder answers": 1,
-		"can't run no-such-scanner": 1, "hosts were asked for": 0} {
+		"hosts were asked for": 0} {
 		if got := strings.Count(said.String(), text); got != want {
 			t.Errorf("%q stands %d times in:\n%s", text, got, &said)
 		}

@@ -45,6 +45,8 @@ type Options struct {
 	Sources []Source
 	// Tags are the names of images that are pushed.
 	Tags []string
+	// Hosts has the addresses of the test's hosts, by each of their names. A registry there is a part of the test.
+	Hosts map[string]string
 	// Upstream reads all other images.
 	Upstream *registry.Client
 }
@@ -55,11 +57,11 @@ type Mirror struct {
 	// Certificate is the PEM text that clients must trust.
 	Certificate string
 
-	o        Options
-	images   *images
-	server   *http.Server
-	direct   *http.Transport
-	failures failures
+	o               Options
+	images          *images
+	server          *http.Server
+	direct, toHosts *http.Transport
+	failures        failures
 }
 
 // Start starts a mirror on a free port.
@@ -83,18 +85,33 @@ func Start(o Options) (*Mirror, error) {
 		return loopback.DialContext(ctx, network, m.Address.String())
 	}
 	m.direct = &http.Transport{DialContext: dial, DialTLSContext: dial}
+	m.toHosts = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // they were just made
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			name, port, _ := net.SplitHostPort(address) // the transport has joined them
+			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(o.Hosts[name], port))
+		}}
 	m.server = &http.Server{Handler: m, ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}
 	secure := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	go func() { _ = m.server.Serve(eitherListener{l, secure}) }() // it ends with Close
 	return m, nil
 }
 
-// Transport sends every request of this process to the mirror.
-func (m *Mirror) Transport() http.RoundTripper { return m.direct }
+// Transport sends every request of this process to the mirror, or to a host of the test.
+func (m *Mirror) Transport() http.RoundTripper { return detour{m} }
+
+type detour struct{ *Mirror }
+
+func (d detour) RoundTrip(r *http.Request) (*http.Response, error) {
+	if d.o.Hosts[r.URL.Hostname()] != "" {
+		return d.toHosts.RoundTrip(r)
+	}
+	return d.direct.RoundTrip(r)
+}
 
 // Close ends the server and its connections.
 func (m *Mirror) Close() {
 	m.direct.CloseIdleConnections()
+	m.toHosts.CloseIdleConnections()
 	_ = m.server.Close() // nothing is written at the end
 }
 
