@@ -34,17 +34,19 @@ func lineEnds(src []byte, name string) hcl.Diagnostics {
 	return nil
 }
 
-var spaceAfterMarker = lazy.Compile(`<<-?[\w-]+[ \t]+\r?$`)
+var spaceAfterMarker = lazy.Compile(`<<-?([\w-]+[ \t]+(#.*)?|[ \t]+[\w-]+[ \t]*)\r?$`)
 
-// heredocSpace replaces the errors that follow from a space after the marker of a heredoc.
+// heredocSpace replaces the errors that follow from a space at the marker of a heredoc.
 func heredocSpace(src []byte, ds hcl.Diagnostics) hcl.Diagnostics {
-	if !ds.HasErrors() || ds[0].Subject == nil {
-		return ds
+	for _, d := range ds[:min(len(ds), 100)] { // those of the heredoc's text may come first
+		if d.Subject == nil {
+			continue
+		}
+		start := bytes.LastIndexByte(src[:min(d.Subject.Start.Byte, len(src))], '\n') + 1
+		if line, _, _ := bytes.Cut(src[start:], []byte("\n")); spaceAfterMarker.Match(line) {
+			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Space after a heredoc marker", Subject: d.Subject,
+				Detail: "The marker must follow << or <<- directly, and end the line. Remove the spaces."}}
+		}
 	}
-	line, _, _ := bytes.Cut(src[min(ds[0].Subject.Start.Byte, len(src)):], []byte("\n"))
-	if !spaceAfterMarker.Match(line) {
-		return ds
-	}
-	return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Space after a heredoc marker", Subject: ds[0].Subject,
-		Detail: "The line must end right after the marker. Remove the spaces at its end."}}
+	return ds
 }

@@ -68,6 +68,12 @@ func (cs *Clusters) expandManifest(in *providers.Instance, b *manifestBlock) (x 
 			"that it had before. Check the file or the program that writes it. To delete the objects, remove the "+
 			"block or set count = 0.")
 	}
+	isPolicy := func(o kube.Object) bool { return kindOf(o) == policyKind }
+	if c.installed != nil && c.installed.Bridged && slices.ContainsFunc(objects, isPolicy) {
+		return x, diag.Errorf(b.Content.At, "NetworkPolicy would have no effect", "The network \"bridge\" of %s "+
+			"doesn't enforce policies, so all pods would stay open. Remove the policy, or create the cluster with "+
+			"network = \"none\" and a plugin that enforces them.", c.Lane)
+	}
 	x.Resources, ds = c.objects(in, b, objects)
 	return x, ds
 }

@@ -36,7 +36,7 @@ type block struct {
 	Drained   providers.Attr[providers.Hosts]      `cf:"drained" doc:"managers and workers that must not run tasks"`
 	Labels    providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels set by other tools are kept"`
 	Addresses providers.Attr[map[string]string]    `cf:"addresses" doc:"IP addresses that nodes advertise, by host; default: the host's address"`
-	Pool      providers.Attr[providers.StringList] `cf:"address_pool" doc:"ranges from which overlay networks get their subnets; fixed when the swarm is created; default: 10.0.0.0/8"`
+	Pool      providers.Attr[providers.StringList] `cf:"address_pool" doc:"ranges from which overlay networks get their subnets; fixed when the swarm is created; default: 10.0.0.0/8, or a free private range if a node is in that"`
 	Subnet    providers.Attr[int]                  `cf:"subnet_size" doc:"prefix length of these subnets; fixed when the swarm is created; default: 24"`
 	Autolock  providers.Attr[bool]                 `cf:"autolock" doc:"encrypt the managers' keys, so that a restarted manager needs the unlock key; default: the swarm's current setting"`
 	UnlockKey providers.Attr[secret.Text]          `cf:"unlock_key" doc:"output of docker swarm unlock-key; needed only if no other manager can provide the key"`

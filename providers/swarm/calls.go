@@ -111,7 +111,7 @@ func (o operator) addresses() map[string]any {
 
 func (o operator) create() steps.Call {
 	body := o.addresses()
-	body["DefaultAddrPool"], body["SubnetSize"] = o.Swarm.rules.pool, cmp.Or(o.Swarm.rules.subnetSize, 24)
+	body["DefaultAddrPool"], body["SubnetSize"] = o.Swarm.newPool(), cmp.Or(o.Swarm.rules.subnetSize, 24)
 	body["Spec"] = map[string]any{"Labels": map[string]string{OwnerLabel: o.Swarm.Owner}}
 	return o.onEngine("create the swarm", isActive, o.toEngine("/swarm/init", body).Always)
 }
