@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/clusterform/clusterform/plan/lazy"
 )
@@ -50,8 +51,25 @@ func File(name string, content []byte) bool {
 	if bytes.IndexByte(content, 0) >= 0 {
 		return slices.Contains(keyStores, path.Ext(name)) && !strings.Contains(strings.ToLower(name), "trust")
 	}
-	return Text(noValue.ReplaceAllString(string(content), "\n"))
+	text := string(content)
+	if PrivateKey(content) || netrc.find(text) != nil { // these have several lines
+		return true
+	}
+	for line := range strings.Lines(text) {
+		verdict, known := lineVerdicts.Load(line)
+		if !known {
+			verdict = Text(noValue.ReplaceAllString(line, ""))
+			lineVerdicts.Store(strings.Clone(line), verdict)
+		}
+		if verdict.(bool) {
+			return true
+		}
+	}
+	return false
 }
+
+// lineVerdicts remembers the lines of files: those of a template are mostly the same on all hosts.
+var lineVerdicts sync.Map
 
 // noValue matches a separator that a sentence, code or HTML follows. A plan can afford to hide such a text, but a file
 // that is closed for it locks its readers out.

@@ -37,6 +37,9 @@ var (
 		`(-----BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----)(?:\s|\\[rn])+(?:[A-Za-z0-9+/]{40}|Proc-Type)`)
 )
 
+// netrc is the form of netrc(5).
+var netrc = form{"machine", lazy.Compile(`\bmachine\s+\S+\s+login\s+\S+\s+password\s+(\S+)`)}
+
 var forms = []form{
 	// A URL with a password (RFC 3986, 3.2.1). Its user may be a mail address.
 	{"@", lazy.Compile(`://[^/\s]*:([^/@\s]+)@`)},
@@ -65,8 +68,7 @@ var forms = []form{
 	{"EnvVarString(", lazy.Compile(`EnvVarString\((.*?)\)[,)]`)},
 	{`\"Env\"`, lazy.Compile(`\\"Env\\": \[(.*?)\\n *\]`)},
 	{"(*)", lazy.Compile(`(?:credentials|password|secret) \(\*\) = (.+)`)},
-	// netrc(5).
-	{"machine", lazy.Compile(`\bmachine\s+\S+\s+login\s+\S+\s+password\s+(\S+)`)},
+	netrc,
 	// The settings of Redis.
 	{"requirepass", lazy.Compile(`(?m)^\s*requirepass +(\S+)`)},
 	{"auth", lazy.Compile(`(?m)^\s*(?:masterauth|sentinel auth-pass \S+) +(\S+)`)},

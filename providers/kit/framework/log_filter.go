@@ -61,10 +61,9 @@ func (f *Framework) filterLog(d *daemon.Daemon, etc []string) {
 	filter := d.Add("log_filter", f.logFilter(), slices.Concat(d.Needs, etc)...)
 	dropIn, service := d.QuietDropIn("log_options", f.logDropIn()), steps.Service{Name: f.Name}
 	dropIn.Needs = append(dropIn.Needs, filter.Key())
-	filter.Words.Generated, filter.Asks = true, append(filter.Asks, service)
-	filter.Weigh = func(c *plan.Change, in plan.Input) {
+	filter.Words.Generated, dropIn.Asks = true, append(dropIn.Asks, service)
+	dropIn.Weigh = func(c *plan.Change, in plan.Input) {
 		if process, _ := service.In(in.Facts); c.IsChange() && process.Running() {
-			c.Deltas = []plan.Delta{{Field: "content", After: "a filter that hides secrets in the log"}}
 			c.Notes = append(c.Notes, f.Title+" logs passwords and variables without this filter, which takes "+
 				"effect at its next start: clusterform reboot -daemon="+f.Name)
 		}
