@@ -162,7 +162,7 @@ func TestFindingsBeforePush(t *testing.T) {
   tags = ["%s/tested/files:1"]
 }`, shared.Registry.Host)})
 	r := must(t, d, 0, "image", "build")
-	want(t, r.Stdout, `credential /app/.env: .*credential /app/.npmrc: .*root-user: .*image.files on builder`)
+	want(t, r.Stdout, `credential /app/.env: .*credential /app/.npmrc: .*root-user: .*image.files: create`)
 	want(t, r.Stderr, `Image may contain credentials.*/app/.env\n.*/app/.npmrc`)
 	if strings.Contains(r.Stdout+r.Stderr, ".env.example") {
 		t.Errorf("an example counts as a credential: %s", r)
