@@ -24,6 +24,8 @@ type Options struct {
 	Allow []string
 	// Force lets changes cancel those that others are making to the same object, instead of waiting.
 	Force bool
+	// Renew replaces the certificates of hosts, however long they are still valid.
+	Renew bool
 	// Rollback plans the rollback of the last rollout.
 	Rollback bool
 	// Maintenance names the command, if the plan works on hosts without applying the configuration:

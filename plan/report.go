@@ -12,6 +12,8 @@ type Report struct {
 	Findings []Finding
 	// Notes are worth knowing, but change no exit code and stop no run.
 	Notes []Finding
+	// Open names what strangers can use. Status collects it in one report, and drops the reports without a Kind.
+	Open []string `json:"-"`
 	// Parts are the things that it consists of, such as tasks. Only the status of one thing asks for them.
 	Parts []Report `json:"-"`
 	// Unknown: its host can't be read, which is a finding about the host.

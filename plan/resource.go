@@ -131,6 +131,8 @@ type Input struct {
 	Hung string
 	// Force: the run may cancel a change that somebody else is making to the object.
 	Force bool
+	// Renew is Options.Renew.
+	Renew bool
 	// Ignored are the resource's IgnoreChanges; see Ignores.
 	Ignored []string
 	// Predecessors are the objects that this one replaces: see Declared.Coexists. They are removed

@@ -11,6 +11,7 @@
 package providers
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -121,6 +122,13 @@ type World struct {
 	Dir     string // of the module the block stands in, for relative paths
 	Hosts   map[string]*Host
 	Secrets *secret.Set
+	// Secret is the one of the configuration, if it names one. Seeds replace those of blocks. See Key for both.
+	Secret secret.Text
+	Seeds  map[plan.Addr]string
+	// LacksSecret says that the block belongs to another configuration, whose secret this one doesn't have.
+	LacksSecret bool
+	// Disposable says that throw-away hosts stand in for the declared ones.
+	Disposable bool
 	// Handles are the Expansion.Handle of instances expanded so far, by
 	// address; everything a block refers to is among them.
 	Handles map[string]any
@@ -159,6 +167,8 @@ type Host struct {
 	Name    string
 	Addr    plan.Addr // of the block: host.m["m1"]
 	Address string
+	// Private is the address in the cluster's own network, "" if none is declared; see Internal.
+	Private string
 	Labels  map[string]string
 	Range   diag.Range
 	SSH     SSH // host block over the ssh block it follows
@@ -175,8 +185,12 @@ type Host struct {
 
 // Names returns all names and addresses under which the host is known, in lower case. Those of its daemons come first.
 func (h *Host) Names() []string {
-	return Map(slices.Concat(h.Aliases, []string{h.Address, h.Name}), strings.ToLower)
+	return Map(slices.Concat(h.Aliases, slices.Compact([]string{h.Internal(), h.Address}), []string{h.Name}),
+		strings.ToLower)
 }
+
+// Internal returns the address that the host's daemons announce and listen on.
+func (h *Host) Internal() string { return cmp.Or(h.Private, h.Address) }
 
 // Is reports whether the host is known under a name or an address.
 func (h *Host) Is(name string) bool {
@@ -230,6 +244,8 @@ type Expansion struct {
 	// Handle is Go data for blocks that refer to this one. Together with errors it lets these
 	// blocks be checked too: nothing else of the expansion is used then but its attributes.
 	Handle any
+	// Logins are those with which operators use the block's servers.
+	Logins []Login
 	// Aliases has, by host, the names and addresses under which the daemons of the block are known.
 	Aliases map[string][]string
 	// API, when not nil, makes the block a lane that has its address as a name; see plan.Desired.APIs.

@@ -44,6 +44,8 @@ type Settings struct {
 	VersionRange    diag.Range
 	Baseline        string // a file of the directory; see plan.Baseline
 	BaselineKey     string // the name of a variable
+	Secret          string // likewise
+	SecretRange     diag.Range
 	BaselineRange   diag.Range
 	Range           diag.Range // zero when there is no such block
 }

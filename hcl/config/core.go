@@ -39,6 +39,7 @@ func Core() []CoreBlock {
 type settingsSpec struct {
 	Name            providers.Attr[string] `cf:"name" doc:"name under which hosts remember what this configuration owns; default: the name of the directory"`
 	RequiredVersion providers.Attr[string] `cf:"required_version" doc:"versions of clusterform that can use the configuration, such as \">= 0.1\""`
+	Secret          providers.Attr[string] `cf:"secret" doc:"a sensitive variable with at least 32 random characters; the logins and CAs of ZooKeeper, Mesos and Marathon are derived from it"`
 	Baseline        providers.Attr[string] `cf:"baseline" doc:"file with differences that plans leave alone, as clusterform adopt writes it"`
 	BaselineKey     providers.Attr[string] `cf:"baseline_key" doc:"a sensitive variable with the key of the baseline's digests of secrets, as clusterform adopt writes it"`
 }

@@ -86,13 +86,10 @@ func (d *decoder) settings(b *hcl.Block) {
 		s.BaselineRange = Range(a.Expr.Range())
 	}
 	if a := content.Attributes["baseline_key"]; a != nil {
-		if t, _ := hcl.AbsTraversalForExpr(a.Expr); len(t) == 2 && t.RootName() == "var" {
-			name, _ := t[1].(hcl.TraverseAttr)
-			s.BaselineKey = name.Name
-		} else {
-			d.errorf(Range(a.Expr.Range()), "Not a variable",
-				"baseline_key must be a variable, such as var.baseline_key.")
-		}
+		s.BaselineKey = d.variableName(a)
+	}
+	if a := content.Attributes["secret"]; a != nil {
+		s.Secret, s.SecretRange = d.variableName(a), Range(a.Expr.Range())
 	}
 	if a := content.Attributes["name"]; a != nil {
 		d.literal(a, &s.Name)
@@ -102,6 +99,16 @@ func (d *decoder) settings(b *hcl.Block) {
 		d.literal(a, &s.RequiredVersion)
 		s.VersionRange = Range(a.Expr.Range())
 	}
+}
+
+// variableName decodes an attribute that must be a variable, since its value is needed before all blocks.
+func (d *decoder) variableName(a *hcl.Attribute) string {
+	if t, _ := hcl.AbsTraversalForExpr(a.Expr); len(t) == 2 && t.RootName() == "var" {
+		name, _ := t[1].(hcl.TraverseAttr)
+		return name.Name
+	}
+	d.errorf(Range(a.Expr.Range()), "Not a variable", "%s must be a variable, such as var.%[1]s.", a.Name)
+	return ""
 }
 
 // literal decodes an attribute that must be a constant, since it is needed

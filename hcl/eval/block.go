@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -50,6 +51,10 @@ func (s *scope) block(n *node) bool {
 	if e := s.external; e != nil {
 		b.world.Name, b.world.Handles = e.name, e.handles
 	}
+	root := cmp.Or(s.external, s.run.root)
+	b.world.Secret, b.world.Seeds = root.secret(), s.run.opts.Seeds
+	b.world.LacksSecret = root.lacksSecret
+	b.world.Disposable = s.run.opts.Disposable
 	b.keep = it.used || s.run.opts.Values
 	if !b.start(insts) || !b.hasRoom(len(insts)*len(b.on)) {
 		return false
@@ -286,6 +291,10 @@ func (b *blockRun) adopt(in instance, addr plan.Addr, x providers.Expansion) {
 	}
 	r.groups = append(r.groups, x.Groups...)
 	r.reporters = append(r.reporters, x.Reporters...)
+	for _, login := range x.Logins {
+		login.Block = addr
+		r.operators = append(r.operators, login)
+	}
 	for name, aliases := range x.Aliases {
 		if h := r.hosts[name]; h != nil {
 			h.Aliases = append(h.Aliases, aliases...)

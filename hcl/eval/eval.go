@@ -84,6 +84,10 @@ type Options struct {
 	// or placeholders for them, so that they can be used everywhere. It's called for instances
 	// that others refer to. nil knows none.
 	Known func(addr plan.Addr, x providers.Expansion) map[string]cty.Value
+	// Seeds is providers.World.Seeds.
+	Seeds map[plan.Addr]string
+	// Disposable says that the hosts are those of a test: they need no secret, and get no login of the real ones.
+	Disposable bool
 	// Placement puts other machines in the place of all hosts: for tests. nil leaves them.
 	Placement *Placement
 }
@@ -115,6 +119,10 @@ type Result struct {
 	SSH providers.SSH
 	// OtherSSH are the root module's ssh blocks in the order of their names, if none is the default.
 	OtherSSH []providers.SSH
+	// Logins are those of the blocks of this configuration, in the order of their evaluation.
+	Logins []providers.Login
+	// SecretVariable names the variable with its secret, "" for none.
+	SecretVariable string
 	// Missing are the required variables without a value, with AllowMissing.
 	Missing []string
 	// Name is that of the configuration.
@@ -141,6 +149,9 @@ func (r *run) result() (*Result, diag.List) {
 	r.load()
 	res := &Result{Hosts: r.hosts, Secrets: r.secrets, Sources: r.sources, Dir: r.dir, Name: r.name, Missing: r.missing, run: r}
 	ds := r.finish()
+	if r.root != nil {
+		res.SecretVariable = r.root.prog.cfg.Settings.Secret
+	}
 	if h, ok := r.handles["ssh.default"].(sshHandle); ok {
 		res.SSH = h.SSH
 	} else if o.Placement == nil {
@@ -156,7 +167,7 @@ func (r *run) result() (*Result, diag.List) {
 	if !ds.HasErrors() && len(r.missing) == 0 {
 		res.Desired = r.desired()
 		res.Outputs = r.outputs
-		res.Deferred = r.deferred
+		res.Deferred, res.Logins = r.deferred, r.operators
 	}
 	// Plans need only the handles of platforms, and there may be as many others as resources.
 	if !r.opts.Values {
@@ -218,6 +229,9 @@ type run struct {
 	baseline    plan.Baseline
 	secretFiles []string // see readsSecretsFrom
 	baselineKey secret.Text
+	operators   []providers.Login
+	// secretVariables are those with the secrets of this configuration and of others.
+	secretVariables []string
 
 	ds   diag.List
 	seen map[diagKey]int // by its index in ds
@@ -289,6 +303,7 @@ func (r *run) load() {
 	r.root = r.newScope(prog, nil, nil, "")
 	r.readBaselineKey(cfg.Settings, prog)
 	r.root.evaluateHosts()
+	r.root.secret()
 	r.root.evaluateAll()
 	r.evaluateChecks()
 	r.lint()

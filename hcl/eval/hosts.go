@@ -32,6 +32,7 @@ type sshSpec struct{ providers.SSH }
 // that it follows.
 type hostSpec struct {
 	Address providers.Attr[string]            `cf:"address,required" doc:"name or IP address to connect to"`
+	Private providers.Attr[string]            `cf:"private_address" doc:"IPv4 address in the cluster's own network: daemons announce it and listen only there, and Docker publishes ports there; default: address"`
 	Name    providers.Attr[string]            `cf:"name" doc:"name in plans; default: the for_each key, the label with the index, or the label"`
 	Labels  providers.Attr[map[string]string] `cf:"labels" doc:"free-form values to select hosts by"`
 	Follow  providers.Attr[providers.Ref]     `cf:"ssh" doc:"the ssh block to use; default: ssh.default"`
@@ -188,6 +189,7 @@ func (s *scope) host(n *node, in instance, body providers.Body, base providers.S
 		Name:    spec.Name.V,
 		Addr:    plan.Addr(s.address(it.name) + in.suffix),
 		Address: strings.TrimSpace(spec.Address.V),
+		Private: strings.TrimSpace(spec.Private.V),
 		Labels:  spec.Labels.V,
 		Range:   it.at,
 		SSH:     over(spec.SSH, base),
@@ -207,7 +209,9 @@ func (s *scope) host(n *node, in instance, body providers.Body, base providers.S
 	r.secrets.AddName(h.Name)
 	n.addArguments(it.block.Schema, body)
 	if p := r.opts.Placement; p != nil {
-		h.Address, h.SSH = p.Address(h), p.SSH
+		if h.Address, h.SSH = p.Address(h), p.SSH; h.Private != "" {
+			h.Private = h.Address
+		}
 	}
 	if !s.checkHost(it, h, &spec) {
 		return nil
@@ -221,12 +225,13 @@ func (s *scope) host(n *node, in instance, body providers.Body, base providers.S
 		labels = cty.MapVal(m)
 	}
 	h.Value = cty.ObjectVal(map[string]cty.Value{
-		"id":      cty.StringVal(string(h.Addr)),
-		"name":    cty.StringVal(h.Name),
-		"address": cty.StringVal(h.Address),
-		"port":    cty.NumberIntVal(int64(h.SSH.Port.Or(22))),
-		"user":    cty.StringVal(h.SSH.User.V),
-		"labels":  labels,
+		"id":              cty.StringVal(string(h.Addr)),
+		"name":            cty.StringVal(h.Name),
+		"address":         cty.StringVal(h.Address),
+		"private_address": cty.StringVal(h.Internal()),
+		"port":            cty.NumberIntVal(int64(h.SSH.Port.Or(22))),
+		"user":            cty.StringVal(h.SSH.User.V),
+		"labels":          labels,
 	})
 	return h
 }
@@ -243,6 +248,11 @@ func (s *scope) checkHost(it *item, h *providers.Host, spec *hostSpec) bool {
 	plain, _, _ := strings.Cut(h.Address, "%") // fe80::1%eth0
 	if h.Address == "" || strings.ContainsAny(h.Address, " \t\r\n/@[]") || strings.Contains(h.Address, ":") && net.ParseIP(plain) == nil {
 		r.errorf(spec.Address.At, "Unsuitable address", "The address %q is neither an IP address nor a host name. Set the user and the port in their own attributes, and write IPv6 addresses without brackets.", h.Address)
+		return false
+	}
+	if ip := net.ParseIP(h.Private).To4(); h.Private != "" && (ip == nil || ip.IsUnspecified()) {
+		r.errorf(spec.Private.At, "Unsuitable address", "private_address must be one IPv4 address of the host, such "+
+			"as 10.0.0.11; this is %q.", h.Private)
 		return false
 	}
 	if other := r.hosts[h.Name]; other != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/hcl/eval/functions"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -43,6 +44,10 @@ type scope struct {
 	external *scope
 	name     string
 	handles  map[string]any
+	// ownSecret is that of a root module, once it was needed.
+	ownSecret secret.Text
+	// lacksSecret says that this is another configuration, and that ownSecret is only a stand-in.
+	lacksSecret bool
 }
 
 type state int

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // Load reads and evaluates a configuration. The diagnostics are sorted and hold
@@ -39,7 +40,10 @@ func Load(o Options) (*Result, diag.List) {
 		}
 		logins := r.logins
 		if all = res.Desired == nil; !all {
-			logins = append(logins, o.Logins(res.Desired)...)
+			sent := o.Logins(res.Desired)
+			if logins = append(logins, sent...); sent != nil { // derived logins don't contain the placeholder
+				logins = append(logins, providers.Map(r.secretVariables, placeholder)...)
+			}
 		}
 		before, sent := len(required), strings.Join(logins, "\n")
 		for name := range r.unset {

@@ -296,6 +296,10 @@ func (r *run) missingInputs(p *program) {
 			it.broken = true // the unreadable file may have its value
 			continue
 		}
+		if r.opts.Disposable && v.Name == p.cfg.Settings.Secret {
+			p.inputs[v.Name] = input{value: cty.StringVal(secretOfTests)}
+			continue
+		}
 		if v.From != nil {
 			continue
 		}
@@ -316,7 +320,11 @@ func (r *run) missingInputs(p *program) {
 			continue
 		}
 		r.lacking = true
-		r.errorf(v.Range, "No value for a required variable", "The variable %q has no default and no value. Set it in a *.auto.cfvars.hcl file, with -var '%s=...', or in the environment as CLUSTERFORM_VAR_%s.", v.Name, v.Name, v.Name)
+		hint := ""
+		if v.Name == p.cfg.Settings.Secret {
+			hint = " If the cluster has no secret yet, clusterform init makes one."
+		}
+		r.errorf(v.Range, "No value for a required variable", "The variable %q has no default and no value. Set it in a *.auto.cfvars.hcl file, with -var '%s=...', or in the environment as CLUSTERFORM_VAR_%s.%s", v.Name, v.Name, v.Name, hint)
 	}
 }
 

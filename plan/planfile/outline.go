@@ -27,6 +27,7 @@ type Outline struct {
 	Maintenance  string            `json:"-"` // such plans aren't saved
 	Allow        []string          `json:"allow,omitempty"`
 	Force        bool              `json:"force,omitempty"`
+	Renew        bool              `json:"renew,omitempty"`
 	Last         *LastRollout      `json:"last_rollout,omitempty"`
 	Targets      []string          `json:"targets,omitempty"`
 	Limit        []string          `json:"limit,omitempty"`

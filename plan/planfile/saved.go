@@ -73,7 +73,7 @@ func Load(b []byte) (*Outline, error) {
 // Options are those the saved plan was made with.
 func (s *Outline) Options() plan.Options {
 	return plan.Options{Destroy: s.Destroy, Rollback: s.Rollback, Allow: s.Allow, Force: s.Force, Targets: s.Targets,
-		Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost}
+		Limit: s.Limit, Forget: s.Forget, AllowUnreachable: s.AllowLost, Renew: s.Renew}
 }
 
 // Fingerprints are the digests of a saved plan, that of the configuration sealed.

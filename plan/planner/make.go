@@ -294,7 +294,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
 		Successor: it.Replacement, Removals: p.removals, Hung: p.hungService(it), Rollback: p.Options.Rollback}
 	it.Predecessors = p.predecessors[it.Key()]
-	in.Predecessors, in.Partial = it.Predecessors, !p.whole()
+	in.Predecessors, in.Partial, in.Renew = it.Predecessors, !p.whole(), p.Options.Renew
 	l := p.Read.Ledgers[it.Lane]
 	if !it.Removal {
 		it.New = true

@@ -24,7 +24,7 @@ func (it *Item) isListed() bool { return it.Change.Action != plan.None || len(it
 func (p *Plan) Outline() *planfile.Outline {
 	o := p.Options
 	out := &planfile.Outline{Format: planfile.Format, Name: p.Name, Destroy: o.Destroy, Rollback: o.Rollback,
-		Allow: o.Allow, Force: o.Force, Last: p.Last, Maintenance: o.Maintenance,
+		Allow: o.Allow, Force: o.Force, Renew: o.Renew, Last: p.Last, Maintenance: o.Maintenance,
 		Targets: o.Targets, Limit: o.Limit, Forget: o.Forget, AllowLost: o.AllowUnreachable, Lanes: p.Lanes,
 		Timeline: p.Timeline, Groups: p.Groups, Unreachable: p.Unreachable, Passes: p.Passes}
 	out.Clusters = p.clusters()

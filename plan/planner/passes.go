@@ -187,22 +187,23 @@ func (p *Plan) Stop() string {
 	return ""
 }
 
-// Follows reports whether p is the expected plan after one with these notes was carried out:
-// each block is in a later pass, or as declared, and no block is in a pass that was not
-// announced.
+// Follows reports whether p is the expected plan after one with these notes was carried out: no block is in a pass
+// that was not announced, and at least one has gone on. The others wait for a block whose pass held their daemons.
 func (p *Plan) Follows(before []planfile.PassNote) bool {
 	announced := map[plan.Addr][]planfile.PassText{}
 	for _, n := range before {
 		announced[n.Block] = n.Passes
 	}
+	advanced := len(p.Passes) < len(before)
 	for _, n := range p.Passes {
 		then, ok := announced[n.Block]
-		if !ok || len(n.Passes) >= len(then) ||
+		if !ok || len(n.Passes) > len(then) ||
 			!slices.Equal(titles(n.Passes), titles(then[len(then)-len(n.Passes):])) {
 			return false
 		}
+		advanced = advanced || len(n.Passes) < len(then)
 	}
-	return true
+	return advanced
 }
 
 func titles(list []planfile.PassText) []string {

@@ -84,6 +84,9 @@ func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
 		state += differing
 	}
 	r.Notes = append(r.Notes, d.risks()...)
+	if d.seen.Rights != "" {
+		r.Open = []string{"app." + d.name + " (" + d.seen.Rights + ")"}
+	}
 	if d.Parts {
 		r.Parts = d.parts()
 	}

@@ -52,6 +52,8 @@ type Observation struct {
 	Tasks []LiveTask
 	// Crowded says that they share one of several hosts, and Movable that the app, as a Replacer, could spread them.
 	Crowded, Movable bool
+	// Rights says what its tasks can still do that those of a new app can't.
+	Rights string
 	// Hosts are those of the running tasks, and Started is when the youngest one began.
 	Hosts   []string
 	Started time.Time

@@ -69,6 +69,8 @@ type State struct {
 	Alone bool
 	// Replacing says that another app is removed as soon as this one is healthy.
 	Replacing bool
+	// AsRoot says that a job has no image and names no user.
+	AsRoot bool
 	// History summarises the runs of a job.
 	History History
 	// Consequences are those of the goal Deploy. This package adds those of Capacity.

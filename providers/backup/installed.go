@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -62,7 +63,9 @@ type estate struct {
 	installed map[string]bool
 	// installs has the hosts with a new member, and adopted the members with a baseline.
 	installs, adopted map[string]bool
-	members           Members
+	// resealed has the blocks on hosts, by plan.Key, whose logins the restore replaces; see resealed.
+	resealed map[string]bool
+	members  Members
 	// moved: a store has other members than in the backup.
 	moved bool
 }
@@ -71,6 +74,7 @@ func memberOf(res *plan.Resource) string { return plan.MemberKey(res.Group, res.
 
 func (r Restore) estate(declared *plan.Desired) estate {
 	e := estate{Restore: r, installed: map[string]bool{}, installs: map[string]bool{}, adopted: map[string]bool{}}
+	e.resealed = r.resealed(declared)
 	byKey, services := map[string]*plan.Resource{}, map[string]*plan.Resource{}
 	for _, res := range declared.Resources {
 		byKey[res.Key()] = res
@@ -81,7 +85,7 @@ func (r Restore) estate(declared *plan.Desired) estate {
 	}
 	for member, res := range services {
 		s := res.Spec.(daemon.Service)
-		e.installed[member] = r.isInstalled(res, byKey)
+		e.installed[member] = r.isInstalled(res, byKey) && (s.Worker != nil || !e.reseals(res))
 		_, planned := steps.Service{Name: s.Name}.In(r.Facts[res.Lane])
 		if !e.installed[member] && (planned || r.Facts[res.Lane] == nil) {
 			e.installs[res.Lane] = true
@@ -97,6 +101,38 @@ func (r Restore) estate(declared *plan.Desired) estate {
 		}
 	}
 	return e
+}
+
+// resealed returns the daemons that have the logins of another secret than the declared one, unless all have: they
+// couldn't work with new members.
+func (r Restore) resealed(declared *plan.Desired) map[string]bool {
+	foreign, mixed := map[string]bool{}, false
+	for _, res := range declared.Resources {
+		if seal, is := res.Spec.(daemon.Seal); is && seal.Foreign(r.Facts[res.Lane]) {
+			foreign[plan.Key(res.Addr.Instance(), res.Lane)] = true
+		} else if is {
+			_, read := r.Facts[res.Lane][seal.Queries()[0].Key()]
+			mixed = mixed || read
+		}
+	}
+	if !mixed {
+		return nil
+	}
+	return foreign
+}
+
+func (e estate) reseals(res *plan.Resource) bool {
+	return e.resealed[plan.Key(res.Addr.Instance(), res.Lane)]
+}
+
+func isLogin(spec plan.Spec) bool {
+	switch spec := spec.(type) {
+	case linux.File:
+		return spec.Secret.IsSet()
+	case tls.Certificate, daemon.Seal:
+		return true
+	}
+	return false
 }
 
 // isInstalled reports whether a service was completely set up, by clusterform or before it was adopted.
@@ -162,6 +198,9 @@ func (e estate) located(service *plan.Resource, s *daemon.Store) *daemon.Store {
 
 // keeps reports whether the restore leaves a resource as it is.
 func (e estate) keeps(res *plan.Resource) bool {
+	if e.reseals(res) && isLogin(res.Spec) {
+		return false
+	}
 	installed, isMember := e.installed[memberOf(res)]
 	if !isMember {
 		installed = e.Facts[res.Lane] != nil && !e.installs[res.Lane]
@@ -269,7 +308,7 @@ func (e estate) addresses(res *plan.Resource, s daemon.Service, first ...plan.Op
 func (e estate) readdress(configuration string, res *plan.Resource, s daemon.Service) []*plan.Resource {
 	mark := readdressed(configuration, s)
 	correct, wrong := e.addresses(res, s, steps.WriteFile{Path: mark.Path, Mode: 0o600})
-	if begun, _ := mark.In(e.Facts[res.Lane]); !wrong && begun.Kind == steps.Absent {
+	if begun, _ := mark.In(e.Facts[res.Lane]); !wrong && !e.reseals(res) && begun.Kind == steps.Absent {
 		keep(res)
 		return nil
 	}

@@ -80,10 +80,10 @@ func stock() setting.List {
 
 // audit compares found settings with the declared ones. A setting may move between the file and the
 // command line.
-func (e *Engine) audit(found setting.List, place, remedy string, c plan.Change) plan.Audit {
+func (e *Engine) audit(host string, found setting.List, place, remedy string, c plan.Change) plan.Audit {
 	declared := optionsOf(e.args)
-	if e.settings != nil {
-		declared = append(declared, keysOf(e.settings.Content)...)
+	if file := e.settingsOn(host); file != nil {
+		declared = append(declared, keysOf(file.Content)...)
 	}
 	for i := range declared {
 		declared[i].Name = strings.TrimLeft(declared[i].Name, "-")
@@ -107,7 +107,7 @@ func (e *Engine) auditSettings(r *plan.Resource) {
 		have, _ := settingsFile.In(in.Facts)
 		written := in.Made() && in.Owned.Data["sha256"] == have.Digest
 		// The ledger of an interrupted run has the digest of the next content, and that run had consent.
-		if written || in.Interrupted || have.Digest == plan.Hash(e.settings.Content) {
+		if written || in.Interrupted || have.Digest == plan.Hash(e.settingsOn(r.Lane).Content) {
 			return plan.Audit{}
 		}
 		linked, _ := linkedSettings.In(in.Facts)
@@ -115,7 +115,7 @@ func (e *Engine) auditSettings(r *plan.Resource) {
 		for i := range found { // the delta has the values, if everybody may read them
 			found[i].Text = found[i].Name
 		}
-		return e.audit(found, settingsPath, "To keep a key, add it to daemon.", c)
+		return e.audit(r.Lane, found, settingsPath, "To keep a key, add it to daemon.", c)
 	}
 }
 
@@ -144,6 +144,6 @@ func (e *Engine) auditOptions(r *plan.Resource) {
 		if have.Late {
 			found = setting.List{{Name: "process", Text: "options that couldn't be read in time"}}
 		}
-		return e.audit(found, "the command line of dockerd", "To keep an option, add it to options or listen.", c)
+		return e.audit(r.Lane, found, "the command line of dockerd", "To keep an option, add it to options or listen.", c)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/lazy"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/linux"
@@ -31,8 +32,10 @@ type Engine struct {
 
 	service, pkg, version string
 	source                *source.Source
-	settings, dropIn      *linux.File
-	args                  []string // of dockerd in dropIn
+	world                 *providers.World
+	keys                  map[string]any // of daemon.json, as declared
+	settings, dropIn      *linux.File    // see settingsOn
+	args                  []string       // of dockerd in dropIn
 	hosts                 []string
 	clients               map[string]map[string]Client // by host and name
 	services              map[string]*plan.Resource    // by host
@@ -110,8 +113,9 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 			return plan.Impossible(notDebian(facts[d.Host]))
 		}
 	}
-	if e.settings != nil {
-		settings := d.Settings("daemon", *e.settings)
+	if file := e.settingsOn(d.Host); file != nil {
+		settings := d.Settings("daemon", *file)
+		daemon.RequireAddress(settings, e.published(d.Host))
 		settings.Words.Explain = daemon.ExplainFile(e.Within + "daemon")
 		e.auditSettings(settings)
 	}
@@ -234,7 +238,7 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 		c.Notes = append(c.Notes, "the engine can't tell which other containers its restart ends")
 		return
 	}
-	if have.Loaded && (r.settings != nil || r.dropIn != nil) {
+	if have.Loaded && (r.settingsOn(r.host) != nil || r.dropIn != nil) {
 		c.Finders = append(c.Finders, relocation{r.Engine}, driverChange{r.Engine})
 	}
 	if ends {

@@ -38,8 +38,8 @@ func (e *Engine) pending(q *plan.Inquiry, lane string) (before, after setting.Li
 		}
 		return before, joinSettings(keys, options), true
 	}
-	if e.settings != nil {
-		keys = keysOf(e.settings.Content)
+	if declared := e.settingsOn(lane); declared != nil {
+		keys = keysOf(declared.Content)
 	} else if changeOf(q, lane, settingsPath) != "" {
 		keys = nil
 	}

@@ -1,6 +1,8 @@
 package docker
 
 import (
+	"encoding/json"
+	"maps"
 	"path"
 	"strings"
 
@@ -83,6 +85,7 @@ func (s *Settings) Engine(in *providers.Instance) (*Engine, diag.List) {
 		return e, ds
 	}
 	keys, more := s.daemonJSON(in, e)
+	e.world, e.keys = in.World, keys
 	if root, set := keys["data-root"].(string); set {
 		e.DataRoot = root
 	}
@@ -112,6 +115,28 @@ func (s *Settings) daemonJSON(in *providers.Instance, e *Engine) (map[string]any
 		}
 	}
 	return keys, append(ds, more...)
+}
+
+// published returns the address on which a host's containers publish their ports; "" leaves that to the settings.
+func (e *Engine) published(host string) string {
+	_, inOptions := optionsOf(e.args).Last("--ip")
+	if e.world == nil || e.world.Hosts[host] == nil || e.keys["ip"] != nil || inOptions {
+		return ""
+	}
+	return e.world.Hosts[host].Private
+}
+
+// settingsOn returns daemon.json of a host, nil if it has none.
+func (e *Engine) settingsOn(host string) *linux.File {
+	ip := e.published(host)
+	if ip == "" {
+		return e.settings
+	}
+	keys := map[string]any{"ip": ip}
+	maps.Copy(keys, e.keys)
+	text, _ := json.MarshalIndent(keys, "", "  ") // they were read from JSON
+	return &linux.File{Path: settingsPath, Content: append(text, '\n'),
+		Original: linux.OriginalPath(e.world.Name, settingsPath)}
 }
 
 // arguments makes a drop-in for what daemon.json doesn't support: further addresses to listen on,

@@ -14,6 +14,7 @@ import (
 type marathon struct {
 	*framework.Framework
 	former string // role that is given up, "" for none
+	logins []providers.Login
 }
 
 func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
@@ -22,13 +23,14 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 		return providers.Expansion{}, ds
 	}
 	ds = append(ds, f.Tenant.Check(in.Range)...)
-	hosts, api := f.Hosts(), f.API
+	hosts, api := f.Hosts(), f.Asked()
 	api.Proxied = true
 	if f.Mesos != nil && f.Mesos.TestsTasks() {
 		f.StartTask = testApp{api}.ops()
 	}
 	x := f.Expand(in)
-	x.Handle = &Handle{Name: string(in.Addr), API: f.API, Hosts: hosts, Version: f.Version, Role: f.Role,
+	x.Logins = f.logins
+	x.Handle = &Handle{Name: string(in.Addr), API: f.Asked(), Hosts: hosts, Version: f.Version, Role: f.Role,
 		Ready: f.Ready(), Mesos: f.Mesos, Describe: f.Describe, Features: f.Flags["enable_features"].Value,
 		DefaultNetwork: f.Flags["default_network_name"].Value, Bridge: f.Flags["mesos_bridge_name"].Value,
 		VariablePrefix: f.Flags["env_vars_prefix"].Value, Scheduler: &f.Scheduler, Tenant: f.Tenant}
@@ -48,13 +50,23 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 
 func newMarathon(in *providers.Instance, b *Block) (*marathon, diag.List) {
 	f, ds := framework.New(in, b, software)
-	m := &marathon{f, b.FormerRole.V}
+	m := &marathon{Framework: f, former: b.FormerRole.V}
 	if ds.HasErrors() {
 		return m, ds
 	}
 	f.API.Credentials = f.PasswordPath()
 	f.Migrates, f.Older, f.Former = m.migrates, m.older, m.refuseChange
-	return m, append(ds, m.basicAuth(b.Auth)...)
+	login := b.Auth
+	if login == nil && f.Key != nil && b.Plugins == nil { // a plugin may check clients itself
+		if in.World.LacksSecret {
+			ds = append(ds, diag.Errorf(in.Range, "Login is unknown", "The login of %s comes from the secret of its "+
+				"configuration. Set that variable in the configuration block, or give Marathon a login block, whose "+
+				"password you can share instead.", in.Addr)...)
+		}
+		login = &authBlock{}
+		login.User.V, login.Password.V = "admin", f.Key.Password("admin")
+	}
+	return m, append(ds, m.basicAuth(login)...)
 }
 
 func (m *marathon) basicAuth(a *authBlock) diag.List {
@@ -72,5 +84,6 @@ func (m *marathon) basicAuth(a *authBlock) diag.List {
 	}
 	m.Flags["http_credentials"] = framework.Flag{Value: fmt.Sprintf("%s:%s", user, password), Secret: true}
 	m.API.Authorization = steps.Basic(user, a.Password.V)
+	m.logins = []providers.Login{m.Login(user, a.Password.V)}
 	return nil
 }

@@ -17,7 +17,7 @@ var raw []byte
 var table = sync.OnceValue(func() *release.Table { return release.ReadFlags(raw) })
 
 var software = &framework.Software{
-	Name: "marathon", Title: "Marathon", Keeps: "apps",
+	Name: "marathon", Title: "Marathon", Keeps: "apps", HasLogin: true,
 	Oldest: minimum.Marathon.Version(),
 	Newest: "1.10.26", Port: 8080, TLSPort: 8443,
 	Table: table, Component: "marathon",

@@ -44,10 +44,13 @@ func (c *deployment) account(ro role, running process.Daemon, flags process.Flag
 	m := account{Reader: flags.Reader, process: running, flags: flags, files: ro.Files, label: c.in.Label,
 		bypassed: ro.Foreign || ro.From.OwnUnits(), ownUnit: ro.From.OwnUnits()}
 	a := &daemon.Account{Declared: m.declared, Running: m.running, Stock: m.stock,
-		Protections: protections(ro.Service),
-		Attribute:   func(s setting.Setting) (daemon.Attribute, bool) { return settingAttribute(ro.Daemons, s) },
+		Protections: protections(ro.Service, ro.Of), Private: ro.node.Host.Private,
+		Attribute: func(s setting.Setting) (daemon.Attribute, bool) { return settingAttribute(ro.Daemons, s) },
 		Remedy: "To keep a setting, declare it in the mesos block: with its own argument, or in flags or env " +
 			"of the masters or agents. Move lines of a unit and commands to a drop-in."}
+	if ro.node == ro.Nodes[0] {
+		c.access.Accounts = append(c.access.Accounts, a)
+	}
 	shell := func(text string) setting.List { return settings.Canonical(m.Of, setting.Shell(text)) }
 	unit := func(text string) setting.List { return settings.Canonical(m.Of, setting.Unit(text)) }
 	defaults := c.RoleDefaults(ro.Daemons, ro.node).File.Path

@@ -3,12 +3,14 @@ package mesos
 import (
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
@@ -31,6 +33,8 @@ func Provider() providers.Provider {
 			"zk":         "address at which frameworks find the leading master: zk://…; null for a standalone master",
 			"masters":    "URLs of the masters",
 			"quorum":     "quorum of the masters",
+			"ca":         "certificate of the CA that comes from the configuration's secret; null without one",
+			"secrets":    "the secret of each credential, by principal",
 			"leader_url": "URL of the leading master; in outputs only",
 		}).Recognised(survey.Clusters)},
 		Orphans: orphans(),
@@ -76,6 +80,9 @@ type deployment struct {
 	handles map[string]any
 	about   *Cluster
 	canary  *Canary
+	access  *daemon.Access
+	// agentHosts returns the hosts of all agents.
+	agentHosts func() []string
 	// view is nil where the masters don't accept clusterform's requests.
 	view *agent.MastersView
 	apps *workload.Cluster
@@ -91,7 +98,10 @@ func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
 	if ds.HasErrors() {
 		return d, ds
 	}
-	d.canary = newCanary(c)
+	d.canary, d.access = newCanary(c), d.newAccess()
+	d.agentHosts = sync.OnceValue(func() []string {
+		return providers.Map(c.Agents(), func(n cluster.Node) string { return n.Host.Name })
+	})
 	d.about = &Cluster{Name: c.Label, Version: c.Version, At: b.Version.At, Settings: c.Settings(b), Canary: d.canary}
 	d.view, d.apps = d.mastersView(), d.workload()
 	if d.view != nil {
@@ -101,6 +111,7 @@ func deploy(in *providers.Instance, b *cluster.Block) (*deployment, diag.List) {
 }
 
 func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag.List) {
+	b = b.Closed(in.Key(b.Open))
 	c, ds := deploy(in, b)
 	if ds = append(ds, c.apart()...); ds.HasErrors() {
 		return providers.Expansion{}, ds
@@ -109,6 +120,7 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 	ds = slices.Concat(ds, c.CheckRights(b), cluster.CheckStops(in, b, c.Version))
 	x := c.onHosts()
 	x.Exports, x.Deferred = c.exports(), c.deferred()
+	maps.Copy(x.Exports, c.AccessExports())
 	kept, more := c.keeps().Expand(in, b.Parts, &x)
 	ds = append(ds, more...)
 	x.Orphan = func(cl plan.Orphan) plan.Spec {
@@ -118,7 +130,8 @@ func expand(in *providers.Instance, b *cluster.Block) (providers.Expansion, diag
 		return kept(cl)
 	}
 	x.Sequence = c.sequence(&x)
-	x.Gone = c.gone()
+	x.Gone, x.Logins = c.gone(), c.Logins()
+	x.Reporters = append(x.Reporters, c.access.Reporter(in))
 	x.Aliases, x.Interleaved = c.Aliases(), c.engineBlocks()
 	h := &Handle{Name: string(in.Addr), ZK: c.Election.ZK, Ready: c.mastersReady(), Restarted: c.mastersRestarted(),
 		Masters: providers.Map(c.Masters.Nodes, c.URL), cluster: c.Cluster, apps: c.apps, declared: &c.declared}

@@ -18,6 +18,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/providers/tls"
+	"github.com/clusterform/clusterform/providers/zookeeper"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -27,6 +28,18 @@ import (
 func (h *Handle) Secret(principal providers.Attr[string]) (secret.Text, diag.List) {
 	return h.cluster.Secret(principal, h.Name)
 }
+
+// Derives reports whether the secret closes the cluster, and gives a principal a credential.
+func (h *Handle) Derives(principal string) bool {
+	_, unknown := h.Secret(providers.Attr[string]{V: principal})
+	return h.cluster.Key != nil && unknown == nil
+}
+
+// Authority lets certificate blocks name the cluster in signed_by.
+func (h *Handle) Authority() *tls.Authority { return h.cluster.Authority() }
+
+// Ensemble returns the masters' ZooKeeper, nil if it isn't declared here.
+func (h *Handle) Ensemble() *zookeeper.Handle { return h.cluster.Election.Ensemble }
 
 // Authenticates says that frameworks without a credential are rejected.
 func (h *Handle) Authenticates() bool {

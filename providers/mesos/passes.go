@@ -111,6 +111,7 @@ type switched struct {
 
 var switches = []switched{
 	unverified,
+	keysFirst,
 	{
 		title: "TLS beside plain connections",
 		why: "TLS-only and plaintext daemons can't talk to each other. This pass makes every daemon accept both. " +
@@ -208,6 +209,7 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 	return &plan.Sequence{Block: c.in.Addr, Source: c.in.Range, Passes: func(facts map[string]plan.Facts) ([]plan.Pass, diag.List) {
 		o, b := c.observe(facts), c.block
 		out := c.rotation(o, facts, x.Resources)
+		distributed := len(out)
 		var ds diag.List
 		add := func(b *cluster.Block, title, why string, stop bool) {
 			p, more := c.variant(b)
@@ -251,6 +253,14 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 		}
 		if len(titles) > 0 {
 			add(first, strings.Join(titles, "; "), strings.Join(whys, " "), stop)
+		}
+		if c.switchesSecrets(o) {
+			if len(out) == distributed {
+				ofMasters := func(r *plan.Resource) bool { return strings.HasPrefix(string(r.Addr), string(c.in.Addr)+".master[") }
+				out = append(out, plan.Pass{Title: "masters get the new secrets", Resources: providers.Filter(x.Resources, ofMasters),
+					Why: "Until then, a restart of ZooKeeper would lock frameworks out."})
+			}
+			out[distributed].Others = c.Election.Ensemble.Held()
 		}
 		return out, ds
 	}}

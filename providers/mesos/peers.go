@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
+	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/zookeeper"
@@ -26,7 +27,7 @@ func (c *deployment) peers(ro role, flagDir string) daemon.Peers {
 		}}
 	}
 	files := []string{process.ZooKeeperPath, process.DefaultsPath, defaults.Path, flagDir + "/zk", flagDir + "/master",
-		flagDir + "/quorum", "/etc/systemd/system/" + ro.Service + ".service"}
+		flagDir + "/quorum", cluster.ZooKeeperLoginPath, "/etc/systemd/system/" + ro.Service + ".service"}
 	peers := zookeeper.Peers(files, c.Election.ZK.Reveal())
 	if ro.Of == release.Master {
 		for file, servers := range peers {

@@ -1,18 +1,20 @@
 package mesos
 
 import (
+	"maps"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
+	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // protections are the settings that protect the port of a master or an agent (docs/authentication.md,
 // authorization.md and ssl.md). TLS only ends with enabled = false: the plan refuses a removed tls block.
-func protections(service string) daemon.Protections {
+func protections(service string, of release.Component) daemon.Protections {
 	const tls = "LIBPROCESS_SSL_ENABLED"
 	table := daemon.Protections{
 		{Setting: "--authenticate_agents", Holds: daemon.IsOn, What: "the authentication of agents"},
@@ -21,6 +23,7 @@ func protections(service string) daemon.Protections {
 		{Setting: "--authenticate_http_executors", Holds: daemon.IsOn, What: "the authentication of executors"},
 		{Setting: "--authenticate_http_readonly", Holds: daemon.IsOn, What: "the login for reading"},
 		{Setting: "--authenticate_http_readwrite", Holds: daemon.IsOn, What: "the login for changes"},
+		{Setting: "--ip", Holds: daemon.IsSet, Listens: true},
 		{Setting: "--firewall_rules", Holds: daemon.IsSet, What: "the firewall rules"},
 		{Setting: "--acls", Holds: daemon.IsSet, What: "all access rules"},
 		{Setting: "permissive in --acls", Holds: daemon.IsOff, Refines: "--acls",
@@ -32,8 +35,14 @@ func protections(service string) daemon.Protections {
 		{Setting: "LIBPROCESS_SSL_REQUIRE_CLIENT_CERT", Holds: daemon.IsOn, Refines: tls,
 			What: "the demand for client certificates"},
 	}
+	closes := map[string]string{"--authenticate_http_readonly": "HTTP reads",
+		"--authenticate_http_readwrite": "HTTP writes"}
+	if of == release.Master {
+		maps.Copy(closes, map[string]string{"--authenticate_agents": "agents", "--authenticate_frameworks": "frameworks",
+			"--authenticate_http_frameworks": "HTTP frameworks"})
+	}
 	for i := range table {
-		table[i].Address = "the port of " + service
+		table[i].Address, table[i].Closes = "the port of "+service, closes[table[i].Setting]
 	}
 	return table
 }

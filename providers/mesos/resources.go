@@ -137,8 +137,9 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 		ro.d.Service = ro.d.Service.With(store, c.in.World.Name)
 	}
 	ro.libraries()
-	ro.noWayBack = c.rotated
+	ro.noWayBack, ro.d.Service.Access = c.rotated, c.access
 	svc, gate := c.run(r, ro)
+	c.ownPath(ro, svc)
 	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
 	svc.In, svc.Asks = append(svc.In, c.mastersRestarted()), append(svc.Asks, c.askSecrets()...)
 	svc.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
@@ -172,10 +173,11 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	if g.Networks != nil {
 		ro.networks(g.Networks)
 	}
-	if c.TLS.Signed() {
+	if c.TLS.ExecutorsApart() {
 		ro.d.Settings("executors_certificate", c.ExecutorsCertificate(n)).Words.Generated = true
 	}
 	ro.libraries()
+	c.prepareTasks(&ro)
 	svc, gate := c.run(r, ro)
 	guardImageStore(g, svc)
 	logins := ro.keyOfFile("docker_config")
@@ -265,7 +267,9 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	flagDir := d.Add("flags", flags, r.programs)
 	flagDir.Triggers = []string{r.programs}
 	for _, f := range append([]process.NamedFile{c.RoleDefaults(ro.Daemons, ro.node)}, ro.Files...) {
-		d.Settings(f.Name, f.File)
+		if res := d.Settings(f.Name, f.File); f.Name == cluster.ZooKeeperLogin {
+			res.Needs = append(res.Needs, c.Election.Ready)
+		}
 	}
 	if r.from.OwnUnits() || ro.Foreign {
 		c.unit(ro)
@@ -296,6 +300,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	svc = d.Run("service", append([]string{work, logs}, ro.before...)...)
 	c.account(ro, process, flags, svc)
 	c.guardCertificate(ro, svc)
+	c.seal(ro)
 	return svc, d.Gate("gate", ro.gate, ro.ready)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
+	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -122,6 +123,9 @@ func (c *deployment) rotation(o observed, facts map[string]plan.Facts, declared 
 	for _, s := range o.agents {
 		if r := changes(s, cluster.CredentialPath); r != nil && s.has("credential") {
 			files = append(files, r)
+			if r := changes(s, process.DockerConfigPath); r != nil { // the first drain needs it on the other agents
+				files = append(files, r)
+			}
 		}
 	}
 	changed := c.changedPrincipals(facts)
@@ -154,6 +158,19 @@ func (c *deployment) rotation(o observed, facts map[string]plan.Facts, declared 
 		passes = append(passes, p)
 	}
 	return passes
+}
+
+// switchesSecrets reports whether a master runs with former secrets, in a cluster whose ZooKeeper needs several passes
+// for a new secret too. Frameworks exit when a server restarts, and would start with a secret that masters reject.
+func (c *deployment) switchesSecrets(o observed) bool {
+	hasNext := func(f foundFramework) bool { return f.Planned && f.Principal != "" }
+	return c.Election.Tenant != nil && slices.ContainsFunc(o.frameworks, hasNext) &&
+		slices.ContainsFunc(o.masters, func(s seen) bool {
+			have, _ := secretsInForce(c.Cluster).In(s.f)
+			unit, _ := steps.Service{Name: c.Masters.Service}.In(s.f)
+			return s.has("zk") && strings.HasSuffix(s.flags["zk"], cluster.ZooKeeperLoginPath) &&
+				(len(c.ChangedPrincipals(have.Content)) > 0 || linux.Later(have.ModTime, unit.StartedAt))
+		})
 }
 
 // distribution returns a pass that writes the files of agents, and with toFrameworks the new secrets of

@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/mesos/acl"
+	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
 	"github.com/clusterform/clusterform/providers/mesos/state"
 )
@@ -35,6 +36,20 @@ func (t *Tenant) Agents() (_ DeclaredAgents, role string) {
 	}
 	return t.agents, cmp.Or(t.role, "*")
 }
+
+// TaskUser returns the user of new apps and jobs that have no image and name none; "" leaves that to the framework.
+func (t *Tenant) TaskUser() string {
+	if t == nil || t.user != "root" {
+		return ""
+	}
+	return t.cluster.TaskUser()
+}
+
+// TokenVariable has the token of an executor. The variables of a command replace those of its executor.
+const TokenVariable = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN"
+
+// WithholdsTokens reports whether commands outside Docker and pods get an empty TokenVariable.
+func (t *Tenant) WithholdsTokens() bool { return t != nil && t.cluster.WithholdsTokens() }
 
 // Listed reports whether the access rules show the framework to clusterform.
 func (t *Tenant) Listed() bool { return t.cluster.ListsFrameworks(t.user) }
@@ -83,9 +98,7 @@ func (t *Tenant) CheckTasks(tasks Tasks) (ds diag.List) {
 	if t == nil {
 		return nil
 	}
-	runsPods := func(g *cluster.Group) bool {
-		return !g.On("authenticate_http_readwrite") || g.On("authenticate_http_executors")
-	}
+	runsPods := func(g *cluster.Group) bool { return !agent.ClosesAPI(g.Values()) }
 	if groups := t.cluster.Groups; tasks.Pod && len(groups) > 0 && !slices.ContainsFunc(groups, runsPods) {
 		ds = diag.Errorf(tasks.At, "Pods can't start", "With http_readwrite, the executors of %s need a token. In the "+
 			"authentication block, apply jwt_key first, and then http_executors = true.", tasks.Of)

@@ -22,7 +22,7 @@ func (c *deployment) zooKeeperHosts(hosts []*hostResources) map[string]bool {
 	out := map[string]bool{}
 	for _, r := range hosts {
 		h := r.node.Host
-		for _, name := range []string{h.Name, h.Address, r.node.Hostname, r.node.IP} {
+		for _, name := range []string{h.Name, h.Address, h.Internal(), r.node.Hostname, r.node.IP} {
 			out[h.Name] = out[h.Name] || local || name != "" && named[strings.ToLower(name)]
 		}
 	}

@@ -24,6 +24,8 @@ type Job struct {
 	def   definition.JSON
 	// hidden are the sensitive environment variables, which def has by name.
 	hidden map[string]secret.Text
+	// user is the cluster's default for it, "" for none; see withUser.
+	user string
 	// misfit says why its runs have no place on the declared agents; "" if they may.
 	misfit string
 	// was is the id of its claim if its block is gone. abandoned says that the block of its
@@ -45,11 +47,25 @@ func (h *Handle) AcceptJob(in *providers.Instance, b *app.JobSpec) (app.Job, dia
 	h.jobs.declare(j.id, h.Name+":"+j.id)
 	run := definition.Member(w.Def, "run")
 	user, _ := run["user"].(string)
-	tasks := mesos.Tasks{Of: string(in.Addr), At: in.Range, Users: []string{user},
-		Image: run["docker"] != nil || run["ucr"] != nil}
+	tasks := mesos.Tasks{Of: string(in.Addr), At: in.Range, Users: []string{user}, Image: hasImage(run)}
+	if runsAsRoot(run) {
+		j.user = h.tenant.TaskUser()
+	}
 	agents, role := h.tenant.Agents()
 	j.misfit = agents.Misfit(shapeOf(run, role), 1, nil)
 	return j, slices.Concat(w.Diags, h.tenant.CheckTasks(tasks), mesos.MisfitWarning(in, j.misfit))
+}
+
+func hasImage(run definition.JSON) bool   { return run["docker"] != nil || run["ucr"] != nil }
+func runsAsRoot(run definition.JSON) bool { return run != nil && run["user"] == nil && !hasImage(run) }
+
+// withUser returns the job with the cluster's default user, unless it has run as root: it may need these rights.
+func (j Job) withUser(ranAsRoot bool) Job {
+	if j.user != "" && !ranAsRoot {
+		j.def = definition.Copied(j.def)
+		definition.Member(j.def, "run")["user"] = j.user
+	}
+	return j
 }
 
 // shapeOf returns what a run needs of its agent.

@@ -23,6 +23,7 @@ func (j Job) Compare(in plan.Input) app.State {
 	as := j.jobs.declaredAs(j.id)
 	out := app.State{Platform: "Metronome", Asked: asked, Unread: why, Exists: s.def != nil, Owner: s.owner(),
 		Running: len(s.ActiveRuns), History: s.history(), Declared: as != "" && as != j.was, Abandoned: j.abandoned}
+	out.AsRoot = runsAsRoot(definition.Member(s.def, "run"))
 	if !asked || j.was != "" {
 		return out
 	}
@@ -43,7 +44,7 @@ func (j Job) Apply(goal app.Goal, s app.State) (ops []plan.Operation) {
 	if goal == app.Remove {
 		return []plan.Operation{j.remove()}
 	}
-	if !s.Exists {
+	if j = j.withUser(s.AsRoot); !s.Exists {
 		ops = append(ops, j.create(s.Unread != ""))
 	}
 	if s.Exists || s.Unread != "" {

@@ -155,6 +155,7 @@ func simple(o definition.JSON) definition.JSON {
 // differs returns the fields that aren't as declared. It hides the values of variables that
 // others have set, or that were sensitive.
 func (j Job) differs(s shown, owned *plan.Claim) []plan.Delta {
+	j = j.withUser(runsAsRoot(definition.Member(s.def, "run")))
 	var have definition.JSON
 	want := simple(definition.Copied(j.def)) // all that is declared
 	if s.def != nil {

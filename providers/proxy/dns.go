@@ -67,7 +67,7 @@ func (p *proxy) answer(in *providers.Instance, b *dnsBlock) diag.List {
 		TTL: table.Seconds(ttl.Seconds())}
 	p.dns, p.settings.DNS = s, &s.DNS
 	for _, h := range in.World.Hosts {
-		s.hostNames[h.Address] = max(h.Name, s.hostNames[h.Address])
+		s.hostNames[h.Internal()] = max(h.Name, s.hostNames[h.Internal()])
 	}
 	ds := slices.Concat(checkClients(b.Networks), s.locate(in, b), s.readServers(b.Resolvers, &s.Resolvers),
 		s.readServers(b.Fallback, &s.Fallback), s.readRecords(b.Records))
@@ -120,7 +120,7 @@ func (s *nameServer) locate(in *providers.Instance, b *dnsBlock) diag.List {
 	all := slices.Clone(b.Addresses.V)
 	if !b.Addresses.Set {
 		for _, h := range in.On {
-			ip, _, err := in.World.IPv4(h.Address)
+			ip, _, err := in.World.IPv4(h.Internal())
 			if err != nil {
 				return diag.Errorf(b.Range, "Name server without an address",
 					"Tasks need the IP address of %s, but %v. Set addresses.", h.Name, err)

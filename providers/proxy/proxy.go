@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -224,6 +225,9 @@ func accessTo(platform string, f app.Feed) feed.Access {
 	a := feed.Access{Name: platform, Kind: f.Kind, Authorization: f.API.Authorization.Reveal(), CA: t.CA,
 		Certificate: t.Certificate, Key: t.Key.Reveal(), ServerName: t.ServerName, Lenient: t.Lenient}
 	for _, s := range f.API.Servers {
+		if t.TriesTLS() {
+			s.URL = strings.Replace(s.URL, "http://", "https://", 1)
+		}
 		a.URLs, a.Aliases = append(a.URLs, s.URL), append(a.Aliases, s.Names...)
 	}
 	return a

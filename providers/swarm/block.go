@@ -35,7 +35,7 @@ type block struct {
 	Workers   providers.Attr[providers.Hosts]      `cf:"workers" doc:"the hosts that only run tasks"`
 	Drained   providers.Attr[providers.Hosts]      `cf:"drained" doc:"managers and workers that must not run tasks"`
 	Labels    providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels set by other tools are kept"`
-	Addresses providers.Attr[map[string]string]    `cf:"addresses" doc:"IP addresses that nodes advertise, by host; default: the host's address"`
+	Addresses providers.Attr[map[string]string]    `cf:"addresses" doc:"IP addresses that nodes advertise, by host; default: the host's private_address"`
 	Pool      providers.Attr[providers.StringList] `cf:"address_pool" doc:"ranges from which overlay networks get their subnets; fixed when the swarm is created; default: 10.0.0.0/8, or a free private range if a node is in that"`
 	Subnet    providers.Attr[int]                  `cf:"subnet_size" doc:"prefix length of these subnets; fixed when the swarm is created; default: 24"`
 	Autolock  providers.Attr[bool]                 `cf:"autolock" doc:"encrypt the managers' keys, so that a restarted manager needs the unlock key; default: the swarm's current setting"`
@@ -186,10 +186,10 @@ func (r *reader) address(h *providers.Host) string {
 	if _, err := netip.ParseAddr(address); set && err != nil {
 		r.errorf(r.Addresses.Item(h.Name), "Not an IP address", "A node must advertise an IP address, not %q.", address)
 	}
-	if _, err := netip.ParseAddr(h.Address); set || err == nil {
-		return cmp.Or(address, h.Address)
+	if _, err := netip.ParseAddr(h.Internal()); set || err == nil {
+		return cmp.Or(address, h.Internal())
 	}
-	address, _, err := r.in.World.IPv4(h.Address)
+	address, _, err := r.in.World.IPv4(h.Internal())
 	if err != nil {
 		r.errorf(h.Range, "Address of a node is unknown", "A node must advertise an IP address, but %s. "+
 			"Set addresses = { %s = \"…\" } in %s.", err, h.Name, r.in.Addr)

@@ -16,6 +16,8 @@ import (
 type Authority struct {
 	Certificate string
 	Key         secret.Text
+	// AtOnce says that all its peers change to another CA together, so they need no passes.
+	AtOnce bool `json:"-"`
 }
 
 // Signer is an authority that is itself made on a host. Its certificate is read

@@ -21,6 +21,8 @@ func Provider() providers.Provider {
 		Name: "tls", Sequences: rotations,
 		Blocks: []providers.Block{
 			providers.Define("certificate", "A certificate with its private key, generated on the host", true, expand),
+			providers.Define("derived_login", "A password and a certificate for one server, derived from the "+
+				"configuration's secret", false, expandLogin).Exporting(loginExports),
 		},
 		Orphans: map[string]func(plan.Orphan) plan.Spec{
 			"certificate": removeCertificate,
@@ -46,9 +48,11 @@ type certificateBlock struct {
 	Owner        providers.Attr[string]               `cf:"owner" doc:"owner of the files; default: root"`
 	Group        providers.Attr[string]               `cf:"group" doc:"group the files belong to"`
 	Parents      providers.Attr[bool]                 `cf:"parents" doc:"create missing parent directories"`
-	SignedBy     providers.Attr[providers.Ref]        `cf:"signed_by" doc:"a certificate block with is_ca on one host, which signs this certificate"`
+	SignedBy     providers.Attr[providers.Ref]        `cf:"signed_by" doc:"a certificate block with is_ca on one host, which signs this certificate; or a mesos block, for the CA that comes from the secret"`
 	CA           *caBlock                             `cf:"ca,block" doc:"an external CA that signs the certificate; without ca and signed_by, the certificate is self-signed"`
 	Keystore     *keystoreBlock                       `cf:"keystore,block" doc:"a Java keystore with key and certificate"`
+
+	onHost bool // only a Signer will do
 }
 
 type caBlock struct {
@@ -122,7 +126,7 @@ func (b *certificateBlock) onHosts(in *providers.Instance, s Certificate) provid
 		s := s
 		s.CommonName = cmp.Or(s.CommonName, host.Name)
 		if !b.DNSNames.Set && !b.IPAddresses.Set && !s.IsCA {
-			s = s.For(host.Name, host.Address)
+			s = s.For(host.Name, host.Address, host.Private)
 		}
 		r := in.Resource("", host.Name, s)
 		r.Words.Explain = s.explain
@@ -175,7 +179,7 @@ func (b *certificateBlock) authority(in *providers.Instance, s *Certificate) dia
 // SignerOf returns the authority that an attribute of another block refers to; nil if it isn't set.
 func SignerOf(in *providers.Instance, ref providers.Attr[providers.Ref]) (*Signer, diag.List) {
 	var c Certificate
-	ds := (&certificateBlock{SignedBy: ref}).signer(in, &c)
+	ds := (&certificateBlock{SignedBy: ref, onHost: true}).signer(in, &c)
 	return c.Signer, ds
 }
 
@@ -190,6 +194,11 @@ func (b *certificateBlock) signer(in *providers.Instance, s *Certificate) diag.L
 	at, id := b.SignedBy.At, b.SignedBy.V.ID
 	if b.CA != nil {
 		return diag.Errorf(at, "Two CAs", "signed_by and ca are mutually exclusive. Remove one of them.")
+	}
+	if cluster, is := in.World.Handles[id].(interface{ Authority() *Authority }); is && !b.onHost {
+		if s.CA = cluster.Authority(); s.CA != nil {
+			return nil
+		}
 	}
 	h, ok := in.World.Handles[id].(*handle)
 	switch {

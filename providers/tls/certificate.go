@@ -210,6 +210,10 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 	}
 	broken, because := s.broken(in, have)
 	deltas, why = append(deltas, broken...), append(why, because...)
+	if in.Renew && !s.IsCA && (s.CA != nil || s.Signer != nil) && len(deltas) == 0 { // clients pin self-signed ones
+		deltas = []plan.Delta{{Field: "key", Before: "the present one", After: "a new one", Inherited: true}}
+		why = []string{"-renew asks for a new one"}
+	}
 	if len(deltas) > 0 {
 		c := plan.Change{Action: plan.Update, Deltas: deltas, Why: why, Ops: []plan.Operation{s.issue(now.Now)}}
 		if s.IsCA {

@@ -61,8 +61,8 @@ func (o Issue) Expand() ([]plan.Operation, error) {
 	if err != nil {
 		return nil, err
 	}
-	certPEM := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}))
-	keyPEM := secret.New(string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+	certPEM := pemOf("CERTIFICATE", cert.Raw)
+	keyPEM := secret.New(pemOf("PRIVATE KEY", der))
 	owner, group := s.owner()
 	var ops []plan.Operation
 	if s.Parents {
@@ -154,9 +154,7 @@ func (s Certificate) sign(key crypto.Signer, now time.Time) (*x509.Certificate, 
 	}
 	if s.IsCA {
 		t.IsCA, t.ExtKeyUsage = true, nil
-		// An authority and its successor are trusted side by side, and ZooKeeper keeps only one
-		// certificate of each subject (PemReader.loadTrustStore).
-		t.Subject.SerialNumber = fmt.Sprintf("%08x", uint32(serial.Uint64()))
+		t.Subject.SerialNumber = generation(serial)
 		t.KeyUsage |= x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	}
 	parent, signer := t, key
@@ -175,6 +173,10 @@ func (s Certificate) sign(key crypto.Signer, now time.Time) (*x509.Certificate, 
 	}
 	return x509.ParseCertificate(der)
 }
+
+// generation tells an authority from its successor. They are trusted side by side, and ZooKeeper keeps only one
+// certificate of each subject (PemReader.loadTrustStore).
+func generation(serial *big.Int) string { return fmt.Sprintf("%08x", uint32(serial.Uint64())) }
 
 // load reads the authority; the errors name no part of the key.
 func (a *Authority) load() (*x509.Certificate, crypto.Signer, error) {

@@ -23,6 +23,8 @@ type Keystore struct {
 	Password secret.Text
 	// Verifier tells the password from others; see verifier.
 	Verifier string
+	// TrustsCA adds an entry for the CA, in the format jks.
+	TrustsCA bool `json:",omitempty"`
 }
 
 // verifier returns a short digest of a password for the ledger, which only root can read. It is
@@ -83,6 +85,12 @@ func (s Certificate) keystore(key crypto.Signer, der []byte, cert *x509.Certific
 	ks := keystore.New()
 	if err := ks.SetPrivateKeyEntry(s.Keystore.Alias, entry, []byte(password)); err != nil {
 		return secret.Text{}, err
+	}
+	if s.Keystore.TrustsCA {
+		ca := keystore.TrustedCertificateEntry{CreationTime: cert.NotBefore, Certificate: entry.CertificateChain[1]}
+		if err := ks.SetTrustedCertificateEntry("ca", ca); err != nil {
+			return secret.Text{}, err
+		}
 	}
 	var b bytes.Buffer
 	if err := ks.Store(&b, []byte(password)); err != nil {

@@ -3,7 +3,6 @@ package tls
 import (
 	"cmp"
 	"crypto/x509"
-	"encoding/pem"
 	"path"
 	"slices"
 
@@ -45,7 +44,7 @@ func rotations(all []*plan.Resource) (out []*plan.Sequence) {
 			s.Edit(func(s *linux.Service) { services[r.Lane] = append(services[r.Lane], *s) })
 		}
 		s, ok := r.Spec.(Certificate)
-		if !ok || !s.IsCA && s.CA == nil && s.Signer == nil {
+		if !ok || !s.IsCA && s.CA == nil && s.Signer == nil || s.CA != nil && s.CA.AtOnce {
 			continue
 		}
 		// An authority comes before the certificates that refer to it.
@@ -178,7 +177,7 @@ func others(text, second string) (out string) {
 	known := linux.Certificates([]byte(second))
 	for _, c := range linux.Certificates([]byte(text)) {
 		if !slices.ContainsFunc(known, c.Equal) {
-			out += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))
+			out += pemOf("CERTIFICATE", c.Raw)
 		}
 	}
 	return out

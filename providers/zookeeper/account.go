@@ -40,6 +40,13 @@ func isScripted(s setting.Setting) bool { return scripted.MatchString(s.Raw) }
 
 // account describes the settings of one server.
 func (e *ensemble) account(b *Block, me member) *daemon.Account {
+	table := protections
+	if len(e.servers) == 1 {
+		table = providers.Map(table, func(p daemon.Protection) daemon.Protection {
+			p.Closes = strings.TrimSuffix(p.Closes, peers) // it has none
+			return p
+		})
+	}
 	return &daemon.Account{
 		Declared: func(inFiles setting.List) setting.List {
 			return slices.Concat(inFiles, setting.Java(setting.Heap+javaHeap(e.heap))).Imply(b.implies)
@@ -53,7 +60,7 @@ func (e *ensemble) account(b *Block, me member) *daemon.Account {
 		Stock:       shipped().Contains,
 		Attribute:   attributeOf,
 		ReadOwn:     withHeap,
-		Protections: protections,
+		Protections: table,
 		Remedy: "To keep a setting, declare it in the zookeeper block: with its own argument, or in java_options, " +
 			"config_lines, env or shell_lines. Move lines of a unit to a drop-in.",
 	}

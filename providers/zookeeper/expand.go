@@ -12,11 +12,13 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/daemon/setting"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/kit/rolling"
+	"github.com/clusterform/clusterform/providers/tls"
 )
 
 // Provider returns the provider of the zookeeper block.
@@ -37,7 +39,8 @@ func Provider() providers.Provider {
 type Block struct {
 	Hosts     providers.Attr[providers.Hosts]   `cf:"hosts,required" doc:"the hosts of the ensemble: one, three or five"`
 	IDs       providers.Attr[map[string]string] `cf:"ids" doc:"server IDs (myid), 1 to 255, by host; default: the last octet of the IPv4 address"`
-	Addresses providers.Attr[map[string]string] `cf:"addresses" doc:"addresses that servers and clients use, by host; default: the host's address"`
+	Addresses providers.Attr[map[string]string] `cf:"addresses" doc:"addresses that servers and clients use, by host; default: the host's private_address"`
+	Open      providers.Attr[bool]              `cf:"open" doc:"anybody who reaches the servers may use them: they take no login and no certificates from the configuration's secret"`
 
 	Source  providers.Attr[providers.Ref] `cf:"source" doc:"a package_source; default: the hosts' own repositories"`
 	Package providers.Attr[string]        `cf:"package" doc:"name of the package; default: zookeeper, or mesosphere-zookeeper from a yum or rpm source"`
@@ -81,6 +84,9 @@ type member struct {
 	client  string // address and client port
 	// resolved is the IP address that its number comes from, where it is declared with a name.
 	resolved string
+	// public is the address of its host block. private says that the block has a private one too.
+	public  string
+	private bool
 }
 
 // ensemble is an expanded zookeeper block.
@@ -98,6 +104,13 @@ type ensemble struct {
 	options startOptions
 	start   time.Duration
 	clients *rolling.Clients
+	access  *daemon.Access
+	// key is nil for an open ensemble. admin and peersCA are what it provides; see close.
+	key     *providers.Key
+	admin   secret.Text
+	peersCA *tls.Authority
+	// unbound is set for the pass of clientsMove.
+	unbound bool
 }
 
 // Handle is what blocks that refer to an ensemble get.
@@ -111,6 +124,9 @@ type Handle struct {
 	Hosts []string
 	// Clients are waited for after the restart of each server.
 	Clients *rolling.Clients
+
+	ensemble  *ensemble
+	resources []*plan.Resource
 }
 
 // Servers are where clients connect to.
@@ -135,6 +151,15 @@ func ServersOf(url string) []reach.Server {
 	return out
 }
 
+// Held returns the plan.Pass.Others with which the ensemble stays as it is.
+func (h *Handle) Held() map[string]*plan.Resource {
+	held := map[string]*plan.Resource{}
+	for _, r := range h.resources {
+		held[r.Key()] = nil
+	}
+	return held
+}
+
 // URL returns the address under which Mesos finds a path of this ensemble.
 func (h *Handle) URL(path string) string { return "zk://" + h.Connect + path }
 
@@ -150,10 +175,15 @@ func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
 	if ds.HasErrors() {
 		return x, ds
 	}
+	e.access = daemon.NewAccess(in, b.Open, e.key != nil, e.service, e.clients.Lanes)
+	e.access.Probes = e.probes
+	if x.Reporters = []*plan.Resource{e.access.Reporter(in)}; e.admin.IsSet() {
+		x.Logins = []providers.Login{{Server: h.Connect, User: superUser, Password: e.admin}}
+	}
 	for _, host := range hosts {
 		x.Resources = append(x.Resources, e.resources(in, b, host, src)...)
 	}
-	x.Groups = []*plan.Group{e.group(in)}
+	x.Groups, h.resources = []*plan.Group{e.group(in)}, x.Resources
 	x.Sequence = e.sequence(in, b, src, hosts, x.Resources)
 	return x, ds
 }
@@ -186,7 +216,7 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	for _, h := range hosts {
 		a, ok := b.Addresses.V[h.Name]
 		if !ok {
-			a = h.Address
+			a = h.Internal()
 		}
 		addresses[h.Name], ips[h.Name] = a, a
 		if _, declared := b.IDs.V[h.Name]; declared {
@@ -236,9 +266,11 @@ func newEnsemble(in *providers.Instance, b *Block, pkg string) (*ensemble, []*pr
 	for _, h := range hosts {
 		a := addresses[h.Name]
 		e.clients.Lanes = append(e.clients.Lanes, h.Name)
-		e.servers = append(e.servers, member{host: h.Name, id: ids[h.Name], address: a, client: net.JoinHostPort(a, strconv.Itoa(e.clientPort)), resolved: resolved[h.Name]})
+		e.servers = append(e.servers, member{host: h.Name, id: ids[h.Name], address: a, resolved: resolved[h.Name],
+			client: net.JoinHostPort(a, strconv.Itoa(e.clientPort)), public: h.Address, private: h.Private != ""})
 	}
 	slices.SortFunc(e.servers, func(a, b member) int { return a.id - b.id })
+	e.close(in.Key(b.Open))
 	return e, hosts, append(append(ds, e.readable(in, b)...), e.check(b)...)
 }
 
@@ -305,15 +337,15 @@ func (e *ensemble) check(b *Block) diag.List {
 }
 
 func (e *ensemble) handle(in *providers.Instance) *Handle {
-	h := &Handle{Name: string(in.Addr), Ready: string(in.Addr) + ".ready", Clients: e.clients}
-	var clients []string
-	for _, s := range e.servers {
-		clients = append(clients, s.client)
-		h.Hosts = append(h.Hosts, s.host)
-	}
-	h.Connect = strings.Join(clients, ",")
-	return h
+	return &Handle{Name: string(in.Addr), Ready: string(in.Addr) + ".ready", Clients: e.clients, ensemble: e,
+		Connect: e.connect(), Hosts: providers.Map(e.servers, func(s member) string { return s.host })}
 }
+
+func (e *ensemble) clientAddresses() []string {
+	return providers.Map(e.servers, func(s member) string { return s.client })
+}
+
+func (e *ensemble) connect() string { return strings.Join(e.clientAddresses(), ",") }
 
 func (e *ensemble) exports(h *Handle) map[string]cty.Value {
 	servers := map[string]cty.Value{}

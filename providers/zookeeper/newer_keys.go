@@ -40,8 +40,12 @@ func (e *ensemble) ignoredKey(f plan.Facts, me member, version string) string {
 	for _, k := range newerKeys {
 		value := declared[k.key]
 		if value != "" && value != "false" && value != present[k.key] && !since(version, k.from) {
+			remedy := "remove the key"
+			if k.key == sslQuorum && e.peersCA != nil {
+				remedy = "let anybody join as a peer: config = { sslQuorum = false }"
+			}
 			return fmt.Sprintf("ZooKeeper %s silently ignores %s, so the server wouldn't get this protection. "+
-				"Upgrade ZooKeeper first, or remove the key.", linux.UpstreamVersion(version), k.key)
+				"Upgrade ZooKeeper first, or %s.", linux.UpstreamVersion(version), k.key, remedy)
 		}
 	}
 	return ""

@@ -18,7 +18,8 @@ import (
 func (e *ensemble) refuse(host string) func(map[string]plan.Facts) *plan.Refusal {
 	moves := e.refuseMoves(host)
 	return func(facts map[string]plan.Facts) *plan.Refusal {
-		return plan.Impossible(cmp.Or(e.deafens(facts[host]), e.empties(host, facts), moves(facts)))
+		return plan.Impossible(cmp.Or(e.reopens(facts[host]), e.deafens(facts[host]), e.empties(host, facts),
+			moves(facts)))
 	}
 }
 

@@ -58,9 +58,15 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	linked := e.dataDir == defaultDataDir && e.layout.linked
 	d.Settings("myid", myID{ID: me.id, DataDir: e.dataDir, LogDir: e.dataLogDir, Linked: linked, config: in.World.Name})
 	account := e.account(b, me)
+	account.Private = host.Private
+	e.access.Accounts, d.Service.Access = []*daemon.Account{account}, e.access
+	e.addCertificate(d, me)
 	cfg := d.Settings("zoo_cfg", e.zooCfg(me))
 	cfg.Refuse = e.refuse(host.Name)
 	e.guardKeys(cfg, pkg, me)
+	if e.binds(me) != "" || len(e.servers) > 1 && keysIn(e.zooCfgOf(me))[listenOnAll] != "true" {
+		daemon.RequireAddress(cfg, me.address)
+	}
 	account.File(cfg, e.zooCfg(me), zooCfgSettings)
 	main := e.file
 	if e.pkg != "" {
@@ -90,7 +96,10 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 			rolling.Quorum(len(e.servers)), len(e.servers), e.peerPort, e.electionPort),
 	}
 	d.Gate("gate", gate{host: host.Name, own: srvr(me.client), others: e.rejoined(me), ensemble: e,
-		ports: e.ports(me), wait: wait, stores: given}, string(in.Addr)+".ready")
+		ports: e.ports(me), wait: wait, stores: given, closes: e.closeRoot(me)}, string(in.Addr)+".ready")
+	if e.key != nil {
+		d.Seal(e.seal(in, me), string(in.Addr)+".ready")
+	}
 	return d.Resources()
 }
 
@@ -188,6 +197,8 @@ type gate struct {
 	ensemble *ensemble
 	ports    reach.Ports
 	stores   []tls.GivenStore
+	// closes are the operations that close data which the server may have got anew.
+	closes []plan.Operation
 }
 
 func (g gate) Queries() []plan.Query { return []plan.Query{g.own} }
@@ -195,7 +206,7 @@ func (g gate) Claim() plan.Claim     { return plan.Claim{} }
 
 func (g gate) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) > 0 {
-		ops := slices.Concat([]plan.Operation{g.wait}, g.others(in.Lanes), g.ensemble.clients.Back(in))
+		ops := slices.Concat([]plan.Operation{g.wait}, g.others(in.Lanes), g.closes, g.ensemble.clients.Back(in))
 		for i, op := range ops { // the server's log says why it turns its peers or clients away
 			if wait, ok := op.(steps.WaitFor); ok {
 				wait.Logs = g.wait.Logs

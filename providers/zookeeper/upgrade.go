@@ -139,8 +139,15 @@ func (e *ensemble) sequence(in *providers.Instance, b *Block, src *source.Source
 		out, ds := readers(facts)
 		stages, more := e.trusting(in, b, e.quorumStages(packages, facts), packages, facts)
 		ds = append(ds, more...)
+		from := e
+		if e.clientsMove(facts) {
+			from = e.with(e.extra)
+			from.unbound = true
+			stages = append(stages, stage{"clients learn the private addresses", "Servers that listen only on their " +
+				"private address would lose their clients. In this pass they still listen on all.", e.extra})
+		}
 		for _, s := range stages {
-			p, more := e.pass(in, b, src, hosts, s)
+			p, more := from.pass(in, b, src, hosts, s)
 			out, ds = append(out, p), append(ds, more...)
 		}
 		return out, ds

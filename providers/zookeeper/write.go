@@ -23,7 +23,7 @@ func (e *ensemble) test(host string, in plan.Input) []plan.Operation {
 	write := steps.Tunnel{What: "a write through the ZooKeeper server on " + host, Timeout: 2 * writeLimit,
 		Checks: "a write went through it"}
 	write.Do = func(ctx context.Context, dial steps.Dial, _ func(string)) error {
-		return openSession(ctx, dial, s.client)
+		return inSession(ctx, dial, s.client, func(*zk.Conn) error { return nil })
 	}
 	return []plan.Operation{write}
 }
@@ -31,11 +31,12 @@ func (e *ensemble) test(host string, in plan.Input) []plan.Operation {
 // writeLimit lets a server miss its leader, and join it again.
 const writeLimit = 20 * time.Second
 
-// openSession is a transaction of the whole ensemble that needs no permission, and leaves nothing behind.
-func openSession(ctx context.Context, dial steps.Dial, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, writeLimit)
+// inSession does work in a new session. Opening that is a transaction of the whole ensemble which needs no permission,
+// and leaves nothing behind.
+func inSession(ctx context.Context, dial steps.Dial, address string, work func(*zk.Conn) error) error {
+	opening, cancel := context.WithTimeout(ctx, writeLimit)
 	defer cancel()
-	first, err := dial(ctx, "tcp", address) // the client would try forever, also if the host forwards no connections
+	first, err := dial(opening, "tcp", address) // the client would try forever, also if the host forwards no connections
 	if err != nil {
 		return err
 	}
@@ -47,13 +48,14 @@ func openSession(ctx context.Context, dial steps.Dial, address string) error {
 		return err
 	}
 	defer conn.Close()
+	defer context.AfterFunc(ctx, conn.Close)()
 	for {
 		select {
 		case event := <-events:
 			if event.State == zk.StateHasSession {
-				return nil
+				return work(conn)
 			}
-		case <-ctx.Done():
+		case <-opening.Done():
 			return errors.New("it opens no session, so it doesn't reach a quorum of its peers")
 		}
 	}

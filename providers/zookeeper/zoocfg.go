@@ -68,7 +68,11 @@ func (e *ensemble) zooCfgOf(me member) []byte {
 	if me.resolved != "" && len(servers) > 1 {
 		servers[slices.Index(servers, me)].address = wildcard
 	}
-	return e.render(e.name, servers)
+	text := e.render(e.name, servers)
+	if address := e.binds(me); address != "" {
+		text = fmt.Appendf(text, "%s=%s\n", bindAddress, address)
+	}
+	return text
 }
 
 const wildcard = "0.0.0.0"

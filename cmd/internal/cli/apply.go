@@ -107,8 +107,10 @@ func (a *app) apply(ctx context.Context, f applyFlags, dir, file string) int {
 	how.Through, how.Expand, how.File = f.through, f.expand, file
 	if file != "" {
 		saved, ds := loadSaved(file)
-		if ds == nil && (f.destroy || f.rollback || f.force || len(f.allow)+len(f.targets)+len(f.limit) > 0) {
-			ds = problem("Flag conflicts with a saved plan", "-destroy, -rollback, -allow, -force, -target and -limit are part of the saved plan %s. Make a new plan to change them.", file)
+		if ds == nil && (f.destroy || f.rollback || f.force || f.renew ||
+			len(f.allow)+len(f.targets)+len(f.limit) > 0) {
+			ds = problem("Flag conflicts with a saved plan", "-destroy, -rollback, -allow, -force, -renew, -target and "+
+				"-limit are part of the saved plan %s. Make a new plan to change them.", file)
 		}
 		if ds != nil {
 			return a.fail(ds)

@@ -53,6 +53,7 @@ kept. An interrupted run can be resumed.`,
 		if check != "" {
 			return a.checkBundle(check, f.json)
 		}
+		f.loginless = true
 		return list(ctx, a, f, dirOf(args), nil, func(s *session) ([]view.BundleItem, diag.List) {
 			o.Modules = a.modules.Used()
 			return collect.Bundle(s.ctx, s.Session, o)

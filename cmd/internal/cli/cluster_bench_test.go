@@ -21,8 +21,12 @@ host "a" {
   for_each = { for i in flatten([for i in range(%d) : [for j in range(10) : i * 10 + j]]) : "a${i}" => i }
   address  = cidrhost("10.1.0.0/16", each.value + 1)
 }
-zookeeper "main" { hosts = host.m }
+zookeeper "main" {
+  open = true
+  hosts = host.m
+}
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   zookeeper = zookeeper.main
   masters { hosts = host.m }
@@ -34,6 +38,7 @@ mesos "prod" {
   }
 }
 marathon "main" {
+  open = true
   hosts   = host.m
   version = "1.10.26"
   mesos   = mesos.prod

@@ -43,10 +43,7 @@ func TestTestsOfExamples(t *testing.T) {
 			case "small":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1")}
 			case "production":
-				w.Environ = []string{"CLUSTERFORM_VAR_libmesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1"),
-					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1"),
-					"CLUSTERFORM_VAR_clusterd_key_sha256=" + strings.Repeat("0", 64),
-					`CLUSTERFORM_VAR_secrets={agent="sesame-1",marathon="sesame-2",operator="sesame-3",api="sesame-4"}`}
+				w.Environ = []string{"CLUSTERFORM_VAR_clusterd_key_sha256=" + strings.Repeat("0", 64)}
 			case "leaving-mesos", "shop":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.12.0-2.0.1"),
 					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
@@ -74,7 +71,7 @@ func TestEnvironments(t *testing.T) {
 // The quickstart's plan needs no hosts, registry or variables, and fits a terminal.
 func TestPlanOfQuickstart(t *testing.T) {
 	said, code := runOn(t.Context(), nil, "plan", "-imaginary", filepath.Join(checkout, "examples", "quickstart"))
-	for _, want := range []string{"restart_on [file.registry]\n", "a1, a2  together: install, test\n",
+	for _, want := range []string{"name docker-registry, no_start true\n", "a1, a2  together: install, test\n",
 		"isolators [cgroups/cpu, cgroups/mem],\n", "to destroy on 3 hosts"} {
 		if code != exitOK || !strings.Contains(said, want) {
 			t.Fatalf("exit code %d, and the plan lacks %q:\n%s", code, want, said)

@@ -33,6 +33,7 @@ command, and clusterform exits with its status. Errors in other blocks don't sto
 	c.ValidArgsFunction = completions(func() []string { return a.words(hostNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		names := namesBeforeDash(c, args)
+		f.loginless = true
 		return a.with(ctx, f, dirOf(names[1:]), "", func(s *session) int {
 			if ds := s.Unknown(args[:1]); ds != nil {
 				return s.report(ds)
@@ -85,7 +86,7 @@ failure ends the run, and the same command line resumes the run.`,
 					"Add -rolling, or remove -%s.", name))
 			}
 		}
-		f.hostsOnly = true
+		f.hostsOnly, f.loginless = true, true
 		asJSON := f.objects()
 		return a.with(ctx, f.hostFlags, dir, "", func(s *session) int {
 			hosts, ds := s.Limited(f.limit)

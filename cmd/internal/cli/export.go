@@ -27,7 +27,7 @@ other apps are still written. export changes nothing, and needs no cluster.`,
 		if to == "" {
 			return a.fail(problem("Missing flag", "Name the format: -to=kubernetes or -to=compose."))
 		}
-		return a.with(ctx, hostFlags{loadFlags: f, apart: true}, a.dir, "", func(s *session) int {
+		return a.with(ctx, hostFlags{loadFlags: f, apart: true, loginless: true}, a.dir, "", func(s *session) int {
 			text, ds := s.Export(apps.Target{To: to, BaseImage: base}, args)
 			if _, err := io.WriteString(a.Stdout, text); err != nil {
 				ds = problem("Output can't be written", "%v.", err)

@@ -29,6 +29,7 @@ Each host keeps its latest runs, and records at most 12 changes per run.`,
 	bound(c.Flags(), "last", true)
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
+		f.loginless = true
 		return a.with(ctx, f, dirOf(args), "", func(s *session) int {
 			hosts, ds := s.Limited(limit)
 			if ds != nil {

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -29,6 +31,9 @@ func (a *app) initCommand() *cobra.Command {
 that it supports this version of clusterform, and shows the next steps. It
 downloads missing modules to the user's cache, as every command does. There is no
 state to set up, and no need to run init again.
+
+If the configuration names a secret that has no value, init writes a new one to
+secret.auto.cfvars.hcl, and adds that file to .gitignore.
 
 With -from, it first writes one of the shipped examples to an empty directory. If
 the example has variables without a default, it also writes my.auto.cfvars.hcl for
@@ -62,6 +67,9 @@ lists the settings that it can't convert.`,
 			if ds := write(from, dir); ds != nil {
 				return a.fail(ds)
 			}
+		}
+		if ds := a.writeSecret(ctx, f, dir); ds != nil {
+			return a.fail(ds)
 		}
 		missing, form := "", ""
 		f.prompt = func(name, description string, _ bool) (string, error) {
@@ -128,12 +136,47 @@ func (a *app) writeVariablesForm(dir, form string) diag.List {
 	return a.gitIgnore(dir, variablesFile)
 }
 
-// gitIgnore adds a file with secrets to the .gitignore of a new example.
+const secretFile = "secret.auto.cfvars.hcl"
+
+// writeSecret makes the secret of a configuration that lacks it. It never replaces a file.
+func (a *app) writeSecret(ctx context.Context, f loadFlags, dir string) diag.List {
+	var missing []string
+	f.prompt = func(name, _ string, _ bool) (string, error) {
+		missing = append(missing, name)
+		return "", errors.New("init asks nothing")
+	}
+	res, _ := a.load(ctx, f, dir, false) // init loads it again, and reports its errors then
+	path := filepath.Join(dir, secretFile)
+	if _, err := os.Lstat(path); err == nil || !slices.Contains(missing, res.SecretVariable) {
+		return nil
+	}
+	if ds := a.gitIgnore(dir, secretFile); ds != nil {
+		return ds
+	}
+	text := fmt.Sprintf("# All logins come from this. Share it with your team, but not through Git.\n%s = %q\n",
+		res.SecretVariable, rand.Text()+rand.Text())
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		return fileProblem(path, "Secret cannot be written", err)
+	}
+	a.out.Println("wrote " + path + ", with a new secret. For a cluster that has one already, put that there instead")
+	return nil
+}
+
+// gitIgnore adds a file with secrets to the .gitignore of a directory.
 func (a *app) gitIgnore(dir, file string) diag.List {
 	path := filepath.Join(dir, ".gitignore")
 	before, missing := limits.ReadSmall(path)
+	if slices.Contains(strings.Fields(string(before)), file) {
+		return nil
+	}
+	if len(before) > 0 && !bytes.HasSuffix(before, []byte("\n")) {
+		file = "\n" + file
+	}
+	if missing != nil && !errors.Is(missing, fs.ErrNotExist) {
+		return fileProblem(path, "File cannot be read", missing)
+	}
 	if err := os.WriteFile(path, append(before, file+"\n"...), 0o644); err != nil {
-		return fileProblem(path, "Example cannot be written", err)
+		return fileProblem(path, "File cannot be written", err)
 	}
 	if missing != nil {
 		a.out.Println("wrote " + path)

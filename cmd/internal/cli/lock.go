@@ -25,6 +25,7 @@ func (a *app) lockStatus() *cobra.Command {
 	f.register(c.Flags())
 	registerLimit(c.Flags(), &limit)
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
+		f.loginless = true
 		return list(ctx, a, f, dirOf(args), nil, func(s *session) ([]view.Lock, diag.List) {
 			hosts, ds := s.namedHosts(nil, limit)
 			if ds != nil {
@@ -49,6 +50,7 @@ it runs there. A running apply fails on that host.`,
 	f.register(c.Flags())
 	c.Flags().BoolVar(&sure, "auto-approve", false, "break without asking")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
+		f.loginless = true
 		return list(ctx, a, f, a.dir, args, func(s *session) ([]view.Lock, diag.List) {
 			if !sure {
 				held, ds := s.Locks(s.ctx, args, false)

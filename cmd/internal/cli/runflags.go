@@ -31,6 +31,9 @@ type hostFlags struct {
 	bundle bundleFlag
 	// imaginary puts new hosts that don't exist in the place of the declared ones. Only plan has this flag.
 	imaginary bool
+	// limit are the hosts of -limit. loginless says that the command uses no login of a cluster.
+	limit     []string
+	loginless bool
 	// apart sends everything that a session says to the error stream; see objects.
 	apart bool
 }
@@ -62,13 +65,12 @@ func (h *hostFlags) register(f *pflag.FlagSet) {
 type planFlags struct {
 	hostFlags
 	targets          []string
-	limit            []string
 	expand           bool
 	allowUnreachable bool
 	forget           []string
 	rollback         bool
 	allow            []string
-	force            bool
+	force, renew     bool
 }
 
 func (p *planFlags) register(f *pflag.FlagSet) {
@@ -114,6 +116,7 @@ func (p *planFlags) accept(text string) error {
 func (p *planFlags) registerChange(f *pflag.FlagSet) {
 	p.registerAllow(f)
 	f.BoolVar(&p.rollback, "rollback", false, "roll back the last rollout: files, package versions and service states")
+	f.BoolVar(&p.renew, "renew", false, "replace the keys and certificates that a CA has signed for the hosts")
 	registerForce(f, &p.force)
 }
 
@@ -139,6 +142,7 @@ func (p *planFlags) alone(others map[string]bool) diag.List {
 		return nil
 	}
 	others["-target"], others["-limit"], others["-forget"] = len(p.targets) > 0, len(p.limit) > 0, len(p.forget) > 0
+	others["-renew"] = p.renew
 	maps.DeleteFunc(others, func(_ string, set bool) bool { return !set })
 	given := slices.Sorted(maps.Keys(others))
 	if len(given) == 0 {
@@ -167,7 +171,8 @@ func (l *lockFlags) registerDryRun(f *pflag.FlagSet) {
 }
 
 func (p *planFlags) options() plan.Options {
-	return plan.Options{Parallelism: p.parallelism, Targets: p.targets, Limit: p.limit, AllowUnreachable: p.allowUnreachable, Forget: p.forget, Rollback: p.rollback, Allow: p.allow, Force: p.force}
+	return plan.Options{Parallelism: p.parallelism, Targets: p.targets, Limit: p.limit, Forget: p.forget,
+		AllowUnreachable: p.allowUnreachable, Rollback: p.rollback, Allow: p.allow, Force: p.force, Renew: p.renew}
 }
 
 // session is a run.Session with the parts that commands use often.
@@ -222,6 +227,13 @@ func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *
 	if r == nil {
 		end()
 		return nil, exitCode(ds)
+	}
+	if !h.loginless && !strings.HasPrefix(operation, "image ") {
+		if ds = append(ds, r.TakeSeeds(ctx, h.limit)...); ds.HasErrors() && !h.anyway {
+			r.Close()
+			end()
+			return nil, exitCode(ds)
+		}
 	}
 	s = &session{Session: r, ctx: ctx, end: func() {
 		end()

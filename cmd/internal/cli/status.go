@@ -36,9 +36,8 @@ don't affect the exit code.`,
   clusterform status a1 -watch=10s
   clusterform status -json       one object per line: status
   clusterform status -prometheus=/var/lib/prometheus/node-exporter/clusterform.prom`}
-	var limit []string
 	f.register(c.Flags())
-	registerLimit(c.Flags(), &limit)
+	registerLimit(c.Flags(), &f.limit)
 	c.ValidArgsFunction = completions(func() []string { return a.words(run.Subjects) })
 	c.Flags().BoolVar(&shown.All, "all", false, "show all rows, and problems caused by other problems")
 	c.Flags().DurationVar(&watch, "watch", 0, "refresh the status every `DURATION`, until ^C")
@@ -61,7 +60,7 @@ don't affect the exit code.`,
 		}
 		return a.with(ctx, f, dirOf(args), "", func(s *session) int {
 			for {
-				rows, ds := s.status(name, limit)
+				rows, ds := s.status(name, f.limit)
 				if metrics != "-" && (rows != nil || ds == nil) {
 					if watch > 0 && !shown.JSON {
 						a.out.Page(time.Now().Format(time.TimeOnly))

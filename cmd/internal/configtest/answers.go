@@ -3,6 +3,7 @@ package configtest
 import (
 	"context"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"io"
@@ -29,7 +30,7 @@ type question struct {
 	headers         string // of a request, in JSON
 }
 
-const httpKind, leaderKind = "http", "leader"
+const httpKind, leaderKind, loginKind = "http", "leader", "login"
 
 // answers holds what expressions have asked for, and the answers.
 type answers struct {
@@ -57,7 +58,8 @@ func (a *answers) look(values map[string]cty.Value) eval.Look {
 		Ask: func(host, kind, key string) cty.Value {
 			return a.ask(question{host: host, kind: kind, key: key}, types[kind])
 		},
-		Functions: map[string]function.Function{httpKind: a.http(), leaderKind: a.leader()}}
+		Functions: map[string]function.Function{httpKind: a.http(), leaderKind: a.ofBlock(leaderKind),
+			loginKind: a.ofBlock(loginKind)}}
 }
 
 // http is the function http(URL, HEADERS), whose second argument is optional.
@@ -87,17 +89,17 @@ func (a *answers) http() function.Function {
 	})
 }
 
-// leader is the function leader(BLOCK), which returns a host.
-func (a *answers) leader() function.Function {
+// ofBlock is the function leader(BLOCK), which returns a host, or login(BLOCK), which returns headers.
+func (a *answers) ofBlock(kind string) function.Function {
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "block", Type: cty.DynamicPseudoType, AllowMarked: true}},
 		Type:   function.StaticReturnType(cty.DynamicPseudoType),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			var block providers.Ref
 			if plain, _ := args[0].UnmarkDeep(); block.FromCty(plain) != nil {
-				return cty.NilVal, function.NewArgErrorf(0, "expected a block with a leader, such as mesos.prod")
+				return cty.NilVal, function.NewArgErrorf(0, "expected a block with a %s, such as mesos.prod", kind)
 			}
-			return a.ask(question{kind: leaderKind, key: block.ID}, cty.DynamicPseudoType), nil
+			return a.ask(question{kind: kind, key: block.ID}, cty.DynamicPseudoType), nil
 		},
 	})
 }
@@ -133,6 +135,14 @@ func (s *session) read(ctx context.Context, a *answers) (ds diag.List) {
 		case q.host != "" && errs[q.host] == nil:
 			f := testFacts[q.kind]
 			a.known[q] = cty.ObjectVal(f.tell(facts[q.host], f.query(q.key)))
+		case q.host == "" && q.kind == loginKind:
+			ofBlock := func(l providers.Login) bool { return string(l.Block) == q.key }
+			login, found := providers.First(s.Config().Logins, ofBlock)
+			if !found {
+				ds = append(ds, diag.Errorf(s.block.Range, "No login", "The secret gives %s no login.", q.key)...)
+			}
+			pair := base64.StdEncoding.EncodeToString([]byte(login.User + ":" + login.Password.Reveal()))
+			a.known[q] = cty.MapVal(map[string]cty.Value{"Authorization": cty.StringVal("Basic " + pair)})
 		case q.host == "" && q.kind == leaderKind:
 			reports, _ := status() // it only fails if the test is interrupted
 			if host := s.Config().Hosts[leaderOf(plan.Addr(q.key), reports)]; host != nil {

@@ -62,7 +62,9 @@ func (f *file) runBlock(ctx context.Context, i int, since time.Time) view.TestRe
 			out.Status = view.TestSkip
 			return out
 		}
-		ds = s.carryOut(ctx, i)
+		if ds = s.TakeSeeds(ctx, nil); !ds.HasErrors() {
+			ds = s.carryOut(ctx, i)
+		}
 	}
 	if len(r.Expected) > 0 {
 		ds = expected(s.said, r)

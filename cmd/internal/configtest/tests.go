@@ -264,7 +264,7 @@ func (f *file) forRun(i int) (run.Options, *config.TestRun) {
 	r.Timeout = f.slower(r.Timeout)
 	vars := &config.Vars{Name: f.File, Source: f.Source, Attrs: slices.Concat(again.Vars, r.Vars)}
 	o.Vars = append(slices.Clone(o.Vars), eval.Var{Parsed: vars})
-	o.Values, o.Testing = true, true
+	o.Values, o.Testing, o.Disposable = true, true, true
 	o.Prompt, o.Lookup = nil, nil
 	if r.From.Text != "" {
 		o.Dir, o.SpareVars = f.versions.dirs[r.From.Text], true

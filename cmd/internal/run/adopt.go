@@ -111,8 +111,8 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 		// differ once its files are in the baseline, so plan until there are no more differences.
 		p, _ := planner.Make(ctx, after.config.Desired, after.lanes, plan.Options{Baseline: true})
 		after.Close()
-		more := p.Baseline()
-		settled := len(more) == 0 || round >= rounds
+		more, opened := p.Baseline(), adopt.DeclareOpen(&c, after.config.Desired)
+		settled := len(more) == 0 && !opened || round >= rounds
 		if settled && (noted || !adopt.NoteUndeclared(&c, p)) {
 			next, wrong = Open(ctx, o)
 			lanes.stay = false

@@ -78,6 +78,7 @@ func (s *Session) Apply(ctx context.Context, o plan.Options, how How) (ds diag.L
 	defer s.mu.Unlock()
 	for next := (&pass{saved: how.Saved, again: how.Approved && how.Saved == nil}); next != nil; {
 		next, ds = s.pass(ctx, o, how, next)
+		o.Renew = o.Renew && next != nil && next.notes == nil && !next.compares // one pass renews
 	}
 	return ds
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
@@ -43,8 +44,21 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 			maps.Copy(facts[lane], f)
 		}
 	}
-	out := slices.Concat(checked(rs, facts, errs), resources(p.Items, ds), found.applied(), s.undeclared(lost(errs)))
+	out := slices.Concat(checked(rs, facts, errs), resources(p.Items, ds), found.applied(), s.undeclared(lost(errs)),
+		s.probe(ctx))
 	return withCauses(merge(out)), Ended(ctx, nil)
+}
+
+// probe tries the ports of the clusters without a login.
+func (o *opened) probe(ctx context.Context) []plan.Report {
+	isAccess := func(r *plan.Resource) bool { _, is := r.Spec.(*daemon.Access); return is }
+	rs, facts := readReachable(providers.Filter(o.config.Desired.Reporters, isAccess),
+		func(r *plan.Resource) []plan.Query { return r.Spec.(plan.Checker).CheckQueries() },
+		func(asked map[string][]plan.Query) map[string]plan.Facts {
+			facts, _ := o.read(ctx, asked) // the plan has reported the hosts that fail
+			return facts
+		})
+	return checked(rs, facts, nil)
 }
 
 // applied leaves out the reports of blocks that wait for their first apply, and names these blocks in a note.
@@ -65,6 +79,9 @@ func (s survey) applied() (out []plan.Report) {
 		at := place{r.Of.Instance(), r.Host}
 		if s.ledgers[r.Host] == nil {
 			at.host = ""
+		}
+		if r.Kind == "access" { // probe knows better
+			continue
 		}
 		if len(r.Findings) == 0 || r.Of == "" || r.Kind == "host" || owned[at] {
 			out = append(out, r)

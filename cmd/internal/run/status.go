@@ -87,8 +87,22 @@ func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource, within focus
 	s.use, s.parts = samplesOf(rs, facts, within.earlier), within.parts
 	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took),
 		lastChange(ledgers, len(facts)), lost(s.errs))
-	s.reports = withDrains(merge(all), ledgers)
+	s.reports = withDrains(merge(withOpen(all)), ledgers)
 	return s
+}
+
+// withOpen joins what is open to strangers in one report.
+func withOpen(list []plan.Report) []plan.Report {
+	var open []string
+	for _, r := range list {
+		open = union(open, r.Open)
+	}
+	list = slices.DeleteFunc(list, func(r plan.Report) bool { return r.Kind == "" })
+	if open == nil {
+		return list
+	}
+	return append(list, plan.Report{Kind: "access", Name: "open", Facts: []plan.ReportField{
+		{Name: "open", Value: open, Text: diag.Listed(open, 6)}}})
 }
 
 // reporters are the hosts, the resources that have a status to report, and the apps.

@@ -201,5 +201,8 @@ func (g *pager) made() part {
 	if g.p.Force {
 		add("-force")
 	}
+	if g.p.Renew {
+		add("-renew")
+	}
 	return when(out != nil, el("p", shown("Made with "), out), nl)
 }

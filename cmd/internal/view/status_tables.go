@@ -58,7 +58,9 @@ func (s *Stream) tables(list []plan.Report, o ReportOptions) string {
 	for _, same := range byKind(list) {
 		switch first := same[0]; {
 		case first.Kind == "last change":
-			footer = oneLine("Last change: "+joined(", ", first.Name, stateOf(first))) + "\n"
+			footer = oneLine("Last change: "+joined(", ", first.Name, stateOf(first))) + "\n" + footer
+		case first.Kind == "access":
+			footer += oneLine("Open: "+first.Fact("open").Text) + "\n"
 		case first.Kind == "this machine", first.Kind == "cluster", first.Kind == "check": // they have only findings
 		case partColumns[first.Kind] != nil:
 			tables = append(tables, s.tableOf(same, partColumns[first.Kind], all))

@@ -32,6 +32,8 @@ type Account struct {
 	// others name.
 	Protections Protections
 	Named       func(plan.Facts) setting.List
+	// Private is providers.Host.Private.
+	Private string
 
 	files []accountedFile
 	parts []func(plan.Facts) setting.List

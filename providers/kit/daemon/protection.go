@@ -24,6 +24,11 @@ type Protection struct {
 	Refines string
 	// Asked: it needs no consent, because only an edit that says exactly this can end it.
 	Asked bool
+	// Closes names a way for strangers to run code, change state or read secrets; "" for none. Any of the rows with one
+	// name is enough.
+	Closes string
+	// Listens says that its value is the only address on which the daemon listens.
+	Listens bool
 }
 
 // IsSet, IsOn, IsOff and IsOneAddress are values for Protection.Holds.
@@ -79,6 +84,34 @@ func (table Protections) Lost(before, after setting.List) (effects []plan.Effect
 	return effects
 }
 
+// Open returns the ways that no setting closes.
+func (table Protections) Open(settings setting.List) (ways []string) {
+	for _, p := range table {
+		closes := func(row Protection) bool { return row.Closes == p.Closes && row.holdsIn(row.among(settings), true) }
+		if p.Closes != "" && !slices.Contains(ways, p.Closes) && !slices.ContainsFunc(table, closes) {
+			ways = append(ways, p.Closes)
+		}
+	}
+	return ways
+}
+
+var movedToPrivate = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
+	When:      "A running ZooKeeper, Mesos, Marathon or Metronome moves to the `private_address` of its host.",
+	Unchecked: "clients that aren't connected while the plan is made"}
+
+// Moved returns an effect if the daemon stops listening on other addresses than the private one.
+func (table Protections) Moved(before, after setting.List, private string) []plan.Effect {
+	for _, p := range table {
+		was, _ := before.Last(p.Setting)
+		is, _ := after.Last(p.Setting)
+		if p.Listens && private != "" && is.Value == private && was.Value != private && !was.AnyValue {
+			return []plan.Effect{movedToPrivate.On(p.Address, "it answers only at "+private+" from now on",
+				"Give your own clients that address first.")}
+		}
+	}
+	return nil
+}
+
 func (p Protection) compare(before, after setting.List) (had, has bool) {
 	before = p.among(before)
 	after = p.among(after)
@@ -127,5 +160,6 @@ func (a *Account) exposures(in plan.Input, foreign bool) []plan.Effect {
 	if a.Named != nil {
 		present = append(present, a.Named(in.Facts)...)
 	}
-	return a.Protections.Lost(present, a.declared())
+	declared := a.declared()
+	return append(a.Protections.Lost(present, declared), a.Protections.Moved(present, declared, a.Private)...)
 }

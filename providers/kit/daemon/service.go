@@ -25,6 +25,8 @@ type Service struct {
 	Scheduler *Scheduler `json:"-"`
 	Worker    *Worker    `json:"-"`
 	Peers     Peers      `json:"-"`
+	// Access is that of its block.
+	Access *Access `json:"-"`
 	// Watched: it is a part of a member whose Health tells if it hangs.
 	Watched bool `json:"-"`
 	// Provides is its plan.Report.Service.
@@ -160,6 +162,10 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	}
 	if s.Store != nil && s.Store.Empty != nil && Starts(c.Ops) {
 		c.Finders = append(c.Finders, emptyStart{store: s.Store, ranBefore: in.Owned != nil && !in.Interrupted})
+	}
+	if unit, _ := (steps.Service{Name: s.Name}).In(in.Facts); s.Access != nil && !s.Access.Intended && !s.Restored &&
+		in.Owned == nil && !unit.Running() && Starts(c.Ops) {
+		c.Finders = append(c.Finders, s.Access)
 	}
 	return c
 }

@@ -34,6 +34,7 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 		Running:     f.startedWith,
 		Attribute:   f.attributeOf,
 		Protections: f.protections(),
+		Private:     i.Host.Private,
 		Stock: func(s setting.Setting) bool {
 			limit, err := strconv.Atoi(s.Value)
 			return s.Name == "LimitNOFILE" && err == nil && limit <= openFiles || s.Raw == "--mesos_user=root" ||
@@ -42,6 +43,7 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 		Remedy: "To keep a setting, declare it in the " + f.Name + " block: with its own argument, or in flags, " +
 			"java_options or env. Move lines of a unit to a drop-in named override.conf.",
 	}
+	f.access.Accounts = []*daemon.Account{a}
 	readers := map[string]func(string) setting.List{f.EnvironmentPath(): setting.EnvironmentFile,
 		f.SecretsPath(): setting.EnvironmentFile, f.UnitPath(): setting.Unit, f.DropInPath(): setting.Unit}
 	if f.directory() {

@@ -58,9 +58,9 @@ func (c client) Restarts(before plan.Facts) string {
 	return c.Addr
 }
 
-func (c client) Back(before plan.Facts, _ plan.Input) []plan.Operation {
+func (c client) Back(before plan.Facts, in plan.Input) []plan.Operation {
 	worked := c.working(before)
-	if len(worked) == 0 {
+	if len(worked) == 0 || c.betweenKeys(in.Lanes) {
 		return nil
 	}
 	wasRegistered, _ := c.registered(before)

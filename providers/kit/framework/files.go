@@ -58,6 +58,9 @@ func (f *Framework) of(i Instance) Flags {
 		}
 		out.Set("ssl_keystore_path", at)
 	}
+	for _, name := range f.binds(i) {
+		out.Set(name, i.ip)
+	}
 	return out
 }
 

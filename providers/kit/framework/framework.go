@@ -10,6 +10,7 @@ package framework
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -42,6 +43,9 @@ type Instance struct {
 	hostname string // that it announces
 }
 
+// prefix begins the addresses of its parts.
+func (i Instance) prefix() string { return fmt.Sprintf("instance[%q].", i.Host.Name) }
+
 // Framework is an expanded block.
 type Framework struct {
 	*Software
@@ -52,6 +56,8 @@ type Framework struct {
 	Tenant    *mesos.Tenant // nil with master
 	API       steps.API
 	Role      string
+	// Key is nil unless the secret closes the API.
+	Key *providers.Key
 	// Flags are those of every instance.
 	Flags Flags
 	// Scheduler reads its apps or jobs. Expand adds the names.
@@ -84,6 +90,9 @@ type Framework struct {
 	libmesos   *source.Source            // nil for that of the cluster
 	brought    map[string]*plan.Resource // see library.bring
 	stores     map[string]*tls.Store     // keystores by host, nil without TLS
+	ca         *tls.Authority            // that signs them, if they come from the secret
+	tenant     *zookeeper.Tenant         // nil if it needs no login there
+	access     *daemon.Access
 	trustStore string
 	backups    string // directory for copies of the stored data, "" for none
 
@@ -108,13 +117,16 @@ func New(in *providers.Instance, block Embedder, s *Software) (*Framework, diag.
 	case v.LessThan(s.Oldest):
 		return f, diag.Errorf(b.Version.At, "Version is not supported", "%s %s isn't supported; the oldest supported version is %s.", s.Title, v, s.Oldest)
 	}
-	f.Version = v
+	if f.Version = v; s.HasLogin {
+		f.Key = in.Key(b.Open)
+	}
 	ds := f.pick(in, b)
 	more := f.find(in, b)
 	ds = append(append(ds, more...), f.findSource(in, b)...)
 	if ds.HasErrors() {
 		return f, ds
 	}
+	f.access = f.newAccess(in, b)
 	f.Flags, more = s.read(b.Flags, v)
 	f.assign(block)
 	ds = append(append(ds, more...), f.typed(in, b)...)
@@ -128,7 +140,7 @@ func (f *Framework) pick(in *providers.Instance, b *Block) diag.List {
 	hosts, ds := daemon.Hosts(in, b.Hosts, f.Title, "instance")
 	for _, h := range hosts {
 		n := h.Name
-		i := Instance{Host: h, address: cmp.Or(b.Addresses.V[n], h.Address)}
+		i := Instance{Host: h, address: cmp.Or(b.Addresses.V[n], h.Internal())}
 		if ip, _, err := in.World.IPv4(i.address); err == nil {
 			i.ip = ip
 		}
@@ -165,6 +177,7 @@ func (f *Framework) find(in *providers.Instance, b *Block) diag.List {
 			return diag.Errorf(b.ZooKeeper.At, "Not a ZooKeeper ensemble", "zookeeper must refer to a zookeeper block; %s isn't one.", b.ZooKeeper.V.ID)
 		}
 		f.zk, f.clients = providers.PlainText(h.URL(path)), h.Clients
+		f.logIn(h, path)
 		f.needs = append(f.needs, h.Servers()...)
 		return nil
 	}
@@ -182,8 +195,16 @@ func (f *Framework) find(in *providers.Instance, b *Block) diag.List {
 		f.needs = zookeeper.ServersOf(masters.Reveal())
 	} else {
 		f.clients = f.Mesos.ZooKeeperClients()
+		f.logIn(f.Mesos.Ensemble(), path)
 	}
 	return nil
+}
+
+// logIn adds a login to the address in ZooKeeper, if the secret closes the ensemble.
+func (f *Framework) logIn(ensemble *zookeeper.Handle, path string) {
+	if f.tenant = ensemble.Tenant(f.Name, path); f.tenant != nil {
+		f.zk = f.tenant.URL()
+	}
 }
 
 // master returns the address at which the framework finds the leading master.
@@ -208,8 +229,16 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 	if b.Credential.Set && b.Principal.Set {
 		ds = append(ds, diag.Errorf(b.Principal.At, "Two principals", "credential names the principal already. Leave principal out.")...)
 	}
-	if f.Mesos != nil && !b.Credential.Set && f.Mesos.Authenticates() {
-		ds = append(ds, diag.Errorf(b.Mesos.At, f.Title+" must authenticate", "The masters of %s reject frameworks without a credential. Declare a credential block there and name it here: credential = %q.", f.Mesos.Name, f.Name)...)
+	credential := b.Credential
+	if f.Mesos != nil && f.Mesos.Derives(f.principal) {
+		credential, f.secret = providers.Defaulted(credential, f.principal), true
+	}
+	if f.Mesos != nil && f.principal == "" && f.Mesos.Authenticates() {
+		ds = append(ds, diag.Errorf(b.Principal.At, f.Title+" can't authenticate", "The masters of %s reject "+
+			"frameworks without a principal, and Mesos doesn't let a framework get one. Set frameworks = false in the "+
+			"authentication block there.", f.Mesos.Name)...)
+	} else if f.Mesos != nil && !f.secret && f.Mesos.Authenticates() {
+		ds = append(ds, diag.Errorf(b.Mesos.At, f.Title+" must authenticate", "The masters of %s reject frameworks without a credential. Declare a credential block there and name it here: credential = %q.", f.Mesos.Name, f.principal)...)
 	}
 	f.Flags.setText("master", f.master(b))
 	f.Flags.setText("zk", f.zk)
@@ -227,7 +256,7 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 	}
 	if f.secret {
 		var more diag.List
-		f.password, more = f.Mesos.Secret(b.Credential)
+		f.password, more = f.Mesos.Secret(credential)
 		ds = append(ds, more...)
 		f.Flags.Set("mesos_authentication_secret_file", f.secretPath())
 		f.authenticate()
@@ -239,6 +268,7 @@ func (f *Framework) typed(in *providers.Instance, b *Block) diag.List {
 // Expand makes the resources of all instances, and one for the data that they keep.
 func (f *Framework) Expand(in *providers.Instance) providers.Expansion {
 	x := providers.Expansion{Groups: []*plan.Group{f.group(in)}}
+	x.Reporters = []*plan.Resource{f.access.Reporter(in)}
 	f.Scheduler.Name = f.Addr
 	f.Scheduler.Framework = f.frameworkName()
 	f.Scheduler.Path = f.Path()

@@ -114,7 +114,7 @@ var workloadsForgotten = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDat
 
 // forgotten is the effect of a start without the apps or jobs in a place.
 func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []plan.Effect {
-	api := f.API
+	api := f.Asked()
 	api.Proxied = true
 	workloads, unknown := f.listAll(q, lane, api)
 	var names []string

@@ -21,9 +21,9 @@ const secretPart = "mesos_secret"
 // resources describes one instance.
 func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resource {
 	host := i.Host.Name
-	d := daemon.New(in, host, fmt.Sprintf("instance[%q].", host), string(in.Addr), f.Name)
+	d := daemon.New(in, host, i.prefix(), string(in.Addr), f.Name)
 	d.Version = f.Version.Original()
-	library := d.Fork(fmt.Sprintf("instance[%q].", host), d.Group, "")
+	library := d.Fork(i.prefix(), d.Group, "")
 	f.install(d)
 	libraries := f.bringLibrary(d, library)
 
@@ -78,6 +78,10 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 			r.Words.Explain = daemon.ExplainFile(ofMesos(name))
 		}
 	}
+	if f.ca != nil {
+		c := f.certificate(i)
+		d.Add(httpsPart, c, slices.Concat(d.Needs, etc)...).Words.Explain = c.ExplainAs("tls.")
+	}
 	if store := f.stores[host]; store != nil {
 		d.Reads(store.Resource, store.Path)
 	}
@@ -86,7 +90,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		f.filterLog(d, etc)
 		d.Service.WithoutSystemd = f.withoutSystemd
 	}
-	d.Service.Role, d.Service.Exits = Role{f, i}, true
+	d.Service.Role, d.Service.Exits, d.Service.Access = Role{f, i}, true, f.access
 	if f.clients != nil {
 		d.Service.Caches = f.clients.Group
 	}
@@ -95,6 +99,12 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	service := d.Run("service", libraries...)
 	f.account(i, d.Resources(), service)
 	releaseLibrary(d, service)
+	if f.variables["LIBPROCESS_IP"] == "" {
+		daemon.RequireAddress(service, i.address)
+	}
+	if f.Key != nil {
+		d.Seal(f.seal(in), f.Ready())
+	}
 	g := d.Gate("gate", gate{f, i}, f.Ready())
 	if f.Mesos != nil {
 		service.Needs = append(service.Needs, f.Mesos.Restarted)

@@ -15,8 +15,10 @@ type Block struct {
 	Master    providers.Attr[providers.Text]    `cf:"master" reaches:"server" feeds:"master" doc:"address of external Mesos masters: zk://host:2181,host:2181/mesos, or host:port"`
 	ZooKeeper providers.Attr[providers.Ref]     `cf:"zookeeper" feeds:"zk" doc:"the zookeeper block that stores the state and elects the leader; default: the ensemble of the masters"`
 	ZKPath    providers.Attr[string]            `cf:"zk_path" doc:"znode path in ZooKeeper; default: the type of this block, such as /marathon"`
-	Addresses providers.Attr[map[string]string] `cf:"addresses" feeds:"LIBPROCESS_IP" doc:"IPv4 addresses of the instances, by host, where they differ from the host's address"`
+	Addresses providers.Attr[map[string]string] `cf:"addresses" feeds:"LIBPROCESS_IP" doc:"IPv4 addresses of the instances, by host; default: the host's private_address"`
 	Hostnames providers.Attr[map[string]string] `cf:"hostnames" feeds:"hostname" doc:"host names that instances advertise, by host; must be reachable for other instances and users; default: the address"`
+
+	Open providers.Attr[bool] `cf:"open" doc:"anybody who reaches the API may run tasks, unless this block declares a login: it takes none, and no HTTPS, from the configuration's secret"`
 
 	Role       providers.Attr[string] `cf:"role" sets:"mesos_role" doc:"Mesos role of the tasks; default: *"`
 	Credential providers.Attr[string] `cf:"credential" implies:"mesos_authentication mesos_authentication_secret mesos_authentication_secret_file" doc:"principal of a credential block of the mesos block, with which the framework authenticates"`

@@ -44,6 +44,7 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 		c.Finders = append(c.Finders, overrides(s))
 	}
 	s.refuseLockout(c, in)
+	s.ownPath(c, in)
 	leads := s.f.leads(s.i.Host.Name, in.Facts)
 	if leads && c.Risk.Level >= plan.Restart {
 		s.outlast(c, in.Facts)
@@ -100,10 +101,13 @@ func (s Role) Note(in plan.Input) map[string]string {
 	if have := s.migrates(in.Facts); have != "" {
 		return map[string]string{migratedFrom: have}
 	}
+	if s.f.tenant != nil && s.f.past(in.Facts) != nil && !s.f.hasKeys(in.Facts) {
+		return map[string]string{otherLogin: "true"}
+	}
 	return nil
 }
 
-const migratedFrom = "migrated from"
+const migratedFrom, otherLogin = "migrated from", "other login"
 
 func (s Role) Return(past plan.Snapshot) (daemon.Role, string) {
 	// An instance that failed before it led can go back alone; see plan.Change.Final.
@@ -111,6 +115,10 @@ func (s Role) Return(past plan.Snapshot) (daemon.Role, string) {
 		return s, fmt.Sprintf("The last rollout upgraded %s from %s, which can't read what the new version has "+
 			"written to ZooKeeper. To go back, declare the old version with another zk_path, and restore the copy "+
 			"from before the upgrade there.", s.f.Title, v)
+	}
+	if past.Noted[otherLogin] != "" {
+		return s, fmt.Sprintf("The last rollout gave the nodes of %s in ZooKeeper to a new login. To go back, set the "+
+			"former secret, and apply.", s.f.Title)
 	}
 	return s, ""
 }

@@ -22,6 +22,9 @@ type Software struct {
 	// Unpackaged says that nobody makes packages of it.
 	Unpackaged bool
 
+	// HasLogin says that its API can require a password, so that the secret can close it.
+	HasLogin bool
+
 	Port, TLSPort int // defaults
 	Table         func() *release.Table
 	Component     release.Component // in that table

@@ -232,6 +232,10 @@ func (f *Framework) group(in *providers.Instance) *plan.Group {
 				}
 			}
 			var b rolling.Batches
+			if slices.ContainsFunc(ms, func(m plan.Member) bool { return m.Changing && f.runsWithOtherKeys(m.Facts) }) {
+				b.Together(slices.Concat(stopped, silent, serving))
+				return plan.Decision{Batches: b}
+			}
 			b.Together(stopped)
 			b.OneByOne(slices.Concat(silent, rolling.LeaderLast(serving)))
 			return plan.Decision{Batches: b, Need: min(1, len(f.Instances)-1), Leader: rolling.Leader(serving)}

@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -17,17 +18,20 @@ import (
 
 // serveTLS serves the API over TLS in addition to HTTP, or over TLS only.
 func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
-	if b == nil {
+	if b == nil && f.Key == nil {
 		return nil
+	}
+	if b == nil {
+		b = f.closedTLS(in)
 	}
 	port := b.Port.Or(f.TLSPort)
 	if port < 1 || port > 65535 || port == f.port && !b.Only.V {
 		return diag.Errorf(b.Port.At, "Not a port for TLS", "The port must be from 1 to 65535 and differ from http_port; this is %d.", port)
 	}
+	ca, derived := b.CA.V, f.stores
 	f.stores = map[string]*tls.Store{}
-	ca := b.CA.V
 	for _, i := range f.Instances {
-		s := tls.StoreOn(in.World.Handles[b.Certificate.V.ID], i.Host.Name)
+		s := cmp.Or(derived[i.Host.Name], tls.StoreOn(in.World.Handles[b.Certificate.V.ID], i.Host.Name))
 		if s == nil {
 			return diag.Errorf(b.Certificate.At, "No keystore", "%s makes no keystore on %s. Refer to a certificate block that is on all hosts of %s and has a keystore block.", b.Certificate.V.ID, i.Host.Name, f.Title)
 		}
@@ -52,6 +56,9 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 	}
 	f.Flags.Set(f.NoHTTP[0], f.NoHTTP[1])
 	f.API.TLS = steps.TLS{CA: ca, Lenient: true}
+	if f.ca != nil { // a new secret isn't applied yet
+		f.API.TLS.CAFiles = f.httpsFile("ca.pem")
+	}
 	for n, i := range f.Instances {
 		f.API.Servers[n] = steps.Server{URL: "https://" + net.JoinHostPort(i.address, strconv.Itoa(port)), Names: []string{net.JoinHostPort(i.hostname, strconv.Itoa(port))}}
 	}

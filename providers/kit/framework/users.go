@@ -86,7 +86,7 @@ func (s left) api(declared []*plan.Resource) (api steps.API, block string) {
 	for _, r := range declared {
 		service, ok := daemon.RoleOf[Role](r.Spec)
 		if ok && service.f.Software == s.of && service.f.Path() == s.claim.ID {
-			api, block = service.f.API, service.f.Addr
+			api, block = service.f.Asked(), service.f.Addr
 		}
 	}
 	api.Proxied = true

@@ -49,7 +49,7 @@ type Block struct {
 	MTU             providers.Attr[int]                  `cf:"mtu" doc:"MTU of new pods on the bridge, in bytes; default: 1500"`
 	PodSubnet       providers.Attr[string]               `cf:"pod_subnet" doc:"CIDR range of pods; fixed when the cluster is created; default: 10.244.0.0/16"`
 	ServiceSubnet   providers.Attr[string]               `cf:"service_subnet" doc:"CIDR range of Services; fixed when the cluster is created; default: 10.96.0.0/12"`
-	Addresses       providers.Attr[map[string]string]    `cf:"addresses" doc:"IPv4 addresses of nodes, by host; default: the host's address"`
+	Addresses       providers.Attr[map[string]string]    `cf:"addresses" doc:"IPv4 addresses of nodes, by host; default: the host's private_address"`
 	Labels          providers.Attr[providers.HostLabels] `cf:"labels" doc:"labels of nodes by host, such as { w1 = { disk = \"ssd\" } }. Labels set by other tools are kept"`
 
 	Kubeadm    *kubeadmBlock    `cf:"kubeadm,block" doc:"other settings, with the field names of kubeadm's configuration"`
@@ -167,7 +167,7 @@ func (r *reader) nodes(c *Cluster) (workers []*providers.Host) {
 	for i, h := range slices.Concat(planes, workers) {
 		n := Node{Host: h.Name, ControlPlane: i < len(planes), Labels: r.Labels.V[h.Name],
 			Worker: !r.Workers.Set || slices.Contains(r.Workers.V, h.Name)}
-		address, _, err := r.in.World.IPv4(cmp.Or(r.Addresses.V[h.Name], h.Address))
+		address, _, err := r.in.World.IPv4(cmp.Or(r.Addresses.V[h.Name], h.Internal()))
 		if n.Address = address; err != nil {
 			r.errorf(h.Range, "Address of a node is unknown", "A node needs an IPv4 address, but %s. "+
 				"Set addresses = { %s = \"…\" } in %s.", err, h.Name, r.in.Addr)

@@ -63,6 +63,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 		return nil, w.Diags
 	}
 	a := w.app()
+	a.restrict()
 	a.agents, a.declared = agentsOf(in, s)
 	a.overlaps, a.listening = s.Overlap.V, w.listeningChecks()
 	for _, v := range s.Volumes {

@@ -57,7 +57,7 @@ func (m *Marathons) Of(p providers.Provider) providers.Provider {
 			if h, ok := x.Handle.(*marathon.Handle); ok {
 				m.remember(h)
 				m.on(h).guardVariables(x.Resources)
-				x.Reporters = m.on(h).reporters(in)
+				x.Reporters = append(x.Reporters, m.on(h).reporters(in)...)
 				if h.Scheduler != nil {
 					serving{m.on(h)}.complete(h.Scheduler)
 				}
@@ -190,6 +190,9 @@ type App struct {
 	portable []string
 	// tested: its block allows a test instance. overlaps: it asks for successors beside old tasks.
 	tested, overlaps bool
+	// unprivileged says that its user is the cluster's default, and tokenless that its next change adds an empty
+	// mesos.TokenVariable; see restrict.
+	unprivileged, tokenless bool
 	// listening has the checks that it gets with its next change, by their fields; see listeningChecks.
 	listening object
 }

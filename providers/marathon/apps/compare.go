@@ -139,7 +139,7 @@ func explained(err error) error {
 // includes the values that Marathon chose. left reports whether the configuration ignores a
 // field.
 func (a App) compared(s shown, left func(string) bool) (have, want object) {
-	have, want = withoutListening(normal(s.def, a.Version)), withoutListening(normal(a.def, a.Version))
+	have, want = withoutAdded(normal(s.def, a.Version)), withoutAdded(normal(a.def, a.Version))
 	assigned(want, have, a.role())
 	if a.def["instances"] == nil || left("instances") {
 		want["instances"] = have["instances"]
@@ -178,7 +178,7 @@ func (a App) compared(s shown, left func(string) bool) (have, want object) {
 func (a App) differs(s shown, in plan.Input) []plan.Delta {
 	var have, want object
 	if s.def != nil {
-		have, want = a.compared(s, in.Ignores)
+		have, want = a.withUserOf(s).compared(s, in.Ignores)
 	} else { // all that is declared
 		want = copied(a.def)
 		delete(want, "id")

@@ -172,17 +172,20 @@ func (a App) deploy(s app.State) steps.Call {
 
 // next returns the whole definition that takes the place of what Marathon has now.
 func (a App) next(s app.State, now shown) object {
-	def, hold := copied(a.def), s.Hold
+	def, hold := copied(a.withUserOf(now).def), s.Hold
 	if s.ExternallyScaled && now.def != nil {
 		def["instances"] = float64(now.Instances)
 	}
 	if !s.Exists && a.heldData(now.def) != nil && !a.overlaps && !a.has(now) { // Marathon didn't answer the plan
 		hold = &app.Hold{Hosts: now.holders()}
 	}
-	added := a.listening
+	added := object{}
+	if maps.Copy(added, a.listening); a.tokenless {
+		added[tokenField] = ""
+	}
 	if a.has(now) && (hold == nil || slices.Equal(hold.Hosts, pinnedHosts(now.def))) {
-		hold, added = nil, object{} // any other value of these would replace the tasks
-		live, checks := copied(now.def), slices.Collect(maps.Keys(a.listening))
+		hold = nil // any other value of these would replace the tasks
+		live, checks := copied(now.def), slices.Collect(maps.Keys(added))
 		for _, field := range append(checks, "labels", "constraints", "upgradeStrategy") {
 			added[field] = take(live, field)
 		}

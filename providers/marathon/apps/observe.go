@@ -43,7 +43,7 @@ func (a App) Observe(o app.Observer) (seen app.Observation, _ error) {
 		return app.Observation{Stale: true, Obstacle: app.Reason{Text: "Mesos has removed its Marathon",
 			Advice: "Repair " + a.Platform.Name + ": clusterform status", Lacks: []string{a.Platform.Name}}}, nil
 	}
-	seen.Endpoints = now.endpoints()
+	seen.Endpoints, seen.Rights = now.endpoints(), a.keptRights(now)
 	registered := a.agentIDs(f)
 	for _, t := range now.Tasks {
 		switch {

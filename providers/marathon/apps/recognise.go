@@ -83,7 +83,7 @@ func (o overview) definitions() (out []object) {
 	}
 	for i, def := range out {
 		delete(member(def, "labels"), replacesLabel)
-		out[i] = withoutListening(pinned(def, nil))
+		out[i] = withoutAdded(pinned(def, nil))
 	}
 	return out
 }

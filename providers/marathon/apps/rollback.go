@@ -194,6 +194,7 @@ func (a App) restored(f plan.Facts, version string) (App, error) {
 	}
 	place(def, "labels."+ownerLabel, member(a.def, "labels")[ownerLabel])
 	a.def, a.hidden, a.restores, a.listening = pinned(def, nil), hidden, version, nil
+	a.unprivileged, a.tokenless = false, false
 	return a, nil
 }
 

@@ -28,7 +28,7 @@ func (a App) Versions(ask app.Ask, most int) (list []app.StoredVersion, _ error)
 			delete(def, field)
 		}
 		delete(member(def, "labels"), replacesLabel)
-		def = withoutListening(pinned(def, nil))
+		def = withoutAdded(pinned(def, nil))
 		list = append(list, app.StoredVersion{Name: name, At: timeOf(name), Change: changeBetween(before, def)})
 		before = def
 	}

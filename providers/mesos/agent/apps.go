@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
@@ -46,7 +47,8 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 
 // ClosesAPI reports whether an agent with these flags rejects executors that call its operator API.
 func ClosesAPI(flags map[string]string) bool {
-	return settings.IsOn(flags["authenticate_http_readwrite"]) && !settings.IsOn(flags["authenticate_http_executors"])
+	return settings.IsOn(flags["authenticate_http_readwrite"]) && !needsTokens(flags) &&
+		!strings.Contains(flags["http_authenticators"], "jwt")
 }
 
 // idOf returns the id of the agent on a host. While it runs in another work_dir than the declared one, only the masters

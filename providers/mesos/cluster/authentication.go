@@ -33,6 +33,8 @@ type authenticationBlock struct {
 	Authenticators     providers.Attr[string]               `cf:"authenticators" feeds:"authenticators" doc:"authenticators of masters; default: crammd5"`
 	Authenticatee      providers.Attr[string]               `cf:"authenticatee" feeds:"authenticatee" doc:"authenticatee module of agents; default: crammd5"`
 	HTTPAuthenticators providers.Attr[string]               `cf:"http_authenticators" feeds:"http_authenticators" doc:"HTTP authenticators of masters and agents; default: basic"`
+
+	ownKeys bool // each agent makes its own key instead of JWTKey
 }
 
 const (
@@ -73,6 +75,10 @@ func (c *Cluster) Operator() (principal string, own secret.Text) {
 func newAccess(in *providers.Instance, b *Block, v *version.Version) (access, diag.List) {
 	w := access{credentials: b.Credentials, agentACLs: acl.ForAgents(b.ACLs, v)}
 	w.rules = acl.Rules{Blocks: b.ACLs, Permissive: b.Permissive, Version: v}
+	if w.agentACLs == nil && b.key != nil && release.AgentRules.In(v) {
+		// Without any rules, an agent has no authorizer, and an executor's token allows everything (src/slave/main.cpp).
+		w.agentACLs = []byte("{\"permissive\": true}\n")
+	}
 	var ds diag.List
 	w.acls, ds = acl.Render(b.ACLs, b.Permissive, v)
 	return w, append(append(ds, checkCredentials(b)...), w.authenticate(in, b)...)
@@ -134,7 +140,7 @@ func (w *access) authenticate(in *providers.Instance, b *Block) diag.List {
 	if a.HTTPReadwrite.V && len(w.overHTTP) == 0 && len(w.credentials) > 0 && !ds.HasErrors() {
 		ds = append(ds, diag.Errorf(a.HTTPReadwrite.At, "Agents without credentials", "An agent fails to start when HTTP authentication is required but it has no credentials. Set http_credentials or operator.")...)
 	}
-	if a.HTTPExecutors.V && !a.JWTKey.Set {
+	if a.HTTPExecutors.V && !a.JWTKey.Set && !a.ownKeys {
 		ds = append(ds, diag.Errorf(a.HTTPExecutors.At, "Tokens without a key", "Agents sign executor tokens with a key: set jwt_key.")...)
 	}
 	if a.HTTPExecutors.V && a.HTTPAuthenticators.V == "basic" {
@@ -225,7 +231,7 @@ func (s *settling) agentAccess(given *agentsBlock) {
 		}
 	}
 	if w.auth != nil {
-		s.agentAuthentication(w)
+		s.agentAuthentication(w, len(given.CNI) > 0 || s.byHand.On("http_command_executor"))
 	}
 	if w.agentACLs != nil && !s.byHand.Has("acls") {
 		s.usual("acls", "file://"+AgentRulesPath)
@@ -233,12 +239,25 @@ func (s *settling) agentAccess(given *agentsBlock) {
 	}
 }
 
+// OwnTokenKey returns the path of the key for executors' tokens if each agent makes its own, and otherwise "".
+func (c *Cluster) OwnTokenKey() string {
+	if c.access.auth == nil || !c.access.auth.ownKeys {
+		return ""
+	}
+	return jwtKeyPath
+}
+
 // asksReaders reports whether the authentication block makes daemons require credentials for
 // reading.
 func (c *Cluster) asksReaders() bool { return c.access.auth != nil && c.access.auth.HTTPReadonly.V }
 
-func (s *settling) agentAuthentication(w access) {
-	a := w.auth
+// agentAuthentication declares the flags of agents. overHTTP says that the executors of plain commands use HTTP.
+func (s *settling) agentAuthentication(w access, overHTTP bool) {
+	a := *w.auth
+	if overHTTP && a.ownKeys && a.HTTPExecutors.V && a.HTTPExecutors.At.IsZero() {
+		// These executors must do without a token; see Cluster.WithholdsTokens. Those of pods still need theirs.
+		a.HTTPExecutors.V, a.HTTPAuthenticators = false, providers.Defaulted(a.HTTPAuthenticators, "basic,jwt")
+	}
 	s.text("authenticatee", a.Authenticatee)
 	if release.HTTPRealms.In(s.c.Version) {
 		s.bool("authenticate_http_readonly", a.HTTPReadonly)
@@ -249,12 +268,14 @@ func (s *settling) agentAuthentication(w access) {
 			s.file("http_credentials", secretFile(httpCredentialsPath, s.c.credentialsText(w.overHTTP)))
 		}
 	}
-	if a.JWTKey.Set {
+	if a.JWTKey.Set || a.ownKeys {
 		name := "executor_secret_key"
 		if release.JWTKeys.In(s.c.Version) {
 			name = "jwt_secret_key"
 		}
 		s.set(name, jwtKeyPath, a.JWTKey.At)
+	}
+	if a.JWTKey.Set {
 		s.file("jwt_key", secretFile(jwtKeyPath, a.JWTKey.V.Reveal()))
 	}
 	s.bool("authenticate_http_executors", a.HTTPExecutors)

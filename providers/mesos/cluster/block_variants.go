@@ -37,6 +37,13 @@ func (b *Block) Unverified() *Block {
 	return &out
 }
 
+// WithoutTokens returns the block with agents that issue tokens to executors, but require none.
+func (b *Block) WithoutTokens() *Block {
+	out, a := *b, *b.Authentication
+	a.HTTPExecutors, out.Authentication = providers.Attr[bool]{}, &a
+	return &out
+}
+
 // Demand is an attribute that makes masters require a credential, with the names of its flags.
 type Demand struct {
 	From  string

@@ -145,7 +145,7 @@ func checkPEM(b *sslBlock) diag.List {
 	if b == nil {
 		return nil
 	}
-	if b.SignedBy.Set {
+	if b.SignedBy.Set || b.derived != nil {
 		return checkCA(b)
 	}
 	if !b.Certificate.Set || !b.Key.Set {

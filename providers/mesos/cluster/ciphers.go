@@ -14,8 +14,11 @@ const curves = "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-
 
 // ciphers returns the cipher list of the daemons. Their defaults work only with certificates that
 // have an RSA or DSA key. The defaults stay at the end of the list, so that daemons which have no
-// others yet can connect.
+// others yet can connect. A cluster that the secret closes has no such daemons.
 func (c *Cluster) ciphers() string {
+	if c.Key != nil && accepts(release.Env, "LIBPROCESS_SSL_ECDH_CURVES", c.Version) {
+		return curves
+	}
 	row, _ := release.Flags().Lookup(release.Env, c.tlsPrefix()+ciphers, c.Version)
 	own, _ := row.DefaultAt(c.Version)
 	return curves + ":" + own

@@ -29,6 +29,7 @@ type Cluster struct {
 	Version  *version.Version
 	Election Election
 	TLS      TLS
+	Key      *providers.Key // nil unless the secret closes it
 	access   access
 	Masters  Masters
 	Groups   []*Group
@@ -38,6 +39,7 @@ type Cluster struct {
 	noLogger bool   // the start wrapper doesn't pipe the daemons' output to syslog
 	// refuseUndeclared rejects plans for hosts with undeclared flags, instead of removing these.
 	refuseUndeclared bool
+	checksSenders    bool // see sameAddress
 	services         map[Node]string
 }
 
@@ -119,6 +121,7 @@ func New(in *providers.Instance, b *Block) (*Cluster, diag.List) {
 		return c, ds
 	}
 	c.Version, c.services = v, map[Node]string{}
+	c.Key, c.checksSenders = b.key, b.checksSenders(v)
 	add := func(more diag.List) { ds = append(ds, more...) }
 	b = b.complete(v)
 	def, more := c.origin(in, b, b.Source, process.Origin{Declared: v.Original()})
@@ -156,8 +159,16 @@ func (b *Block) complete(v *version.Version) *Block {
 	out.Agents = slices.Clone(b.Agents)
 	for i := range out.Agents {
 		a := &out.Agents[i]
-		a.companions = isolators.Companions(a.isolation(), v)
-		a.Isolators.V = slices.Concat(a.Isolators.V, a.companions)
+		var hiding []string
+		if _, byHand := a.Flags.V["isolation"]; b.key != nil && !byHand {
+			hiding = hidingProcesses(a)
+		}
+		if len(hiding) > 0 {
+			a.Isolators = providers.Defaulted(a.Isolators, isolators.Usual)
+			a.Isolators.V = slices.Concat(a.Isolators.V, hiding)
+		}
+		companions := isolators.Companions(a.isolation(), v)
+		a.Isolators.V, a.companions = slices.Concat(a.Isolators.V, companions), companions
 	}
 	return &out
 }
@@ -196,6 +207,9 @@ func (c *Cluster) addMasters(in *providers.Instance, b *Block, def process.Origi
 	s.belowPrefix("webui_dir", "/share/mesos/webui")
 	s.plain(m, "work_dir", "port") // the start wrapper takes the port from a variable
 	s.masterAccess()
+	if t := c.Election.Tenant; t != nil {
+		s.file(ZooKeeperLogin, secretFile(ZooKeeperLoginPath, t.URL().Reveal()))
+	}
 	s.modules(m.Modules, "master-modules.json")
 	s.domain(m.Domain)
 	add(s.fold())
@@ -246,7 +260,7 @@ func (c *Cluster) addAgents(in *providers.Instance, b *Block, a *agentsBlock, de
 	}
 	g.Registries = g.servers(a, func(address string) string {
 		for _, h := range in.World.Hosts {
-			if h.Address == address {
+			if h.Address == address || h.Private == address {
 				return h.Name
 			}
 		}

@@ -28,7 +28,7 @@ func (s *settling) inContainer(a *agentsBlock, g *Group) {
 	if slices.Contains(a.Containerizers.V, "docker") {
 		if s.c.TLS.On && !s.byHand.Has("docker_mesos_image") {
 			s.errorf(a.Range, "Executors without certificates",
-				"The agents %q and the executors of their tasks run in containers that see only Docker's socket and their sandbox. Without the certificates in %s, executors end at once and every task fails. Set docker_mesos_image in flags to an image that contains these files, install Mesos on the hosts of these agents, or remove the tls block.", g.name, tlsDir)
+				"The agents %q and the executors of their tasks run in containers that see only Docker's socket and their sandbox. Without the certificates in %s, executors end at once and every task fails. Set docker_mesos_image in flags to an image that contains these files, install Mesos on the hosts of these agents, or set tls { enabled = false }.", g.name, tlsDir)
 			return
 		}
 		// Otherwise the executors would end with the agent's container (Mesos

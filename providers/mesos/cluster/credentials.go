@@ -29,6 +29,10 @@ func checkCredentials(b *Block) diag.List {
 		if seen[c.Principal] {
 			ds = append(ds, diag.Errorf(c.Range, "Principal declared twice", "There is another credential %q in this block; a principal has one secret.", c.Principal)...)
 		}
+		if !c.Secret.Set {
+			ds = append(ds, diag.Errorf(c.Range, "Missing required argument", "The argument \"secret\" is required, "+
+				"unless the configuration's secret closes this block.")...)
+		}
 		seen[c.Principal] = true
 	}
 	return ds

@@ -142,9 +142,6 @@ func (s *settling) registries(in *providers.Instance, a *agentsBlock) {
 	if s.byHand.Has("quiet") && !s.byHand.On("quiet") {
 		s.note("the agent writes the registry's credentials to the system's log at each start: " +
 			"remove quiet from flags to prevent that")
-	} else {
-		s.note("the agent logs the registry's credentials at each start, so it logs only to log_dir, " +
-			"which only root may read")
 	}
 	if !s.byHand.On("authenticate_http_readonly") && !s.c.asksReaders() {
 		s.note("the agent shows the registry's credentials at /flags to anybody who can reach it: http_readonly = true in an authentication block prevents that")

@@ -22,6 +22,9 @@ type Election struct {
 	Servers []reach.Server
 	// Clients are those of the ensemble, nil if it isn't declared here.
 	Clients *rolling.Clients
+	// Ensemble is nil if it isn't declared here. Tenant is the masters' login there, nil if they need none.
+	Ensemble *zookeeper.Handle
+	Tenant   *zookeeper.Tenant
 	// Standalone: there is one master, which leads at once, and no ZooKeeper.
 	Standalone bool
 }
@@ -45,7 +48,7 @@ func newElection(in *providers.Instance, b *Block) (Election, diag.List) {
 			return Election{}, diag.Errorf(b.ZooKeeper.At, "Not a ZooKeeper ensemble", "zookeeper must refer to a zookeeper block; %s isn't one.", b.ZooKeeper.V.ID)
 		}
 		return Election{ZK: providers.PlainText(h.URL(p)), Shown: h.URL(p), Ready: h.Ready, Servers: h.Servers(),
-			Clients: h.Clients}, nil
+			Clients: h.Clients, Ensemble: h, Tenant: h.Tenant("mesos", p)}, nil
 	case b.ZK.Set:
 		url := b.ZK.V.Reveal()
 		if !zkText.MatchString(url) {
@@ -100,6 +103,17 @@ func (e Election) flag() string {
 		return "file://" + process.ZooKeeperPath
 	}
 	return e.ZK.Reveal()
+}
+
+// ZooKeeperLogin names the file in which masters have the address with their login. Agents and frameworks only read.
+const ZooKeeperLogin, ZooKeeperLoginPath = "zk_login", "/etc/mesos/zk-login"
+
+// ofMasters returns the setting and the flag of masters.
+func (e Election) ofMasters() (setting, flag string) {
+	if e.Tenant != nil {
+		return "file://" + ZooKeeperLoginPath, "file://" + ZooKeeperLoginPath
+	}
+	return e.setting(), e.flag()
 }
 
 // leading is how agents find the leading master: through ZooKeeper, or by the address of the only

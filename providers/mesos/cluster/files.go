@@ -62,6 +62,9 @@ func (c *Cluster) DefaultsFile() process.NamedFile {
 	for _, s := range c.tlsSettings() {
 		fmt.Fprintf(&b, "%s=%s\n", s.name, s.value)
 	}
+	if c.checksSenders {
+		b.WriteString(sameAddress + "=true\n")
+	}
 	return process.NamedFile{Name: "defaults", File: linux.File{Path: process.DefaultsPath, Content: []byte(b.String())}}
 }
 
@@ -75,9 +78,10 @@ func (c *Cluster) RoleDefaults(d *Daemons, n Node) process.NamedFile {
 	case d.Of == release.Agent:
 		name, path, text = "agent_defaults", l.AgentDefault, "MASTER="+c.Election.setting()+"\n"
 	case !c.Election.Standalone:
-		text += "ZK=" + c.Election.setting() + "\n"
+		zk, _ := c.Election.ofMasters()
+		text += "ZK=" + zk + "\n"
 	}
-	if d.Of == release.Agent && c.TLS.On && c.TLS.Signed() {
+	if d.Of == release.Agent && c.TLS.On && c.TLS.ExecutorsApart() {
 		text += c.tlsPrefix() + "CA_DIR=" + executorsDir + "\n"
 	}
 	for _, k := range slices.Sorted(maps.Keys(d.environment)) {
@@ -132,7 +136,7 @@ func (c *Cluster) CommandLine(d *Daemons, n Node) (want map[string]string, secre
 		want["master"] = c.leading()
 		return want, secrets
 	case !c.Election.Standalone:
-		want["zk"] = c.Election.flag()
+		_, want["zk"] = c.Election.ofMasters()
 	}
 	want["port"] = fmt.Sprint(n.Port)
 	return want, secrets

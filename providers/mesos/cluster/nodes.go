@@ -80,14 +80,14 @@ func pick(hosts providers.Attr[providers.Hosts], in *providers.Instance, b *Bloc
 			continue
 		}
 		seen[name] = true
-		address, at := h.Address, hosts.At
+		address, at := h.Internal(), hosts.At
 		if a, ok := b.Addresses.V[name]; ok {
 			address, at = a, b.Addresses.Item(name)
 		}
 		ip, named, err := in.World.IPv4(address)
 		if err != nil {
 			ds = append(ds, diag.Errorf(at, "No address to listen on",
-				"Mesos needs an IPv4 address to listen on, but %s has none: %v. Declare the address of its daemons: addresses = { %s = \"10.0.0.1\" }.", name, err, name)...)
+				"Mesos needs an IPv4 address to listen on, but %s has none: %v. Declare one in its host block: private_address = \"10.0.0.1\".", name, err)...)
 		}
 		n := Node{Host: h, IP: ip, Hostname: ip, Port: port}
 		if named {

@@ -7,6 +7,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/acl"
 	"github.com/clusterform/clusterform/providers/mesos/isolators"
 	"github.com/clusterform/clusterform/providers/mesos/state"
+	"github.com/clusterform/clusterform/providers/tls"
 )
 
 // Block is the schema of mesos. providers.Setting explains the tags that tie attributes to flags.
@@ -19,12 +20,14 @@ type Block struct {
 	ZKPath    providers.Attr[string]         `cf:"zk_path" doc:"znode path in ZooKeeper; default: /mesos"`
 	Cluster   providers.Attr[string]         `cf:"cluster" feeds:"cluster" doc:"cluster name in the web UI; default: the block's label"`
 
-	Addresses providers.Attr[map[string]string] `cf:"addresses" feeds:"ip" doc:"IPv4 addresses that the daemons listen on, by host, where they differ from the host's address"`
+	Addresses providers.Attr[map[string]string] `cf:"addresses" feeds:"ip" doc:"IPv4 addresses that the daemons listen on, by host; default: the host's private_address"`
 	Hostnames providers.Attr[map[string]string] `cf:"hostnames" feeds:"hostname" doc:"host names that the daemons advertise, by host; default: the address"`
 	LogDir    providers.Attr[string]            `cf:"log_dir" feeds:"log_dir" doc:"log directory of the daemons; default: /var/log/mesos"`
 	Syslog    providers.Attr[bool]              `cf:"syslog" feeds:"?no-logger" doc:"send the daemons' output to syslog, as the packages' start wrapper does; false leaves it to the service manager's log, such as the journal"`
 	Ulimit    providers.Attr[string]            `cf:"ulimit" feeds:"ULIMIT" doc:"arguments of ulimit for both daemons; default: -n 8192"`
 	Colocated providers.Attr[bool]              `cf:"allow_colocated" doc:"allow a host to be both master and agent"`
+
+	Open providers.Attr[bool] `cf:"open" doc:"anybody who reaches the daemons may use them, as far as tls and authentication allow: they take nothing from the configuration's secret"`
 
 	Undeclared providers.Attr[string] `cf:"undeclared_flags" doc:"policy for files in the flag directories that set undeclared flags, attributes or resources: remove (default) deletes the files, refuse rejects the plan for that host"`
 
@@ -38,6 +41,8 @@ type Block struct {
 	Stops          []stopBlock          `cf:"stop,block" doc:"an intermediate version, named by its label, where Mesos can't be upgraded directly; apply goes one stop at a time unless -through is given"`
 	state.Parts
 	Permissive providers.Attr[bool] `cf:"acl_permissive" doc:"masters allow requests that match no ACL rule, as agents always do; default: true"`
+
+	key *providers.Key // see Closed
 }
 
 // agentParts are what agents bring along besides their own settings: programs,
@@ -117,6 +122,8 @@ type sslBlock struct {
 	SupportDowngrade  providers.Attr[bool]           `cf:"support_downgrade" feeds:"LIBPROCESS_SSL_SUPPORT_DOWNGRADE" doc:"permanently accept plaintext connections in addition to TLS; not needed to enable or disable TLS"`
 	VerifyCertificate providers.Attr[bool]           `cf:"verify_server" feeds:"LIBPROCESS_SSL_VERIFY_SERVER_CERT" doc:"verify server certificates; without ca, plan checks the certificates against the hosts' trust store"`
 	RequireClient     providers.Attr[bool]           `cf:"require_client" feeds:"LIBPROCESS_SSL_REQUIRE_CLIENT_CERT" doc:"reject clients without a certificate; clusterform presents the certificate of this block"`
+
+	derived *tls.Authority // that signs instead of SignedBy; see Closed
 }
 
 func (b *sslBlock) off() bool { return b.Enabled.Set && !b.Enabled.V }
@@ -124,5 +131,5 @@ func (b *sslBlock) off() bool { return b.Enabled.Set && !b.Enabled.V }
 type credentialBlock struct {
 	Principal string                      `cf:",label"`
 	Range     diag.Range                  `cf:",range"`
-	Secret    providers.Attr[secret.Text] `cf:"secret,required" doc:"secret of the principal"`
+	Secret    providers.Attr[secret.Text] `cf:"secret" doc:"secret of the principal; default: derived from the configuration's secret"`
 }

@@ -28,11 +28,20 @@ const (
 	executorsCertificate = executorsDir + "/9cfa81d8.0"
 )
 
-// Signed reports whether the certificates come from a certificate block.
+// Signed reports whether the certificates come from a certificate block, or from the secret.
 func (e TLS) Signed() bool { return e.signer != nil }
 
+// ExecutorsApart reports whether executors have the ExecutorsCertificate instead of that of the daemons.
+func (e TLS) ExecutorsApart() bool { return e.Signed() || e.guardsKey }
+
 func signedTLS(in *providers.Instance, b *sslBlock, v *version.Version) (TLS, diag.List) {
+	var issuer tls.Issuer
 	signer, ds := tls.SignerOf(in, b.SignedBy)
+	if b.derived != nil {
+		issuer = b.derived
+	} else if signer != nil {
+		issuer = signer
+	}
 	_, curves := release.Flags().Lookup(release.Env, "LIBPROCESS_SSL_ECDH_CURVES", v)
 	switch {
 	case b.Certificate.Set || b.Key.Set:
@@ -42,14 +51,15 @@ func signedTLS(in *providers.Instance, b *sslBlock, v *version.Version) (TLS, di
 		ds = append(ds, diag.Errorf(b.RequireClient.At, "Client certificates need the PEM form",
 			"With signed_by, the keys stay on the hosts, so clusterform itself has no certificate to present. "+
 				"Require credentials in an authentication block instead, or set certificate and key.")...)
-	case !curves.Accepted():
-		ds = append(ds, diag.Errorf(b.SignedBy.At, "Version is too old", "Daemons of Mesos %s don't support the "+
-			"elliptic curves of these certificates. Set certificate and key, with an RSA key.", v.Original())...)
+	case !curves.Accepted() && !b.off():
+		ds = append(ds, diag.Errorf(b.SignedBy.Place(in.Range), "Version is too old", "Daemons of Mesos %s don't "+
+			"support the elliptic curves of these certificates. In the tls block, set certificate and key, with an "+
+			"RSA key, or enabled = false.", v.Original())...)
 	}
 	// While a cluster changes to this form, its daemons still have a certificate that may be self-signed.
 	client := steps.TLS{CAFiles: tlsCA + " " + tlsCertificate, Lenient: true}
 	return TLS{block: b, On: !b.off(), downgrade: b.SupportDowngrade.V, byAddress: b.VerifyCertificate.V,
-		client: client, signer: signer}, ds
+		client: client, signer: issuer}, ds
 }
 
 // Certificate returns that of a program on a host, with files in a directory. names are those by which peers reach it.
@@ -86,12 +96,12 @@ func (c *Cluster) ExecutorsCertificate(n Node) tls.Certificate {
 
 // executorSettings are the tlsSettings of executors.
 func (c *Cluster) executorSettings() (out []setting) {
-	if !c.TLS.Signed() {
+	if !c.TLS.ExecutorsApart() {
 		return c.tlsSettings()
 	}
 	own := strings.NewReplacer(tlsCertificate, executorsCertificate, tlsKey, executorsKey)
 	for _, s := range c.tlsSettings() {
-		if !strings.Contains(s.name, "VERIFY") && s.value != tlsCA {
+		if !strings.Contains(s.name, "VERIFY") && !strings.Contains(s.name, "REQUIRE") && s.value != tlsCA {
 			out = append(out, setting{s.name, own.Replace(s.value)})
 		}
 	}

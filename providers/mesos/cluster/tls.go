@@ -39,8 +39,9 @@ type TLS struct {
 	On        bool
 	downgrade bool // they take plain connections as well
 	byAddress bool // the certificate has the addresses of all daemons
+	guardsKey bool // tasks don't run as root, and must not read the key of the block
 	client    steps.TLS
-	signer    *tls.Signer // nil if the block has the certificate; see signed.go
+	signer    tls.Issuer // nil if the block has the certificate; see signed.go
 }
 
 // Alone reports whether the daemons accept only TLS.
@@ -54,11 +55,13 @@ func newTLS(in *providers.Instance, b *Block, v *version.Version) (TLS, diag.Lis
 	if s == nil {
 		return TLS{}, nil
 	}
-	if s.SignedBy.Set {
+	if s.SignedBy.Set || s.derived != nil {
 		return signedTLS(in, s, v)
 	}
 	byAddress, ds := namesHosts(in, b, v)
-	return TLS{block: s, On: !s.off(), downgrade: s.SupportDowngrade.V, client: s.ownTLS(), byAddress: byAddress}, ds
+	guardsKey := b.key != nil && !s.KeyGroup.Set && accepts(release.Env, "LIBPROCESS_SSL_ECDH_CURVES", v)
+	return TLS{block: s, On: !s.off(), downgrade: s.SupportDowngrade.V, client: s.ownTLS(), byAddress: byAddress,
+		guardsKey: guardsKey}, ds
 }
 
 // ownTLS is how clusterform itself connects to the daemons. It checks their certificates against
@@ -152,7 +155,7 @@ func namesHosts(in *providers.Instance, b *Block, v *version.Version) (bool, dia
 		if h == nil {
 			continue // reported where it is named
 		}
-		if ip, _, err := in.World.IPv4(cmp.Or(b.Addresses.V[name], h.Address)); err == nil && cert.VerifyHostname(ip) != nil {
+		if ip, _, err := in.World.IPv4(cmp.Or(b.Addresses.V[name], h.Internal())); err == nil && cert.VerifyHostname(ip) != nil {
 			lacks = append(lacks, fmt.Sprintf("%s (%s)", name, ip))
 		}
 	}
@@ -200,7 +203,7 @@ func (s *settling) executors() {
 	}
 	flag.Value = operator.Compact(env)
 	s.joined[executorVariables] = flag
-	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set && !s.c.TLS.Signed() {
+	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set && !s.c.TLS.ExecutorsApart() {
 		s.note("only root can read the TLS key, so tasks of other users fail; key_group lets a group read it")
 	}
 }

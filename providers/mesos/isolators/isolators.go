@@ -111,6 +111,9 @@ func checkTuning(a Agents, has map[string]bool, set settings.Flags) diag.List {
 	return ds
 }
 
+// Usual are the isolators of an agent without the flag. With OwnProcesses, tasks see no processes but their own.
+var Usual, OwnProcesses = providers.StringList{"posix/cpu", "posix/mem"}, []string{"filesystem/linux", "namespaces/pid"}
+
 // Companions returns isolators that are added because the configuration can't mean anything else:
 // without them, images are unpacked and never run. Isolators that change how running containers see
 // their host (filesystem/linux above all) aren't added, since they cost a drained agent: an error

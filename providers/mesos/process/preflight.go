@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/release"
 	"github.com/clusterform/clusterform/providers/source"
@@ -156,8 +157,8 @@ func (p *Preflight) Look(f plan.Facts, up, settled bool) (problem string, notes 
 }
 
 func (p *Preflight) network(h hostFacts, up bool) string {
-	if len(h.Addresses) > 0 && !h.Addresses[p.IP] && p.IP != "0.0.0.0" {
-		return fmt.Sprintf("The daemon would listen on %s, but the host has only %s, so it would fail to start. Set the host's own address in addresses of the mesos block; if others reach it at this one, set advertise_ip in flags.", p.IP, strings.Join(slices.Sorted(maps.Keys(h.Addresses)), ", "))
+	if why := daemon.LacksAddress(p.IP, slices.Collect(maps.Keys(h.Addresses))); why != "" && p.IP != "0.0.0.0" {
+		return why
 	}
 	if !up && (h.Listens[fmt.Sprintf("%s:%d", p.IP, p.Port)] || h.Listens[fmt.Sprintf("0.0.0.0:%d", p.Port)]) {
 		return fmt.Sprintf("The service isn't running, but something else listens on port %d, so the daemon would fail to start. Stop that process (a Mesos started by hand?), or choose another port.", p.Port)

@@ -51,7 +51,7 @@ func TestPreflight(t *testing.T) {
 		notes         []string
 	}{
 		{name: "good", want: map[string]string{"isolation": "cgroups/cpu,posix/mem"}},
-		{name: "address of another host", ip: "10.99.99.99", problem: "listen on 10.99.99.99, but the host has only 10.0.0.21, 127.0.0.1"},
+		{name: "address of another host", ip: "10.99.99.99", problem: "listen on 10.99.99.99, but the host has only 10.0.0.21, so"},
 		{name: "addresses not readable", ip: "10.99.99.99", state: "\n"},
 		{name: "port in use", port: 22, problem: "something else listens on port 22"},
 		{name: "port in use on another address", port: 8080},

@@ -201,7 +201,7 @@ func Evaluate(t *testing.T, dir string, ps []providers.Provider, hosts map[strin
 			t.Fatal(err)
 		}
 	}
-	return eval.Load(eval.Options{Dir: dir, Providers: ps})
+	return eval.Load(eval.Options{Dir: dir, Providers: ps, Disposable: true})
 }
 
 // pure checks that a diff gives the same change for the same input, and leaves

@@ -150,7 +150,7 @@ func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
 	}
 	for _, h := range in.On {
 		s.Proxies = append(s.Proxies, h.Name)
-		client.Addresses = append(client.Addresses, h.Address)
+		client.Addresses = append(client.Addresses, h.Address, h.Internal())
 		if at := slices.IndexFunc(s.Nodes, func(n swarm.Node) bool { return n.Name == h.Name }); at >= 0 {
 			client.Addresses = append(client.Addresses, s.Nodes[at].Address)
 		}
