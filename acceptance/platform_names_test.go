@@ -28,6 +28,7 @@ var seenOnHosts = map[string]string{
 	"providers/kit/minimum/minimum.go":       "the table of versions has a row for each block",
 	"providers/linux/users.go":               "a task names its app in its environment",
 	"providers/onhost/wire/table/traefik.go": "a label of Traefik has the name of Marathon",
+	"providers/mesos/cluster/closed.go":      "the masters know the principals of frameworks in advance",
 	"providers/mesos/process/advice.go":      "the package of Marathon reads a file of Mesos",
 
 	"providers/kubernetes/workloads/translate.go": "a CronJob has a concurrencyPolicy too",

@@ -17,6 +17,7 @@ host "a" {
   address  = each.value
 }
 mesos "main" {
+  open = true
   version    = "1.11.0"
   standalone = true
   masters { hosts = host.m1 }

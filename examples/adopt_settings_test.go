@@ -25,15 +25,18 @@ host "m" {
   address  = each.value
 }
 zookeeper "main" {
+  open = true
   hosts   = host.m
   service = "package"
 }
 mesos "main" {
+  open = true
   version   = "1.11.0"
   zookeeper = zookeeper.main
   masters { hosts = host.m }
 }
 marathon "main" {
+  open = true
   hosts   = host.m["m1"]
   version = "1.10.26"
   mesos   = mesos.main

@@ -2,6 +2,7 @@ package examples_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -60,12 +61,13 @@ func TestAdopt(t *testing.T) {
 	}
 	for _, name := range sample.Of(clusters, 1) {
 		t.Run(name, func(t *testing.T) {
-			res := load(t, name)
-			hosts := applied(t, res)
-			for _, h := range hosts {
-				h.Ledger = nil
-				maps.DeleteFunc(h.Files, func(p string, _ conformance.Node) bool { return strings.HasPrefix(p, "/var/lib/clusterform") })
+			if name == "access-rules" || name == "authentication" { // these need their secret
+				closed := load(t, name)
+				takenOver(t, closed.Hosts, forgotten(applied(t, closed)))
+				return
 			}
+			res := opened(t, name)
+			hosts := forgotten(applied(t, res))
 			c, _ := found(t, res.Hosts, hosts)
 			dir := saved(t, c)
 			nothingToDo(t, dir, hosts)
@@ -78,6 +80,31 @@ func TestAdopt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func forgotten(hosts conformance.Hosts) conformance.Hosts {
+	for _, h := range hosts {
+		h.Ledger = nil
+		maps.DeleteFunc(h.Files, func(p string, _ conformance.Node) bool {
+			return strings.HasPrefix(p, "/var/lib/clusterform")
+		})
+	}
+	return hosts
+}
+
+// opened evaluates an example as if it named no secret.
+func opened(t *testing.T, name string) *eval.Result {
+	t.Helper()
+	o := optionsOf(t, name)
+	o.Dir, o.Disposable = filepath.Join(t.TempDir(), name), true
+	main, err := os.ReadFile(name + "/main.cf.hcl")
+	main = regexp.MustCompile(`(?m)^(clusterform \{ secret|  secret += var\.secret\b).*\n`).ReplaceAll(main, nil)
+	err = errors.Join(err, os.CopyFS(o.Dir, os.DirFS(name)), os.WriteFile(o.Dir+"/main.cf.hcl", main, 0o600))
+	res, ds := eval.Load(o)
+	if err != nil || ds.HasErrors() {
+		t.Fatal(err, ds)
+	}
+	return res
 }
 
 // claims are the things that blocks own which can be recognised, with the resources.

@@ -40,27 +40,19 @@ var mirrored = `{ url = "https://mirror.example.com/file", sha256 = "` + strings
 // variables are values for what an example leaves open. "deb" and "marathon"
 // stand for the paths of packages made for the test, "registry" for the address of a registry.
 var variables = map[string]map[string]string{
-	"quickstart": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
 	"small": {
 		"masters":   `{ m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }`,
 		"agents":    `{ a1 = "10.0.0.21", a2 = "10.0.0.22" }`,
 		"mesos_deb": "deb",
 	},
-	"apps":           {"masters": "zk://10.0.0.11:2181/mesos", "hosts": `{ m1 = "10.0.0.11" }`, "agents": `{ a1 = "10.0.0.21" }`, "marathon_deb": "marathon", "registry": "registry", "busybox": "127.0.0.1:1/busybox:1.37"},
-	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
-	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
-	"production": {"secrets": `{ agent = "sesame-1", marathon = "sesame-2", operator = "sesame-3", api = "sesame-4" }`,
-		"clusterd_key_sha256": strings.Repeat("0", 64), "marathon_deb": "marathon", "libmesos_deb": "deb",
-		"busybox": "127.0.0.1:1/busybox:1"},
-	"access-rules":  {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
-	"marathon":      {"secrets": `{ marathon = "sesame-one", api = "sesame-two" }`},
+	"apps":          {"masters": "zk://10.0.0.11:2181/mesos", "hosts": `{ m1 = "10.0.0.11" }`, "agents": `{ a1 = "10.0.0.21" }`, "marathon_deb": "marathon", "registry": "registry", "busybox": "127.0.0.1:1/busybox:1.37"},
+	"docker":        {"registry_password": "sesame-open"},
+	"production":    {"clusterd_key_sha256": strings.Repeat("0", 64), "busybox": "127.0.0.1:1/busybox:1"},
 	"services":      {"api_token": "sesame-open"},
 	"leaving-mesos": {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
 	"shop":          {"mesos_deb": "deb", "mesos_version": "1.11.0", "marathon_deb": "marathon"},
 	"jenkins": {"admin_password": "sesame-open", "war": mirrored,
 		"plugins": "{ configuration-as-code = " + mirrored + ", mesos = " + mirrored + " }"},
-	"roles":  {"operator_secret": "sesame-open"},
-	"sysdig": {"secret": "sesame-open"},
 	// Nothing listens at this address, so the digest of the base image is unknown, and the plan
 	// says so.
 	"image-builder-pattern": {"images": "127.0.0.1:1/library"},
@@ -132,7 +124,7 @@ func TestExamples(t *testing.T) {
 					h.Files["/usr/lib/libmesos.so"] = conformance.Node{Kind: steps.Regular}
 				}
 				h.Offers["containernetworking-plugins"] = []string{"1.1.1-1"}
-				for _, name := range []string{"default-jre-headless", "fontconfig", "socat", "prometheus",
+				for _, name := range []string{"default-jre-headless", "fontconfig", "socat", "prometheus", "apache2-utils",
 					"prometheus-node-exporter", "sysdig", "falcosecurity-scap-dkms", "linux-headers-amd64",
 					"containerd", "iptables", "rsync"} {
 					h.Offers[name] = []string{"1.0-1"}
@@ -186,6 +178,9 @@ func TestIndex(t *testing.T) {
 // optionsOf has a value for everything that an example leaves open.
 func optionsOf(t *testing.T, name string) eval.Options {
 	o := eval.Options{Dir: name, Providers: all.Providers()}
+	if main, _ := os.ReadFile(name + "/main.cf.hcl"); bytes.Contains(main, []byte(`variable "secret" {`)) {
+		o.Vars = []eval.Var{{Name: "secret", Value: strings.Repeat("sesame-", 5)}}
+	}
 	for k, v := range variables[name] {
 		switch v {
 		case "deb":

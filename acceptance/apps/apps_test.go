@@ -25,6 +25,7 @@ host "m1" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.m1
 }
 
@@ -36,6 +37,7 @@ package_source "mesos" {
 }
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -46,6 +48,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   version = "1.10.26"
   hosts   = host.m1
   mesos   = mesos.prod

@@ -17,6 +17,7 @@ import (
 
 const secondMarathonHCL = `
 marathon "second" {
+  open = true
   hosts   = host.m2
   version = "1.10.26"
   source  = package_source.marathon

@@ -34,11 +34,13 @@ package_source "mesos" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version         = "1.11.0"
   source          = package_source.mesos
   zookeeper       = zookeeper.main
@@ -59,6 +61,7 @@ mesos "prod" {
 
 const twoMarathonsHCL = `
 marathon "main" {
+  open = true
   hosts   = [host.m1, host.m2]
   version = "1.9.109"
   source  = package_source.marathon
@@ -221,6 +224,7 @@ package_source "marathon" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.r1
   version = "1.10.26"
   source  = package_source.marathon
@@ -268,6 +272,7 @@ certificate "jobs" {
 }
 
 metronome "main" {
+  open = true
   hosts   = [host.m1, host.m2]
   version = "0.6.48"
   source  = package_source.metronome
@@ -280,6 +285,7 @@ metronome "main" {
 }
 
 marathon "main" {
+  open = true
   hosts   = [host.m1, host.m2]
   version = "1.10.26"
   source  = package_source.marathon

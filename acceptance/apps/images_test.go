@@ -26,6 +26,7 @@ package_source "metronome" {
   }
 }
 metronome "main" {
+  open = true
   source  = package_source.metronome
   hosts   = host.m1
   version = "0.6.48"

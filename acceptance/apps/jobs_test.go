@@ -26,6 +26,7 @@ package_source "metronome" {
 }
 
 metronome "main" {
+  open = true
   hosts      = [host.m1, host.m2]
   version    = "0.6.48"
   source     = package_source.metronome

@@ -21,11 +21,13 @@ clusterform {
 }
 ` + mesostest.PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts = [host.m1, host.m2, host.m3]
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version         = "1.11.0"
   source          = package_source.mesos
   zookeeper       = zookeeper.main
@@ -56,6 +58,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts      = [host.m1, host.m2]
   version    = "1.10.26"
   source     = package_source.marathon

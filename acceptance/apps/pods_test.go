@@ -22,6 +22,7 @@ import (
 
 const oneMarathonHCL = `
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

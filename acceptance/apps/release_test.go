@@ -93,7 +93,7 @@ func TestAcceptanceAfterEarlyRelease(t *testing.T) {
 			mesos, marathon := mesostest.StandIns(t)
 			d := suite.NewDir(t, map[string]string{
 				"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
-				"main.cf.hcl":  fmt.Sprintf(cluster, mesos, marathon),
+				"main.cf.hcl":  fmt.Sprintf(harness.WithoutOpen(cluster), mesos, marathon),
 			})
 			suite.Must(t, harness.Dir{Binary: released, Path: d.Path}, 0, "apply", "-auto-approve")
 			upgrade(t, s, d)
@@ -130,7 +130,7 @@ func afterRelease(t *testing.T, commit, change string) {
 	cluster := strings.Replace(mesostest.AppsClusterHCL, "basic_auth {", taskKillingHCL+"basic_auth {", 1)
 	d := suite.NewDir(t, map[string]string{
 		"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
-		"main.cf.hcl":  fmt.Sprintf(cluster, mesos, marathon),
+		"main.cf.hcl":  fmt.Sprintf(harness.WithoutOpen(cluster), mesos, marathon),
 		"edge.cf.hcl":  strings.Replace(edgeHCL, "marathon.main", "marathon.main, swarm.main", 1),
 		"swarm.cf.hcl": fmt.Sprintf(accessSwarmHCL+releasedServiceHCL, registry, image, fixture.PullLoginHCL),
 		"server.pl":    serverPerl,

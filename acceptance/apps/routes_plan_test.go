@@ -18,6 +18,7 @@ const twoMarathons = `
 host "m2" { address = "10.0.0.12" }
 
 marathon "next" {
+  open = true
   version = "1.10.26"
   mesos   = mesos.prod
   hosts   = host.m2

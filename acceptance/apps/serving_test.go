@@ -27,11 +27,13 @@ clusterform {
 }
 ` + mesostest.PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -57,6 +59,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

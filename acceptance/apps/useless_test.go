@@ -42,11 +42,13 @@ variable "drain" {
 }
 ` + mesostest.PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -74,6 +76,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

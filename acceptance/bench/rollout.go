@@ -41,12 +41,14 @@ package_source "mesos" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = [host.m1]
   ids   = { m1 = 1 }
   heap  = "128MB"
 }
 
 mesos "bench" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main

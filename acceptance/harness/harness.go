@@ -37,7 +37,7 @@ func Root() (string, error) {
 // engineOfAgents matches the Docker settings of the agents in examples/small.
 var engineOfAgents = regexp.MustCompile(`(?s)"docker", |    # Tasks with an image.*?\n    }\n\n`)
 
-// SmallWithoutDocker copies examples/small into a directory, without Docker and the registry.
+// SmallWithoutDocker copies examples/small into a directory, without Docker and the secret.
 func SmallWithoutDocker(examples, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -50,12 +50,34 @@ func SmallWithoutDocker(examples, dir string) error {
 		if n == "main.cf.hcl" && len(engineOfAgents.FindAll(b, -1)) != 2 {
 			return errors.New("the agents of examples/small have Docker in another form than expected")
 		}
-		if err := os.WriteFile(filepath.Join(dir, n), engineOfAgents.ReplaceAll(b, nil), 0o644); err != nil {
+		text := Opened(engineOfAgents.ReplaceAllString(string(b), ""))
+		if err := os.WriteFile(filepath.Join(dir, n), []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+var (
+	secretLines = regexp.MustCompile(`(?m)^(variable "secret" \{ sensitive|clusterform \{ secret|  secret += var\.secret\b).*\n`)
+	daemonBlock = regexp.MustCompile(`(?m)^(zookeeper|mesos|marathon) "[^"]+" \{(\n| (.*) \}\n)`)
+)
+
+// Opened returns a file of an example without its secret, for tests whose own clients have no login.
+func Opened(text string) string {
+	return daemonBlock.ReplaceAllStringFunc(secretLines.ReplaceAllString(text, ""), func(head string) string {
+		start, body, inline := strings.Cut(strings.TrimSuffix(head, " }\n"), "{ ")
+		if inline {
+			return start + "{\n  open = true\n  " + body + "\n}\n"
+		}
+		return head + "  open = true\n"
+	})
+}
+
+var openLine = regexp.MustCompile(`(?m)^ *open += true\n`)
+
+// WithoutOpen returns a configuration without that attribute, which releases before 0.5.0 lack.
+func WithoutOpen(text string) string { return openLine.ReplaceAllString(text, "") }
 
 // askers has the names of the tests that have called AskForResources.
 var askers sync.Map

@@ -163,12 +163,14 @@ locals {
 }
 
 zookeeper "main" {
+  open = true
   hosts                  = host.m1
   heap                   = "128MB"
   max_client_connections = ZOOKEEPER
 }
 
 mesos "prod" {
+  open = true
   version   = "MESOS"
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -195,6 +197,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon
@@ -203,6 +206,7 @@ marathon "main" {
 }
 
 marathon "spare" {
+  open = true
   hosts   = host.m2
   version = "1.10.26"
   source  = package_source.marathon
@@ -235,6 +239,7 @@ module "discovery" {
 
 const metronomeHCL = `
 metronome "main" {
+  open = true
   hosts   = host.m2
   version = "0.6.48"
   source  = package_source.metronome

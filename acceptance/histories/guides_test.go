@@ -60,6 +60,13 @@ type recommended struct {
 	inBubble func(func(*world.Memory))
 }
 
+// fromPackages installs Marathon without Docker, which hosts in memory lack.
+var fromPackages = strings.NewReplacer(
+	`container { image = "${var.marathon_image}:v${var.marathon_version}" }`,
+	`deb { file = "${basename(var.marathon_image)}.deb" }`,
+	`docker "masters" { on = host.m }`+"\n\n", "package_source \"bindings\" {\ndeb { file = \"mesos.deb\" }\n}\n",
+	"marathon \"main\" {\n", "marathon \"main\" {\nlibmesos = package_source.bindings\n")
+
 // onRecommendedCluster applies the example, with a snippet added to it.
 func onRecommendedCluster(t *testing.T, snippet string, use func(*recommended)) {
 	r := &recommended{files: configuration{}}
@@ -67,6 +74,7 @@ func onRecommendedCluster(t *testing.T, snippet string, use func(*recommended)) 
 	for _, name := range names {
 		r.files[filepath.Base(name)] = read(t, name)
 	}
+	r.files["marathon.cf.hcl"] = fromPackages.Replace(r.files["marathon.cf.hcl"])
 	r.files = r.files.with(t, snippet)
 	calls, returned, ended := make(chan func(*world.Memory)), make(chan struct{}), make(chan struct{})
 	r.inBubble = func(f func(*world.Memory)) { calls <- f; <-returned }
@@ -169,7 +177,7 @@ func addressesOf(res *eval.Result) map[string]string {
 	return out
 }
 
-// recommendedPackages are the files that the recommended cluster asks for.
+// recommendedPackages are the files that the guides name.
 var recommendedPackages = map[string]conformance.PackageFile{
 	"marathon.deb": {Name: "marathon", Version: "1.10.26-1"},
 	"mesos.deb":    {Name: "mesos", Version: "1.11.0-2.0.1"},
@@ -178,10 +186,8 @@ var recommendedPackages = map[string]conformance.PackageFile{
 // valuesFor gives a value to each variable that needs one. An unknown one gets a string.
 func valuesFor(t *testing.T, files configuration) (values string) {
 	known := map[string]string{
-		"secrets":             `{ agent = "sesame-1", marathon = "sesame-2", operator = "sesame-3", api = "sesame-4" }`,
+		"secret":              `"sesame-sesame-sesame-sesame-sesame"`,
 		"clusterd_key_sha256": fmt.Sprintf(`"%064d"`, 5),
-		"marathon_deb":        `"marathon.deb"`,
-		"libmesos_deb":        `"mesos.deb"`,
 	}
 	for _, text := range files {
 		for _, b := range sourceOf(t, text).Blocks {
@@ -223,7 +229,8 @@ func equip(h *conformance.Host) {
 		}
 	}
 	for _, name := range []string{"default-jre-headless", "openjdk-11-jre-headless", "python3", "prometheus",
-		"prometheus-node-exporter", "containernetworking-plugins", "logrotate", "rsync", "nginx", "chrony"} {
+		"prometheus-node-exporter", "containernetworking-plugins", "logrotate", "rsync", "nginx", "chrony",
+		"apache2-utils"} {
 		h.Offers[name] = []string{"1.0-1"}
 	}
 }

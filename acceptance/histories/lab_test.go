@@ -158,10 +158,11 @@ func (w *labHosts) remove() {
 func (w *labHosts) Site() world.Site { return w.at }
 
 func (w *labHosts) Run(c world.Command, signals <-chan os.Signal, out io.Writer) int {
-	d := harness.Dir{Binary: suite.Binary, Path: w.at.Directory(w.t, c)}
+	d := harness.Dir{Binary: suite.Binary}
 	if c.Released {
-		d.Binary = w.released
+		d.Binary, c.HCL = w.released, harness.WithoutOpen(c.HCL)
 	}
+	d.Path = w.at.Directory(w.t, c)
 	if c.Debugs {
 		d.Env = []string{"CLUSTERFORM_DEBUG=-"}
 	}

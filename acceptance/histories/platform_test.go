@@ -33,10 +33,12 @@ locals {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.m1
 }
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -70,6 +72,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon
@@ -180,7 +183,7 @@ func newPlatform(t *testing.T, agents int) *world.Memory {
 	for n := range 2 * agents {
 		hcl = fmt.Appendf(hcl, platformAppHCL, n)
 	}
-	keys, err := fs.Sub(examples.FS, "quickstart/tls")
+	keys, err := fs.Sub(examples.FS, "tls/tls")
 	if err == nil {
 		err = errors.Join(os.CopyFS("tls", keys), os.WriteFile("main.cf.hcl", hcl, 0o644))
 	}

@@ -22,11 +22,13 @@ package_source "mesos" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.h
   heap  = "128MB"
 }
 
 mesos "dist" {
+  open = true
   version         = "1.11.0"
   source          = package_source.mesos
   zookeeper       = zookeeper.main

@@ -93,6 +93,7 @@ probe "web" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = [host.h2]
   heap  = "128MB"
 }
@@ -104,6 +105,7 @@ package_source "mesos" {
 }
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main

@@ -17,8 +17,12 @@ const movingHCL = `
 package_source "mesos" {
   deb { file = %q }
 }
-zookeeper "main" { hosts = host.m1 }
+zookeeper "main" {
+  open = true
+  hosts = host.m1
+}
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main

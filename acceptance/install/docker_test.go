@@ -37,6 +37,7 @@ package_source "mesos" {
 }
 
 mesos "dev" {
+  open = true
   version         = "1.12.0"
   source          = package_source.mesos
   standalone      = true

@@ -23,6 +23,7 @@ package_source "archive" {
 }
 
 zookeeper "main" {
+  open = true
   hosts   = host.h1
   heap    = "128MB"
   package = "zookeeperd"
@@ -30,6 +31,7 @@ zookeeper "main" {
 }
 
 mesos "sysv" {
+  open = true
   version   = "1.11.0"
   source    = package_source.archive
   zookeeper = zookeeper.main

@@ -67,11 +67,13 @@ package_source "yum" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.h1
   heap  = "128MB"
 }
 
 mesos "inst" {
+  open = true
   version   = "1.11.0"
   source    = package_source.apt
   zookeeper = zookeeper.main

@@ -24,11 +24,13 @@ locals {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version   = local.version
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -84,6 +86,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

@@ -28,6 +28,7 @@ package_source "apache" {
   }
 }
 zookeeper "vendor" {
+  open = true
   hosts   = host.h1
   source  = package_source.vendor
   package = "vendor-zookeeper"
@@ -35,6 +36,7 @@ zookeeper "vendor" {
   heap    = "64MB"
 }
 zookeeper "apache" {
+  open = true
   hosts  = host.h2
   source = package_source.apache
   heap   = "64MB"

@@ -18,11 +18,13 @@ import (
 // closedHCL is a cluster whose daemons verify each other, and whose masters allow nothing.
 const closedHCL = mesostest.PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -67,6 +69,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts      = host.m1
   version    = "1.10.26"
   source     = package_source.marathon

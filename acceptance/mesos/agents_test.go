@@ -35,6 +35,7 @@ package_source "mesos" {
 }
 
 mesos "dev" {
+  open = true
   version    = "1.11.0"
   source     = package_source.mesos
   standalone = true

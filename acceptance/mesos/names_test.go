@@ -18,6 +18,7 @@ import (
 
 const namedHCL = `
 zookeeper "main" {
+  open = true
   hosts = [host.n1, host.n2, host.n3]
   heap  = "64MB"
 }
@@ -29,6 +30,7 @@ package_source "mesos" {
 }
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main

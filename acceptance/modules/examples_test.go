@@ -126,7 +126,7 @@ mkdir -p /usr/lib/mesos/modules && touch /usr/lib/mesos/modules/libfixed_resourc
 			d := suite.NewDir(t, map[string]string{"lab.cf.hcl": fmt.Sprintf("ssh \"default\" {\n  user = %q\n  identity = %q\n  known_hosts = %q\n  sudo = true\n}\n", lab.UserOps, s.IdentityFile, s.KnownHosts)})
 			for _, name := range c.examples {
 				began := time.Now()
-				d.Env = nil
+				d.Env = []string{"CLUSTERFORM_VAR_secret=" + strings.Repeat("sesame-", 5)}
 				for n, v := range exampleVariables[name] {
 					d.Env = append(d.Env, "CLUSTERFORM_VAR_"+n+"="+v)
 				}

@@ -24,6 +24,7 @@ package_source "mesos" {
 }
 
 mesos "dev" {
+  open = true
   version         = %q
   source          = package_source.mesos
   standalone      = true

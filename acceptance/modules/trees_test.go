@@ -46,10 +46,7 @@ var exampleVariables = map[string]map[string]string{
 		"agents":  `{ a1 = "10.0.0.21", a2 = "10.0.0.22" }`,
 		// mesos_deb is the package of the stand-in core.
 	},
-	"authentication": {"secrets": `{ agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }`},
-	"docker":         {"registry_password": "sesame-open", "ops_secret": "sesame-shut"},
-	"access-rules":   {"secrets": `{ marathon = "sesame-two", operator = "sesame-three" }`},
-	"roles":          {"operator_secret": "sesame-open"},
+	"docker": {"registry_password": "sesame-open"},
 }
 
 // corePrograms are the doubles of a version, with the files of its package.
@@ -94,6 +91,9 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 			o := eval.Options{Dir: filepath.Join(root, "examples", name), Providers: all.Providers()}
 			for k, v := range exampleVariables[name] {
 				o.Vars = append(o.Vars, eval.Var{Name: k, Value: v})
+			}
+			if strings.Contains(string(text), `variable "secret"`) {
+				o.Vars = append(o.Vars, eval.Var{Name: "secret", Value: strings.Repeat("sesame-", 5)})
 			}
 			if name == "small" {
 				o.Vars = append(o.Vars, eval.Var{Name: "mesos_deb", Value: usual.deb})

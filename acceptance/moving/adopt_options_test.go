@@ -62,6 +62,7 @@ func TestAcceptanceAdoptOptions(t *testing.T) {
 	})
 	bare := suite.NewDir(t, map[string]string{"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true), "main.cf.hcl": `
 zookeeper "main" {
+  open = true
   hosts   = host.z1
   ids     = { z1 = 1 }
   package = "zookeeperd"

@@ -33,6 +33,7 @@ package_source "mesos" {
 }
 
 mesos "main" {
+  open = true
   version         = "1.11.0"
   source          = package_source.mesos
   standalone      = true

@@ -25,10 +25,12 @@ import (
 
 const dataMesosHCL = mesostest.PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 mesos "prod" {
+  open = true
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -48,6 +50,7 @@ mesos "prod" {
   }
 }
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

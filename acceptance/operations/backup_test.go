@@ -30,6 +30,7 @@ clusterform {
 }
 ` + mesostest.PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts        = local.masters
   heap         = "128MB"
   data_log_dir = "/srv/zookeeper-log"
@@ -37,6 +38,7 @@ zookeeper "main" {
 }
 
 mesos "prod" {
+  open = true
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -56,6 +58,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = slice(local.masters, 0, 2)
   version = "1.10.26"
   source  = package_source.marathon

@@ -41,10 +41,12 @@ package_source "marathon" {
 }
 package "busybox" { on = host.a }
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 mesos "prod" {
+  open = true
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -55,6 +57,7 @@ mesos "prod" {
   }
 }
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

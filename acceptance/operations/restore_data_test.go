@@ -43,6 +43,7 @@ func TestAcceptanceBackupAsData(t *testing.T) {
 	suite.InTurn(t)
 	l, backUp, restore := newBackupLab(t, "accdata", `clusterform { name = "quickstart" }
 zookeeper "main" {
+  open = true
   hosts  = local.masters
   heap   = "96MB"
   config = { preAllocSize = "1024" }

@@ -2,21 +2,15 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	_ "embed"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
-	"time"
 
 	"al.essio.dev/pkg/shellescape"
 
@@ -36,8 +30,6 @@ var withoutDocker = map[string][][2]string{
 	"main.cf.hcl": {
 		{`containerizers = ["docker", "mesos"]`, `launcher       = "posix"`},
 		{`["cgroups/cpu", "cgroups/mem"]`, `["posix/cpu", "posix/mem"]`},
-		{"\n    # The builder of Docker 20.10 needs http:// here.\n", ""},
-		{`    docker { daemon = { insecure-registries = ["http://${local.registry}"] } }` + "\n", ""},
 	},
 	"app.cf.hcl": {
 		{`image     = image.hello`, `command   = "exec perl -e \"$PROGRAM\""`},
@@ -45,6 +37,9 @@ var withoutDocker = map[string][][2]string{
 		{"    container = 8080\n", ""},
 	},
 }
+
+// dockerParts are the registry, and the agents' blocks for Docker.
+var dockerParts = regexp.MustCompile(`(?ms)^# It stores the images.*?^}\n\n|\n^    docker {}.*?^    }\n`)
 
 // perlServer is the app that needs no image.
 //
@@ -77,7 +72,7 @@ func (q *quickstart) init(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := errors.Join(q.certify(draft), renameAppFiles(draft, "", later)); err != nil {
+	if err := renameAppFiles(draft, "", later); err != nil {
 		return err
 	}
 	return os.Rename(draft, q.dir())
@@ -97,12 +92,11 @@ func removeDocker(dir string) error {
 			}
 			text = strings.Replace(text, edit[0], edit[1], 1)
 		}
-		if err := d.Write(name, text); err != nil {
+		if err := d.Write(name, dockerParts.ReplaceAllString(text, "")); err != nil {
 			return err
 		}
 	}
-	return errors.Join(d.Write("hello.pl", perlServer),
-		os.Remove(filepath.Join(dir, "image.cf.hcl")), os.Remove(filepath.Join(dir, "registry.cf.hcl")))
+	return errors.Join(d.Write("hello.pl", perlServer), os.Remove(filepath.Join(dir, "image.cf.hcl")))
 }
 
 // renameAppFiles changes the suffix of those that have the old one.
@@ -116,39 +110,8 @@ func renameAppFiles(dir, old, now string) error {
 	return nil
 }
 
-// certify replaces the example's certificate by one for the addresses of the lab.
-func (q *quickstart) certify(dir string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "quickstart"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0)}
-	for _, h := range q.state.Hosts {
-		template.IPAddresses = append(template.IPAddresses, h.Address.AsSlice())
-	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return err
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	write := func(name, kind string, content []byte) error {
-		return os.WriteFile(filepath.Join(dir, "tls", name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: content}), 0o600)
-	}
-	return errors.Join(write("cert.pem", "CERTIFICATE", certificate), write("key.pem", "PRIVATE KEY", private))
-}
-
-// secret returns that of a principal. It follows from the lab's random password, so all runs have the same.
-func (q *quickstart) secret(principal string) (string, error) {
-	password, err := os.ReadFile(q.state.PasswordFile)
-	return strings.TrimSpace(string(password)) + "-" + principal, err
-}
-
-// labVariables returns the hosts, the login and the secrets.
-func (q *quickstart) labVariables() (string, error) {
+// labVariables returns the hosts and the login.
+func (q *quickstart) labVariables() string {
 	var b strings.Builder
 	for _, variable := range []string{"masters", "agents"} {
 		fmt.Fprintf(&b, "%s = {\n", variable)
@@ -159,16 +122,19 @@ func (q *quickstart) labVariables() (string, error) {
 		}
 		b.WriteString("}\n")
 	}
-	fmt.Fprintf(&b, "user = %q\nidentity = %q\nknown_hosts = %q\nsecrets = {\n",
+	return b.String() + fmt.Sprintf("user = %q\nidentity = %q\nknown_hosts = %q\n",
 		lab.UserOps, q.state.IdentityFile, q.state.KnownHosts)
-	for _, principal := range []string{"agent", "marathon", "ops"} {
-		secret, err := q.secret(principal)
-		if err != nil {
-			return "", err
-		}
-		fmt.Fprintf(&b, "  %s = %q\n", principal, secret)
+}
+
+// login returns what clusterform logins says about a block.
+func (q *quickstart) login(ctx context.Context, block string) (harness.Login, error) {
+	cmd := exec.CommandContext(ctx, q.program(), "logins", "-json", block)
+	cmd.Dir, cmd.Stderr = q.dir(), os.Stderr
+	line, err := cmd.Output()
+	if err != nil {
+		return harness.Login{}, fmt.Errorf("clusterform logins: %w", err)
 	}
-	return b.String() + "}\n", nil
+	return harness.ParseLogin(line)
 }
 
 // mesosVariables returns the version and the flags of the agents, before or after the rollout.

@@ -1,8 +1,8 @@
 // Command quickstart shows what clusterform is for, on a fresh Debian or Ubuntu machine. It creates lab hosts, builds
 // clusterform and the packages of the stand-ins, applies examples/quickstart, and upgrades it while a client asks.
 //
-// It runs clusterform as a user would, and only adds variables, a certificate and the base of the app's image. It needs
-// Go and root but no checkout, and keeps everything that it writes with the lab. On a machine that can't make lab
+// It runs clusterform as a user would, and only adds variables and the base of the app's image. It needs Go and
+// root but no checkout, and keeps everything that it writes with the lab. On a machine that can't make lab
 // hosts, it only shows the plan.
 package main
 

@@ -7,8 +7,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-
-	"github.com/clusterform/clusterform/acceptance/images/rig"
 )
 
 // tour takes the reader through the four steps.
@@ -41,8 +39,7 @@ func (q *quickstart) installCluster(ctx context.Context) error {
 	if err := q.init(ctx); err != nil {
 		return err
 	}
-	hosts, err := q.labVariables()
-	if err := errors.Join(err, q.setVariables("lab", hosts)); err != nil {
+	if err := q.setVariables("lab", q.labVariables()); err != nil {
 		return err
 	}
 	// A later run doesn't undo the rollout.
@@ -89,7 +86,11 @@ func (q *quickstart) deployApp(ctx context.Context) error {
 		q.say("2. An image from two stages and a template, as an app behind a proxy")
 		busybox := q.state.Hosts[0].Address.String() + ":5000/busybox:latest"
 		variables += fmt.Sprintf("busybox = %q\n", busybox)
-		if err := rig.Push(ctx, busybox, q.busybox); err != nil {
+		login, err := q.login(ctx, "module.registry")
+		if err != nil {
+			return err
+		}
+		if err := login.Push(ctx, busybox, q.busybox); err != nil {
 			return err
 		}
 	}

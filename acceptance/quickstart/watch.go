@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -76,17 +72,11 @@ func keepAsking(ctx context.Context, url string) (report func() string) {
 // watchSchedule reads the masters' maintenance schedule until the function that it returns is called, which names the
 // agents that were in it.
 func (q *quickstart) watchSchedule(ctx context.Context) (report func() string, err error) {
-	secret, err := q.secret("ops")
+	login, err := q.login(ctx, "mesos.prod")
 	if err != nil {
 		return nil, err
 	}
-	ca, err := os.ReadFile(filepath.Join(q.dir(), "tls", "cert.pem"))
-	if err != nil {
-		return nil, err
-	}
-	trust := &tls.Config{RootCAs: x509.NewCertPool()}
-	trust.RootCAs.AppendCertsFromPEM(ca)
-	client := &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{TLSClientConfig: trust},
+	client := &http.Client{Timeout: 2 * time.Second, Transport: login.Transport(),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 	var seen []string
@@ -95,7 +85,7 @@ func (q *quickstart) watchSchedule(ctx context.Context) (report func() string, e
 			if h.Name[0] != 'm' {
 				continue
 			}
-			endpoint := url.URL{Scheme: "https", User: url.UserPassword("ops", secret),
+			endpoint := url.URL{Scheme: "https", User: url.UserPassword(login.User, login.Password),
 				Host: h.Address.String() + ":5050", Path: "/maintenance/schedule"}
 			body, _ := get(ctx, client, endpoint.String()) // only a leader answers
 			if agents := q.scheduled(body); agents != "" && !slices.Contains(seen, agents) {

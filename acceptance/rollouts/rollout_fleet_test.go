@@ -55,12 +55,14 @@ package_source "mesos" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = [%s]
   ids   = { %s }
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version   = %q
   source    = package_source.mesos
   zookeeper = zookeeper.main

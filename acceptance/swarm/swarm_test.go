@@ -212,6 +212,7 @@ package_source "mesos" {
 }
 
 mesos "old" {
+  open = true
   version         = "1.12.0"
   source          = package_source.mesos
   standalone      = true

@@ -84,6 +84,7 @@ func scaling(c *cluster) {
 
 const secondMarathon = `
 marathon "second" {
+  open = true
   hosts   = host.m2
   version = "1.10.26"
   source  = package_source.marathon

@@ -181,6 +181,8 @@ func (m *machine) script(c steps.Command) {
 		if m.w.noted != nil {
 			m.w.noted(m.name + " " + text)
 		}
+	} else if _, file, hashes := strings.Cut(c.Script, "mv htpasswd.new "); hashes {
+		m.put(strings.TrimSpace(file), regular("hash\n"))
 	} else if c.Env["keys"] != "" {
 		m.onStore(c)
 	} else if c.Env["volume"] != "" {

@@ -16,7 +16,7 @@ import (
 func TestAcceptanceStrayServer(t *testing.T) {
 	suite.InTurn(t)
 	s := suite.NewLab(t, "accstray", suite.JavaBase, "z1", "z2", "z3")
-	const ensemble = "zookeeper \"main\" {\n hosts = [host.z1, host.z2, host.z3]\n heap = \"64MB\"\n}\n"
+	const ensemble = "zookeeper \"main\" {\n  open = true\n hosts = [host.z1, host.z2, host.z3]\n heap = \"64MB\"\n}\n"
 	d := suite.NewConfiguration(t, s, "zk", ensemble)
 	serves := func(hosts ...string) {
 		t.Helper()

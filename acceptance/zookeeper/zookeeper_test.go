@@ -57,7 +57,7 @@ func (c *zkCase) write() {
 			moved = append(moved, fmt.Sprintf("%s = %q", h, a))
 		}
 	}
-	text := fmt.Sprintf("zookeeper \"main\" {\n  hosts     = [%s]\n  ids       = { %s }\n  addresses = { %s }\n  heap      = %q\n\n  start_timeout = %q\n%s}\n%s",
+	text := fmt.Sprintf("zookeeper \"main\" {\n  open = true\n  hosts     = [%s]\n  ids       = { %s }\n  addresses = { %s }\n  heap      = %q\n\n  start_timeout = %q\n%s}\n%s",
 		strings.Join(hosts, ", "), strings.Join(ids, ", "), strings.Join(moved, ", "), c.heap, c.start, c.config, c.beside)
 	if c.mesos {
 		pkg, err := mesostest.CorePackage()
@@ -72,6 +72,7 @@ package_source "mesos" {
 }
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main

@@ -1,21 +1,16 @@
 # Access rules for Mesos: who may register a framework, run tasks as root, end a
 # framework or change a quota.
 #
-# Edit the addresses, and the principals and roles in the credential and acl blocks.
+# Edit the addresses, and the principals and roles in the acl blocks.
 # The hosts' repositories must offer Mesos; otherwise add a package_source, as in
 # the example packages-ubuntu.
 #
 # The first rule that matches decides, and Mesos allows whatever no rule matches. To
 # deny that instead, set acl_permissive = false. Then clusterform validate prints the
 # rules that the agents and clusterform itself need.
-#
-#   export CLUSTERFORM_VAR_secrets='{ marathon = "…", operator = "…" }'
 
-variable "secrets" {
-  description = "Secret by principal."
-  type        = object({ marathon = string, operator = string })
-  sensitive   = true
-}
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
 
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
@@ -28,18 +23,6 @@ mesos "dev" {
 
   masters { hosts = host.m1 }
   agents "default" { hosts = host.a1 }
-
-  credential "marathon" { secret = var.secrets.marathon }
-  credential "operator" { secret = var.secrets.operator }
-
-  # Rules need logins. Without this block, a framework can claim any principal.
-  authentication {
-    frameworks      = true
-    http_frameworks = true
-    http_readonly   = true
-    http_readwrite  = true
-    operator        = "operator"
-  }
 
   # Marathon may register only in the role services. clusterform registers as the
   # operator, to test changed agents with a task. Nobody else may register.

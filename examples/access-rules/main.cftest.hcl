@@ -1,9 +1,5 @@
 # clusterform test: needs no hosts, since it only plans.
 
-variables {
-  secrets = { marathon = "sesame-two", operator = "sesame-three" }
-}
-
 run "plans a file of credentials that only root reads" {
   command = plan
 

@@ -1,7 +1,7 @@
 # The app and its image: a web server with one page.
 
 variable "registry" {
-  description = "Registry that the image is pushed to, and agents pull from: the output registry of the example small."
+  description = "Registry that the image is pushed to, and agents pull from."
   type        = string
 }
 
@@ -15,7 +15,7 @@ host "builder" {
   address = values(var.agents)[0]
 }
 
-# The Docker of the first agent builds the image. The registry of the example small has no TLS.
+# The Docker of the first agent builds the image. Remove plain_http if the registry has TLS.
 builder "agent" {
   host   = host.builder
   socket = "/var/run/docker.sock"

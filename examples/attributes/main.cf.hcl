@@ -10,6 +10,9 @@
 # and resources later, and the agents keep their tasks. Any other change re-creates the
 # agents; the plan shows which tasks that affects.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m1" { address = "10.0.0.11" }
 
 host "a" {

@@ -1,20 +1,11 @@
-# A cluster in three zones, whose agents, frameworks and HTTP clients must log in.
+# A cluster in three zones, with logins for a framework of your own and for monitoring.
 #
 # Edit the addresses and the zones, and add a credential block for each of your
-# frameworks. clusterform itself logs in as the operator. Agents accept only that
-# principal over HTTP; list others, such as your monitoring, in http_credentials.
+# frameworks. clusterform logins shows their passwords.
 # The hosts' repositories must offer Mesos; otherwise set mesos_deb.
-#
-# On a running cluster, the first apply only distributes the credentials. Give your other
-# frameworks theirs, and apply again.
-#
-#   export CLUSTERFORM_VAR_secrets='{ agent = "…", marathon = "…", ops = "…" }'
 
-variable "secrets" {
-  description = "Secret by principal."
-  type        = object({ agent = string, marathon = string, ops = string })
-  sensitive   = true
-}
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
 
 variable "mesos_deb" {
   description = "File with a Debian package of Mesos, unless the hosts' repositories offer it."
@@ -58,8 +49,7 @@ mesos "prod" {
   }
 
   agents "default" {
-    hosts      = host.a
-    credential = "agent"
+    hosts = host.a
 
     domain {
       region = "eu"
@@ -67,23 +57,9 @@ mesos "prod" {
     }
   }
 
-  credential "agent" {
-    secret = var.secrets.agent
-  }
+  credential "spark" {}
+  credential "monitoring" {}
 
-  credential "marathon" {
-    secret = var.secrets.marathon
-  }
-
-  credential "ops" {
-    secret = var.secrets.ops
-  }
-
-  authentication {
-    agents         = true
-    frameworks     = true
-    http_readonly  = true
-    http_readwrite = true
-    operator       = "ops"
-  }
+  # Agents accept only these over HTTP. clusterform itself is the operator.
+  authentication { http_credentials = ["operator", "monitoring"] }
 }

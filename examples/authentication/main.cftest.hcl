@@ -4,18 +4,14 @@
 
 lab { max_agents = 1 }
 
-variables {
-  secrets = { agent = "sesame-one", marathon = "sesame-two", ops = "sesame-three" }
-}
-
 run "asks HTTP clients for a login" {
   assert {
-    condition     = http("http://${leader(mesos.prod).address}:5050/state").status == 401 && http("http://${host.a["a1"].address}:5051/state").status == 401
+    condition     = http("https://${leader(mesos.prod).address}:5050/state").status == 401 && http("https://${host.a["a1"].address}:5051/state").status == 401
     error_message = "Masters and agents must refuse a request without a login."
   }
 
   assert {
-    condition     = http("http://${leader(mesos.prod).address}:5050/state", { Authorization = "Basic ${base64encode("ops:sesame-three")}" }).status == 200
+    condition     = http("https://${leader(mesos.prod).address}:5050/state", login(mesos.prod)).status == 200
     error_message = "The masters must accept the operator."
   }
 }
@@ -23,7 +19,7 @@ run "asks HTTP clients for a login" {
 run "refuses an agent with a wrong secret" {
   command = exec
   on      = host.a["a1"]
-  script  = "sed -i s/sesame-one/wrong/ /etc/mesos/credential.json && systemctl restart mesos-slave"
+  script  = "sed -i '/secret/s/: \"/&wrong/' /etc/mesos/credential.json && systemctl restart mesos-slave"
   timeout = "2m"
 
   assert {

@@ -9,6 +9,9 @@
 # Images need the isolator filesystem/linux. Running containers can't switch to it, so
 # agents must be drained before they get it.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
 

@@ -11,7 +11,10 @@
 
 clusterform {
   required_version = ">= 0.1"
+  secret           = var.secret # clusterform init makes one
 }
+
+variable "secret" { sensitive = true }
 
 ssh "default" {
   user     = "ops"
@@ -48,6 +51,9 @@ mesos "dev" {
   source     = package_source.mesos
   zookeeper  = zookeeper.main
   depends_on = [docker.master]
+
+  # Executors in containers would need the certificates in their image.
+  tls { enabled = false }
 
   masters {
     hosts = host.m

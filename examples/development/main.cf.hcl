@@ -8,6 +8,9 @@
 # Give frameworks the master's address. A second master needs ZooKeeper, as in the
 # example high-availability.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 variable "address" {
   description = "Address of the host."
   type        = string

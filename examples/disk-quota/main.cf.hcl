@@ -8,6 +8,9 @@
 # The agent runs du on every sandbox. A shorter container_disk_watch_interval finds a full
 # sandbox sooner, but keeps the disk busy. Peaks between two runs go unnoticed.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
 

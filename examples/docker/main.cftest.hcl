@@ -2,7 +2,6 @@
 
 variables {
   registry_password = "sesame-open"
-  ops_secret        = "sesame-shut"
 }
 
 run "plans five minutes for pulling an image" {

@@ -13,8 +13,11 @@
 #   clusterform apply shop
 
 clusterform {
-  name = "staging"
+  name   = "staging"
+  secret = var.secret # clusterform init makes one
 }
+
+variable "secret" { sensitive = true }
 
 host "m" {
   for_each = { m1 = "10.1.0.11" }

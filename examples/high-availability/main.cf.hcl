@@ -7,6 +7,9 @@
 # The quorum follows from the number of masters, so for five, only add two hosts, with
 # their ids and hostnames. Never change the id of a running ZooKeeper server.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 variable "mesos_deb" {
   description = "File with a Debian package of Mesos, unless the hosts' repositories offer it."
   type        = string

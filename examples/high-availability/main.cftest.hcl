@@ -17,7 +17,7 @@ run "bears the loss of the leader's host" {
   timeout = "3m"
 
   assert {
-    condition     = try(jsondecode(http("http://${leader(mesos.prod).address}:5050/state").body).activated_slaves, 0) == 1
+    condition     = try(jsondecode(http("https://${leader(mesos.prod).address}:5050/state", login(mesos.prod)).body).activated_slaves, 0) == 1
     error_message = "Another master must lead, and the agent must register with it."
   }
 }

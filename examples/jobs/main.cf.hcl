@@ -10,6 +10,9 @@
 #
 #   clusterform job run report -wait=30m    runs it now, and fails if the run does
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m" {
   for_each = { m1 = "10.0.0.11", m2 = "10.0.0.12", m3 = "10.0.0.13" }
   address  = each.value
@@ -57,6 +60,9 @@ metronome "main" {
   version = "0.6.48"
   source  = package_source.metronome
   mesos   = mesos.prod
+
+  # Metronome has no login: whoever reaches its port can run commands on the agents.
+  open = true
 }
 
 job "report" {

@@ -1,9 +1,5 @@
 # clusterform test: needs no hosts, since it only plans.
 
-variables {
-  secrets = { marathon = "sesame-one", api = "sesame-two" }
-}
-
 run "plans Marathon on every master" {
   command = plan
 

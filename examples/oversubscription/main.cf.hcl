@@ -7,6 +7,9 @@
 # The hosts' repositories must offer Mesos; otherwise add a package_source, as in
 # the example packages-ubuntu.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m" { address = "10.0.0.11" }
 
 host "a" {

@@ -4,6 +4,9 @@
 # to your own mirror. Set family to the maker of the packages: Apache's RPMs read other
 # directories than Mesosphere's.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
 

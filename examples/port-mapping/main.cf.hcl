@@ -7,6 +7,9 @@
 # packages weren't. The example source shows how to build one. The agent also needs Linux
 # 3.15, libnl3, ethtool and tc, and can't use network/cni.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 sysctl "local_ports" {
   on    = host.a1
   name  = "net.ipv4.ip_local_port_range"

@@ -1,7 +1,8 @@
 # The hosts, and how to reach them. Each needs Debian 11 or 12, or Ubuntu 22.04
 # or 24.04, with cgroups v2 as they boot by default.
 #
-# PLACEHOLDERS: the addresses in 192.0.2.0/24, and the user.
+# PLACEHOLDERS: the addresses in 192.0.2.0/24, and the user. If the hosts have a
+# network of their own, also give each its private_address.
 
 ssh "default" {
   user     = "YOUR-USER" # it must be able to become root with sudo

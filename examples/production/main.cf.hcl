@@ -1,14 +1,12 @@
-# The recommended cluster: ClusterD with TLS, credentials and isolators, Marathon,
-# a proxy, and an app with its image. See docs/platforms/packages.md.
+# The recommended cluster: ClusterD with isolators, Marathon, a proxy, a registry,
+# and an app with its image. See docs/platforms/packages.md.
 #
 # Replace the placeholders in hosts.cf.hcl, and set the variables that have no
 # default in my.auto.cfvars.hcl. Then run clusterform apply.
 
-variable "secrets" {
-  description = "Four passwords of your choice: { agent = \"…\", marathon = \"…\", operator = \"…\", api = \"…\" }"
-  type        = object({ agent = string, marathon = string, operator = string, api = string })
-  sensitive   = true
-}
+# Every login and CA comes from this secret. clusterform init makes one.
+clusterform { secret = var.secret }
+variable "secret" { sensitive = true }
 
 variable "clusterd_key_sha256" {
   description = "Digest of ClusterD's key: curl -fsS https://www.aventer.biz/assets/support_aventer.asc | sha256sum | head -c64"
@@ -35,17 +33,11 @@ package_source "clusterd" {
   }
 }
 
-# The cluster's CA. It signs a certificate for each host, which apply renews in
-# the last 30 days of its year.
-certificate "ca" {
-  on       = local.first_master
-  path     = "/etc/ssl/mesos-ca/ca.pem"
-  key_path = "/etc/ssl/mesos-ca/ca.key"
-  parents  = true
-
-  common_name = "Mesos CA"
-  is_ca       = true
-  validity    = "3650d"
+# It stores the images of your apps, with TLS and a login.
+module "registry" {
+  source  = "clusterform://registry"
+  host    = local.first_master
+  clients = host.a
 }
 
 zookeeper "main" {
@@ -65,32 +57,20 @@ mesos "prod" {
     hosts          = host.a
     containerizers = ["docker", "mesos"]
     isolators      = ["cgroups/cpu", "cgroups/mem", "disk/du"]
-    credential     = "agent"
 
     # What each agent offers to tasks. Leave 1 GB of memory to the host.
     resources = { cpus = 2, mem = "2GB", disk = "10GB" }
 
-    docker {
-      daemon = { log-driver = "local", insecure-registries = ["http://${local.registry}"] }
+    docker { daemon = { log-driver = "local" } }
+
+    dynamic "registry" {
+      for_each = [module.registry]
+      labels   = [registry.value.server]
+      content {
+        username = registry.value.username
+        password = registry.value.password
+      }
     }
-  }
-
-  tls {
-    signed_by     = certificate.ca
-    verify_server = true
-  }
-
-  credential "agent" { secret = var.secrets.agent }
-  credential "marathon" { secret = var.secrets.marathon }
-  credential "operator" { secret = var.secrets.operator }
-
-  authentication {
-    agents          = true
-    frameworks      = true
-    http_frameworks = true
-    http_readonly   = true
-    http_readwrite  = true
-    operator        = "operator"
   }
 
   rollout {

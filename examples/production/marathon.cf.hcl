@@ -1,36 +1,28 @@
 # Marathon, and a proxy in front of its apps.
 
-variable "marathon_deb" {
-  description = "Path of a Debian package of Marathon 1.10.26 on this workstation."
+variable "marathon_image" {
+  description = "Marathon's image without the tag. It has the Java bindings that ClusterD lacks."
   type        = string
+  default     = "mesosphere/marathon"
 }
 
-variable "libmesos_deb" {
-  description = "Path of a Debian package of Apache's Mesos with Java bindings, which ClusterD lacks."
+variable "marathon_version" {
+  description = "To upgrade, change it and apply."
   type        = string
+  default     = "1.10.26"
 }
 
 package_source "marathon" {
-  deb { file = var.marathon_deb }
+  container { image = "${var.marathon_image}:v${var.marathon_version}" }
 }
 
-# Marathon only loads the library of this package. Its daemons aren't installed.
-package_source "libmesos" {
-  deb { file = var.libmesos_deb }
-}
+docker "masters" { on = host.m }
 
 marathon "main" {
-  hosts      = host.m
-  version    = "1.10.26"
-  source     = package_source.marathon
-  libmesos   = package_source.libmesos
-  mesos      = mesos.prod
-  credential = "marathon"
-
-  login {
-    user     = "admin"
-    password = var.secrets.api
-  }
+  hosts   = host.m
+  version = var.marathon_version
+  source  = package_source.marathon
+  mesos   = mesos.prod
 
   # The proxy then hears of a task's end before it happens.
   flags = { enable_features = "task_killing" }

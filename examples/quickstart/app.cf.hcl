@@ -23,13 +23,12 @@ package_source "libmesos" {
 }
 
 marathon "main" {
-  hosts      = host.m
-  version    = "1.10.26"
-  source     = one(package_source.marathon)
-  libmesos   = one(package_source.libmesos)
-  mesos      = mesos.prod
-  credential = "marathon"
-  heap       = "256MB"
+  hosts    = host.m
+  version  = "1.10.26"
+  source   = one(package_source.marathon)
+  libmesos = one(package_source.libmesos)
+  mesos    = mesos.prod
+  heap     = "256MB"
 
   # The proxy then hears of a task's end before it happens.
   flags = { enable_features = "task_killing" }

@@ -12,18 +12,20 @@ builder "agent" {
   socket = "/var/run/docker.sock"
 
   dynamic "registry" {
-    for_each = [local.registry]
-    labels   = [registry.value]
+    for_each = [module.registry]
+    labels   = [registry.value.server]
     content {
-      plain_http = true
+      username = registry.value.username
+      password = registry.value.password
+      ca       = registry.value.ca
     }
   }
 }
 
 image "hello" {
   builder    = builder.agent
-  tags       = ["${local.registry}/hello:latest"]
-  depends_on = [mesos.prod, service.registry]
+  tags       = ["${module.registry.server}/hello:latest"]
+  depends_on = [mesos.prod, module.registry]
 
   # The first stage has a shell and tools. Only its results go into the image.
   stage "build" {

@@ -2,9 +2,12 @@
 #
 #   clusterform plan -imaginary    shows what it installs, without any hosts
 #
-# For your own hosts, set their addresses and the secrets in my.auto.cfvars.hcl, and put a
-# certificate that names the addresses into tls/. clusterform init writes a new key there; the
-# one in the repository is public. To upgrade, change mesos_version and apply again.
+# For your own hosts, set their addresses in my.auto.cfvars.hcl. To upgrade, change
+# mesos_version and apply again.
+
+# Every login and CA comes from this secret. clusterform init makes one.
+clusterform { secret = var.secret }
+variable "secret" { sensitive = true }
 
 variable "mesos_version" {
   description = "Apache's Mesos, which needs cgroups v1, or a release of its fork ClusterD, such as 1.11.0-0.9.0."
@@ -24,15 +27,16 @@ variable "agent_flags" {
   default     = {}
 }
 
-variable "secrets" {
-  description = "Secret by principal."
-  type        = object({ agent = string, marathon = string, ops = string })
-  sensitive   = true
-}
-
 package_source "mesos" {
   count = var.mesos_deb == null ? 0 : 1
   deb { file = var.mesos_deb }
+}
+
+# It stores the images of your apps, with TLS and a login.
+module "registry" {
+  source  = "clusterform://registry"
+  host    = local.first_master
+  clients = host.a
 }
 
 zookeeper "main" {
@@ -55,29 +59,18 @@ mesos "prod" {
     containerizers = ["docker", "mesos"]
     isolators      = ["cgroups/cpu", "cgroups/mem"]
     resources      = { cpus = 1, mem = "512MB", disk = "1GB" }
-    credential     = "agent"
     flags          = var.agent_flags
 
-    # The builder of Docker 20.10 needs http:// here.
-    docker { daemon = { insecure-registries = ["http://${local.registry}"] } }
-  }
+    docker {}
 
-  tls {
-    certificate   = file("tls/cert.pem")
-    key           = sensitive(file("tls/key.pem"))
-    ca            = file("tls/cert.pem")
-    verify_server = true
-  }
-
-  credential "agent" { secret = var.secrets.agent }
-  credential "marathon" { secret = var.secrets.marathon }
-  credential "ops" { secret = var.secrets.ops }
-
-  authentication {
-    agents         = true
-    frameworks     = true
-    http_readwrite = true
-    operator       = "ops"
+    dynamic "registry" {
+      for_each = [module.registry]
+      labels   = [registry.value.server]
+      content {
+        username = registry.value.username
+        password = registry.value.password
+      }
+    }
   }
 
   # One agent at a time enters maintenance mode, gives up its tasks, and restarts.

@@ -1,9 +1,5 @@
 # clusterform test: needs no hosts, since it only plans.
 
-variables {
-  operator_secret = "sesame-open"
-}
-
 run "plans a weight of 3" {
   command = plan
 

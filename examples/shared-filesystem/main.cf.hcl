@@ -8,6 +8,9 @@
 # filesystem/shared excludes other filesystem isolators. Since Mesos 0.24, filesystem/linux
 # can do the same.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m1" { address = "10.0.0.11" }
 host "a1" { address = "10.0.0.21" }
 

@@ -22,12 +22,15 @@ package_source "marathon" {
   deb { file = var.marathon_deb }
 }
 
+# Like most clusters that people inherit, it asks for no login.
 zookeeper "main" {
+  open  = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open      = true
   version   = var.mesos_version
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -59,6 +62,7 @@ package "curl" {
 }
 
 marathon "main" {
+  open    = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

@@ -7,7 +7,10 @@
 
 clusterform {
   required_version = ">= 0.1"
+  secret           = var.secret # clusterform init makes one
 }
+
+variable "secret" { sensitive = true }
 
 variable "mesos_version" {
   description = "Version of Mesos. Flags and isolators are checked against it."
@@ -56,7 +59,6 @@ mesos "prod" {
     # Tasks with an image run in Docker. Leave package out where Docker is installed already.
     docker {
       package = "docker.io"
-      daemon  = { insecure-registries = ["http://${local.registry}"] }
     }
 
     # Any flag of mesos-agent that has no attribute. clusterform validate rejects

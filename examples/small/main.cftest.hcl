@@ -10,7 +10,7 @@ variables {
 
 run "brings up a cluster" {
   assert {
-    condition     = jsondecode(http("http://${host.m["m1"].address}:5050/state").body).activated_slaves == 2
+    condition     = jsondecode(http("https://${host.m["m1"].address}:5050/state", login(mesos.prod)).body).activated_slaves == 2
     error_message = "Both agents must register with the master."
   }
 }
@@ -30,7 +30,7 @@ run "restarts a master that was killed" {
   service = "mesos-master"
 
   assert {
-    condition     = jsondecode(http("http://${host.m["m1"].address}:5050/state").body).activated_slaves == 2
+    condition     = jsondecode(http("https://${host.m["m1"].address}:5050/state", login(mesos.prod)).body).activated_slaves == 2
     error_message = "The agents must register again."
   }
 }

@@ -7,7 +7,10 @@
 
 clusterform {
   required_version = ">= 0.1"
+  secret           = var.secret # clusterform init makes one
 }
+
+variable "secret" { sensitive = true }
 
 ssh "default" {
   user     = "ops"

@@ -1,14 +1,14 @@
-# TLS for masters, agents and executors.
+# TLS for masters, agents and executors, with your own certificate instead of the secret's.
 #
 # Edit the addresses, and put a certificate that names all of them into tls/.
 # clusterform init writes a new key there; the one in the repository is public.
 # Mesos before 1.4 needs an RSA key.
 # The hosts' repositories must offer Mesos; otherwise set mesos_deb.
 #
-# Executors read the key as the user of their task. If tasks don't run as root,
-# set key_group to a group of their users.
-#
 # On a running cluster, apply switches TLS on in two passes.
+
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
 
 variable "mesos_deb" {
   description = "File with a Debian package of Mesos, unless the hosts' repositories offer it."

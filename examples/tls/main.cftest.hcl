@@ -4,7 +4,7 @@
 
 run "answers only with TLS" {
   assert {
-    condition     = try(jsondecode(http("https://${host.m1.address}:5050/state").body).activated_slaves, 0) == 1
+    condition     = try(jsondecode(http("https://${host.m1.address}:5050/state", login(mesos.dev)).body).activated_slaves, 0) == 1
     error_message = "The agent must verify the master, and register with it."
   }
 

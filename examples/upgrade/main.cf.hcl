@@ -38,12 +38,17 @@ host "a" {
   address = cidrhost("10.0.1.0/24", 21 + count.index)
 }
 
-zookeeper "main" { hosts = host.m }
+# Close the cluster once it has a recent version: see docs/operate/access.md.
+zookeeper "main" {
+  hosts = host.m
+  open  = true
+}
 
 mesos "prod" {
   version   = var.mesos_version
   source    = one(package_source.mesos)
   zookeeper = zookeeper.main
+  open      = true
 
   masters { hosts = host.m }
 

@@ -10,6 +10,9 @@
 #
 # Change an app and apply again: its tasks are replaced while others keep serving.
 
+clusterform { secret = var.secret } # clusterform init makes one
+variable "secret" { sensitive = true }
+
 host "m" { address = "10.0.0.11" }
 
 host "a" {

@@ -14,11 +14,13 @@ clusterform {
 }
 ` + PackagesHCL + `
 zookeeper "main" {
+  open = true
   hosts = host.m1
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version         = "1.11.0"
   source          = package_source.mesos
   zookeeper       = zookeeper.main
@@ -39,6 +41,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon
@@ -97,6 +100,7 @@ func ArchiveHCL(t *testing.T, name, version string) string {
 // OneMetronomeHCL declares Metronome on the host m1.
 const OneMetronomeHCL = `
 metronome "main" {
+  open = true
   hosts   = host.m1
   version = "0.6.48"
   source  = package_source.metronome

@@ -26,7 +26,8 @@ var (
 	JavaBase = JavaWith("curl", "gcc", "libc6-dev", "make", "rpm", "dnf", "createrepo-c")
 	// Offers are all packages that suites install from the distribution.
 	Offers = []string{"zookeeper", "zookeeperd", "tree", "docker.io", "docker-cli", "haproxy",
-		"containernetworking-plugins", "prometheus-node-exporter", "graphite-carbon", "rsyslog"}
+		"containernetworking-plugins", "prometheus-node-exporter", "graphite-carbon", "rsyslog", "docker-registry",
+		"apache2-utils"}
 )
 
 // JavaWith returns a base with Java and these packages.

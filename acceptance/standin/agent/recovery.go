@@ -105,7 +105,7 @@ func (a *Agent) write(name string, data []byte) {
 	path := filepath.Join(a.meta, name)
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
 	if err == nil {
-		err = os.WriteFile(path+".tmp", data, 0o644)
+		err = os.WriteFile(path+".tmp", data, 0o600)
 	}
 	if err == nil {
 		err = os.Rename(path+".tmp", path)

@@ -44,6 +44,7 @@ func (m *Marathon) contend() {
 	if err != nil {
 		m.exit(1, "%s", err) // the flag was checked
 	}
+	u.Hidden = true
 	m.election.ready = make(chan struct{})
 	var open sync.Once
 	for {

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,8 +52,9 @@ func certificate(path, password string) (out tls.Certificate, err error) {
 	if err != nil {
 		return out, err
 	}
-	if own := keystore.New(); own.Load(bytes.NewReader(data), []byte(password)) == nil && len(own.Aliases()) > 0 {
-		entry, err := own.GetPrivateKeyEntry(own.Aliases()[0], []byte(password))
+	if own := keystore.New(keystore.WithOrderedAliases()); own.Load(bytes.NewReader(data), []byte(password)) == nil && len(own.Aliases()) > 0 {
+		at := max(0, slices.IndexFunc(own.Aliases(), own.IsPrivateKeyEntry))
+		entry, err := own.GetPrivateKeyEntry(own.Aliases()[at], []byte(password))
 		if err != nil {
 			return out, err
 		}

@@ -28,6 +28,8 @@ import (
 
 // URL is a parsed zk:// address.
 type URL struct {
+	// Hidden: with a login, others can't even read the nodes, as with Marathon.
+	Hidden   bool
 	Servers  []string // host:port
 	User     string
 	Password string
@@ -190,6 +192,9 @@ func (g *Group) acl() []zk.ACL {
 	if g.url.User == "" {
 		return zk.WorldACL(zk.PermAll)
 	}
+	if g.url.Hidden {
+		return zk.AuthACL(zk.PermAll)
+	}
 	return append(zk.WorldACL(zk.PermRead), zk.AuthACL(zk.PermAll)...)
 }
 
@@ -234,6 +239,9 @@ func (g *Group) mine(dir, label string) (int, bool) {
 func (g *Group) mkdirs(dir string) error {
 	for i := 1; i <= len(dir); i++ {
 		if i < len(dir) && dir[i] != '/' {
+			continue
+		}
+		if exists, _, _ := g.conn.Exists(dir[:i]); exists { // as the real clients ask: its parent may be closed
 			continue
 		}
 		if _, err := g.conn.Create(dir[:i], nil, 0, g.acl()); err != nil && !errors.Is(err, zk.ErrNodeExists) && !again(err) {

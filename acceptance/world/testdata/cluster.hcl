@@ -1,8 +1,12 @@
 clusterform { name = "test" }
 
-zookeeper "main" { hosts = host.m1 }
+zookeeper "main" {
+  open = true
+  hosts = host.m1
+}
 
 mesos "prod" {
+  open = true
   version   = "1.11.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -27,6 +31,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts   = host.m1
   version = "1.10.26"
   source  = package_source.marathon

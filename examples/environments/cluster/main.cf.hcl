@@ -13,6 +13,13 @@ variable "mesos_version" {
   type        = string
 }
 
+variable "password" {
+  description = "Password of Marathon; default: derived from the secret."
+  type        = string
+  sensitive   = true
+  default     = null
+}
+
 zookeeper "main" {
   hosts = var.masters
 }
@@ -34,6 +41,14 @@ marathon "main" {
   hosts   = var.masters
   version = "1.10.26"
   mesos   = mesos.main
+
+  dynamic "login" {
+    for_each = nonsensitive(var.password == null) ? [] : [1]
+    content {
+      user     = "teams"
+      password = var.password
+    }
+  }
 }
 
 output "marathon" {

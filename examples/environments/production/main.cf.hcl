@@ -2,8 +2,14 @@
 # Edit hosts.ini, or name your own inventory below.
 
 clusterform {
-  name = "production"
+  name   = "production"
+  secret = var.secret # clusterform init makes one
 }
+
+variable "secret" { sensitive = true }
+
+# Teams get this password instead of the secret.
+variable "marathon_password" { sensitive = true }
 
 # For outputs of Terraform or OpenTofu, write: from { terraform = "../infra" }
 variable "hosts" {
@@ -23,6 +29,7 @@ module "cluster" {
   masters       = [for name, h in host.all : h if contains(var.hosts[name].groups, "masters")]
   agents        = [for name, h in host.all : h if contains(var.hosts[name].groups, "agents")]
   mesos_version = "1.11.0"
+  password      = var.marathon_password
 }
 
 output "marathon" {

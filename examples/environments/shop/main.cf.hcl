@@ -4,9 +4,12 @@ clusterform {
   name = "shop"
 }
 
+variable "marathon_password" { sensitive = true }
+
 # This team's runs read production's files, and never change its cluster.
 configuration "production" {
-  source = "../production"
+  source            = "../production"
+  marathon_password = var.marathon_password
 }
 
 app "shop" {

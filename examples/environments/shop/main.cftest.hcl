@@ -1,5 +1,9 @@
 # clusterform test shop: needs no hosts, since it only plans.
 
+variables {
+  marathon_password = "sesame-open"
+}
+
 run "plans only the app" {
   command = plan
 

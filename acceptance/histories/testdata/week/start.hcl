@@ -56,11 +56,13 @@ package "curl" {
 }
 
 zookeeper "main" {
+  open = true
   hosts = host.m
   heap  = "128MB"
 }
 
 mesos "prod" {
+  open = true
   version   = "1.10.0"
   source    = package_source.mesos
   zookeeper = zookeeper.main
@@ -84,6 +86,7 @@ mesos "prod" {
 }
 
 marathon "main" {
+  open = true
   hosts      = host.m
   version    = "1.10.26"
   source     = package_source.marathon
@@ -99,6 +102,7 @@ marathon "main" {
 }
 
 metronome "main" {
+  open = true
   hosts   = [host.m["m1"]]
   version = "0.6.48"
   source  = package_source.metronome

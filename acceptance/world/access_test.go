@@ -1,0 +1,57 @@
+package world
+
+import (
+	"strings"
+	"testing"
+)
+
+// closeWith names a secret, and ends what is declared open.
+func (c *cluster) closeWith(secret string) {
+	c.hcl = strings.ReplaceAll(c.hcl, "  open = true\n", "")
+	c.hcl = strings.Replace(c.hcl, `clusterform { name = "test" }`, "clusterform {\nname = \"test\"\nsecret = var.secret\n}", 1)
+	c.more = "variable \"secret\" {\nsensitive = true\ndefault = \"" + secret + "\"\n}\n"
+}
+
+func TestSecretCloses(t *testing.T) {
+	first, second := strings.Repeat("first-", 6), strings.Repeat("second-", 6)
+	closed := func(c *cluster) {
+		c.closeWith(first)
+		c.must(7, apply, "protects zookeeper.main", "protects marathon.main")
+		c.must(0, apply+" -allow=access")
+	}
+	playAll(t, []scenario{
+		{"a running cluster is only reported", func(c *cluster) {
+			c.hcl = strings.ReplaceAll(c.hcl, "  open = true\n", "")
+			c.edit(`[host.a1, host.a2, host.a3]`, `[host.a1, host.a2, host.a3, host.a4]`)
+			c.must(0, apply)
+			c.must(0, "status", `Open: zookeeper.main \(nodes\), mesos.prod \(agents,`)
+		}},
+		{"only running apps keep their rights", func(c *cluster) {
+			closed(c)
+			c.more += app("new", "1", 1, "")
+			c.must(0, apply)
+			c.must(0, "status", `Open: app.web \(runs as root until it names a user\)$`)
+			c.hcl = strings.Replace(c.hcl, "  marathon {\n", "  marathon {\nuser = \"daemon\"\n", 1)
+			c.must(0, apply)
+			c.must(0, "status", `run [0-9a-f]+$`)
+		}},
+		{"a rename rotates nothing", func(c *cluster) {
+			closed(c)
+			c.hcl = strings.NewReplacer("zookeeper.main", "zookeeper.zk", `zookeeper "main"`, `zookeeper "zk"`).Replace(c.hcl)
+			c.must(0, "plan", "Nothing to do")
+		}},
+		{"another secret", func(c *cluster) {
+			closed(c)
+			c.closeWith("short")
+			c.must(1, "validate", "at least 32")
+			c.closeWith(second)
+			c.must(0, "logins", "hasn't been applied to zookeeper.main")
+			c.must(7, apply, "closes the present logins of zookeeper.main")
+			c.must(0, apply+" -allow=access", "masters get the new secrets")
+		}},
+		{"certificates on demand", func(c *cluster) {
+			closed(c)
+			c.must(0, apply+" -renew", `tls.certificate.key the present one -> a new one`)
+		}},
+	})
+}
