@@ -36,6 +36,8 @@ import (
 
 // notAdopted says why for examples with a mesos block whose hosts can't be adopted here.
 var notAdopted = map[string]string{
+	"access-rules":    "it needs its secret",
+	"authentication":  "it needs its secret",
 	"source":          "a host in memory builds nothing",
 	"containers":      "a host in memory has no Docker",
 	"jobs":            "a host in memory has no Metronome that takes jobs",
@@ -46,7 +48,7 @@ var notAdopted = map[string]string{
 	"web-apps":        "a host in memory has no Marathon that takes apps",
 }
 
-// TestAdopt applies each example to hosts in memory, forgets that clusterform did it, and
+// TestAdopt applies each example without its secret to hosts in memory, forgets that clusterform did it, and
 // adopts the hosts: the new configuration must ask for nothing that isn't there.
 func TestAdopt(t *testing.T) {
 	var clusters []string
@@ -61,11 +63,6 @@ func TestAdopt(t *testing.T) {
 	}
 	for _, name := range sample.Of(clusters, 1) {
 		t.Run(name, func(t *testing.T) {
-			if name == "access-rules" || name == "authentication" { // these need their secret
-				closed := load(t, name)
-				takenOver(t, closed.Hosts, forgotten(applied(t, closed)))
-				return
-			}
 			res := opened(t, name)
 			hosts := forgotten(applied(t, res))
 			c, _ := found(t, res.Hosts, hosts)

@@ -139,7 +139,6 @@ mkdir -p /usr/lib/mesos/modules && touch /usr/lib/mesos/modules/libfixed_resourc
 				// An example may lack the logins and rules of the one before it.
 				suite.Must(t, d, 0, "apply", "-auto-approve", "-allow=access")
 				suite.Must(t, d, 0, "plan", "-detailed-exitcode")
-				suite.AdoptCopy(t, s, "adopted")
 				t.Logf("%s: %v", name, time.Since(began).Round(100*time.Millisecond))
 			}
 			suite.Must(t, d, 0, "destroy", "-auto-approve")

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/acceptance/harness"
-	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/traffic"
 	"github.com/clusterform/clusterform/plan/sample"
@@ -61,7 +60,7 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	suite.Want(t, quickstart("setpriv --bounding-set=-sys_admin --inh-caps=-sys_admin "),
 		`mesos\.prod`, "imaginary new hosts", "Nothing was applied", "lacks CAP_SYS_ADMIN")
 	out := quickstart("")
-	suite.Want(t, out, `/etc/mesos-master/quorum:1`, `/etc/mesos-agent/isolation:cgroups/cpu,cgroups/mem`,
+	suite.Want(t, out, `/etc/mesos-master/quorum:1`, `/etc/mesos-agent/isolation:cgroups/cpu,cgroups/mem,filesystem/linux,namespaces/pid`,
 		`(?m)^  \d  mesos\.prod\.agents on a1: install, test; checked: .*a test task ran`,
 		`(?m)^  2  mesos\.prod\.agents on a2: install the package, (move its tasks, )?restart, test; checked: it has found`,
 		`It answers: <h1>Good morning from Mesos</h1>`,
@@ -95,21 +94,9 @@ func TestAcceptanceQuickstart(t *testing.T) {
 
 	t.Run("broken versions", func(t *testing.T) { breakHello(t, d, url[1]) })
 
-	// adopt writes a configuration for users who have none, and applying it restarts nothing.
-	s, err := lab.Load(filepath.Dir(filepath.Dir(d.Binary)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	was := mesostest.PIDs(t, s, "m1", "a1", "a2")
-	own := suite.Adopt(t, s, "quickstart")
-	suite.Must(t, own, 0, "apply", "-auto-approve")
-	suite.Must(t, own, 0, "plan", "-detailed-exitcode")
-	suite.Must(t, own, 0, "drift")
-	if now := mesostest.PIDs(t, s, "m1", "a1", "a2"); now != was {
-		t.Errorf("processes were restarted:\n%sbecame\n%s", was, now)
-	}
-	suite.Want(t, suite.AdoptedHCL(t, own), `zookeeper "main"`, `mesos "prod"`, `tls \{`,
-		`marathon "main"`, `app "hello"`)
+	// Without the secret, adopt could only declare other certificates and logins.
+	hosts := filepath.Join(filepath.Dir(filepath.Dir(d.Binary)), "ssh_config")
+	suite.Want(t, suite.Must(t, d, 1, "adopt", "-from="+hosts, t.TempDir()).Stderr, "A secret has closed the daemons on m1")
 }
 
 // breakHello deploys versions of the app that never serve, and returns to the good one. Readers

@@ -80,7 +80,7 @@ func TestAcceptanceStrayServer(t *testing.T) {
 	suite.On(t, s, "z1", "cp /etc/zookeeper/conf/zoo.cfg /root")
 	leave()
 	suite.On(t, s, "z1", "cp /root/zoo.cfg /etc/zookeeper/conf")
-	suite.Want(t, suite.Must(t, d, 1, "reboot", "-auto-approve", "-limit=z1").Stderr, "runs standalone")
+	suite.Want(t, suite.Must(t, d, 7, "reboot", "-auto-approve", "-limit=z1").Stderr, "runs standalone")
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 
 	t.Log("and has restarted it")

@@ -31,12 +31,17 @@ func (c *deployment) newAccess() *daemon.Access {
 	return a
 }
 
+// MasterSeal exists on the host of a master that a secret has closed.
+var MasterSeal = steps.File{Path: sealPath(release.Master)}
+
+func sealPath(of release.Component) string { return "/etc/mesos/" + string(of) + ".seal" }
+
 // seal adds the seal of a daemon, after those of its kind are ready.
 func (c *deployment) seal(ro role) {
 	if c.Key == nil {
 		return
 	}
-	s := daemon.Seal{Path: "/etc/mesos/" + string(ro.Of) + ".seal", Key: c.Key, Ports: []int{ro.node.Port},
+	s := daemon.Seal{Path: sealPath(ro.Of), Key: c.Key, Ports: []int{ro.node.Port},
 		Title: "the masters of " + string(c.in.Addr), Hosts: c.masterHosts(), Known: daemon.DeclaredAddresses(c.in.World)}
 	if ro.Of == release.Agent {
 		s.Title, s.Hosts = "the agents of "+string(c.in.Addr), c.agentHosts()

@@ -34,6 +34,9 @@ const (
 	storePassword = "zookeeper"
 )
 
+// Seal exists on the host of a server that a secret has closed.
+var Seal = steps.File{Path: accessDir + "/seal"}
+
 // close adds the defaults of the secret to the keys of zoo.cfg. Those of the block win.
 func (e *ensemble) close(key *providers.Key) {
 	if key == nil {
@@ -80,7 +83,7 @@ func (e *ensemble) addCertificate(d *daemon.Daemon, me member) {
 }
 
 func (e *ensemble) seal(in *providers.Instance, me member) daemon.Seal {
-	return daemon.Seal{Path: accessDir + "/seal", Key: e.key, Title: e.addr, Hosts: e.clients.Lanes,
+	return daemon.Seal{Path: Seal.Path, Key: e.key, Title: e.addr, Hosts: e.clients.Lanes,
 		Ports: []int{e.clientPort}, Known: daemon.DeclaredAddresses(in.World), Finish: e.closeRoot(me)}
 }
 

@@ -20,6 +20,8 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/mesos"
+	"github.com/clusterform/clusterform/providers/zookeeper"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -70,7 +72,12 @@ func Adopt(ctx context.Context, o Options, a *Adoption) (next *Session, ds diag.
 		s.View().Diagnostics(more)
 		return append(ds, more...)
 	}
-	known, failed := s.Read(ctx, ask(a.Hosts, steps.System{}))
+	known, failed := s.Read(ctx, ask(a.Hosts, steps.System{}, mesos.MasterSeal, zookeeper.Seal))
+	if closed := sealed(known); len(closed) > 0 {
+		return nil, tell(Problem("Cluster has a configuration", "A secret has closed the daemons on %s, and only a "+
+			"configuration with a secret can describe them. Use theirs. If it is lost, declare the cluster again, "+
+			"as in docs/operate/access.md: plan shows what differs.", diag.Listed(closed, 5)))
+	}
 	a.rename(known, lanes.names)
 	w := &providers.World{Name: a.Name, Hosts: map[string]*providers.Host{}, Lookup: o.Lookup}
 	for _, h := range a.Hosts {
@@ -136,10 +143,18 @@ func (v draftView) Diagnostics(list diag.List) {
 // rounds bounds how often a plan is made for a baseline.
 const rounds = 6
 
-func ask(hosts []write.Host, q plan.Query) map[string][]plan.Query {
+func sealed(known map[string]plan.Facts) []string {
+	return providers.Filter(slices.Sorted(maps.Keys(known)), func(host string) bool {
+		master, _ := mesos.MasterSeal.In(known[host])
+		server, _ := zookeeper.Seal.In(known[host])
+		return master.Kind == steps.Regular || server.Kind == steps.Regular
+	})
+}
+
+func ask(hosts []write.Host, queries ...plan.Query) map[string][]plan.Query {
 	out := map[string][]plan.Query{}
 	for _, h := range hosts {
-		out[h.Name] = []plan.Query{q}
+		out[h.Name] = queries
 	}
 	return out
 }
