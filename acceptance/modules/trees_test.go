@@ -137,7 +137,8 @@ func TestAcceptanceExampleTrees(t *testing.T) {
 		t.Errorf("few daemons were looked at: %v", started)
 	}
 	t.Run("what is wrong is refused", func(t *testing.T) {
-		hosts := written(t, eval.Options{Dir: filepath.Join(root, "examples", "attributes"), Providers: all.Providers()}, usual)
+		hosts := written(t, eval.Options{Dir: filepath.Join(root, "examples", "attributes"), Providers: all.Providers(),
+			Disposable: true}, usual)
 		for file, said := range map[string]string{
 			"/etc/mesos-slave/work_dir.dpkg-dist":     "Failed to load unknown flag 'work_dir.dpkg-dist'",
 			"/etc/mesos-slave/log_dir":                "Flag 'log_dir' is already loaded via name 'log_dir'",

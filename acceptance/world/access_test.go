@@ -49,6 +49,13 @@ func TestSecretCloses(t *testing.T) {
 			c.must(7, apply, "closes the present logins of zookeeper.main")
 			c.must(0, apply+" -allow=access", "masters get the new secrets")
 		}},
+		{"ZooKeeper gets a new secret before the masters", func(c *cluster) {
+			own := `credential "agent" { secret = "sesame-1" }` + "\n" + `credential "marathon" { secret = "sesame-2" }`
+			c.edit(`masters { hosts = host.m1 }`, "masters { hosts = host.m1 }\n"+own)
+			closed(c)
+			c.closeWith(second)
+			c.must(0, apply+" -allow=access", `Order 1 zookeeper.main m1 [^|]* 2 mesos.prod.masters .*Apply complete`)
+		}},
 		{"certificates on demand", func(c *cluster) {
 			closed(c)
 			c.must(0, apply+" -renew", `tls.certificate.key the present one -> a new one`)

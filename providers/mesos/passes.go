@@ -254,7 +254,7 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 		if len(titles) > 0 {
 			add(first, strings.Join(titles, "; "), strings.Join(whys, " "), stop)
 		}
-		if c.switchesSecrets(o) {
+		if c.switchesSecrets(o) && (distributed > 0 || c.Election.Tenant.Admitted(facts)) {
 			if len(out) == distributed {
 				ofMasters := func(r *plan.Resource) bool { return strings.HasPrefix(string(r.Addr), string(c.in.Addr)+".master[") }
 				out = append(out, plan.Pass{Title: "masters get the new secrets", Resources: providers.Filter(x.Resources, ofMasters),

@@ -34,6 +34,15 @@ func (h *Handle) Tenant(user, path string) *Tenant {
 	return &Tenant{h.ensemble, path, user, h.ensemble.key.Password("path " + path)}
 }
 
+// Admitted reports whether the settings of all servers that were read have the declared super user.
+func (t *Tenant) Admitted(lanes map[string]plan.Facts) bool {
+	e := t.ensemble
+	return !slices.ContainsFunc(e.servers, func(s member) bool {
+		other := e.keysOn(lanes[s.host])
+		return len(other) > 0 && other[superDigest] != e.extra[superDigest]
+	})
+}
+
 // Login returns its user and its password, as ZooKeeper takes them.
 func (t *Tenant) Login() string { return t.user + ":" + t.password.Reveal() }
 
