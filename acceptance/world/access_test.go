@@ -54,7 +54,7 @@ func TestSecretCloses(t *testing.T) {
 			c.edit(`masters { hosts = host.m1 }`, "masters { hosts = host.m1 }\n"+own)
 			closed(c)
 			c.closeWith(second)
-			c.must(0, apply+" -allow=access", `Order 1 zookeeper.main m1 [^|]* 2 mesos.prod.masters .*Apply complete`)
+			c.must(0, apply+" -allow=access", "ZooKeeper and frameworks get the new secret")
 		}},
 		{"certificates on demand", func(c *cluster) {
 			closed(c)

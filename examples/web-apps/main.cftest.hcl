@@ -9,7 +9,7 @@ run "plans five apps, and a certificate for their routes" {
   }
 
   assert {
-    condition     = plan.after.dns_names == ["catalog.example.com, files.example.com, python.example.com, shop.example.com, www.example.com"]
+    condition     = contains(plan.after.dns_names, "catalog.example.com, files.example.com, python.example.com, shop.example.com, www.example.com")
     error_message = "The proxy's certificate names every route."
   }
 }

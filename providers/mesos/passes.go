@@ -209,6 +209,10 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 	return &plan.Sequence{Block: c.in.Addr, Source: c.in.Range, Passes: func(facts map[string]plan.Facts) ([]plan.Pass, diag.List) {
 		o, b := c.observe(facts), c.block
 		out := c.rotation(o, facts, x.Resources)
+		if len(out) == 0 && c.switchesSecrets(o) && !c.Election.Tenant.Admitted(facts) {
+			out = append(out, plan.Pass{Title: "ZooKeeper and frameworks get the new secret",
+				Why: "Masters need ZooKeeper's new login, and drains those of the frameworks."})
+		}
 		distributed := len(out)
 		var ds diag.List
 		add := func(b *cluster.Block, title, why string, stop bool) {
@@ -254,7 +258,7 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 		if len(titles) > 0 {
 			add(first, strings.Join(titles, "; "), strings.Join(whys, " "), stop)
 		}
-		if c.switchesSecrets(o) && (distributed > 0 || c.Election.Tenant.Admitted(facts)) {
+		if c.switchesSecrets(o) {
 			if len(out) == distributed {
 				ofMasters := func(r *plan.Resource) bool { return strings.HasPrefix(string(r.Addr), string(c.in.Addr)+".master[") }
 				out = append(out, plan.Pass{Title: "masters get the new secrets", Resources: providers.Filter(x.Resources, ofMasters),

@@ -7,12 +7,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	imagename "github.com/google/go-containerregistry/pkg/name"
+	ocireg "github.com/google/go-containerregistry/pkg/registry"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
 	"github.com/clusterform/clusterform/examples"
@@ -43,7 +51,8 @@ func TestTestsOfExamples(t *testing.T) {
 			case "small":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.11.0-2.0.1")}
 			case "production":
-				w.Environ = []string{"CLUSTERFORM_VAR_clusterd_key_sha256=" + strings.Repeat("0", 64)}
+				w.Environ = []string{"CLUSTERFORM_VAR_clusterd_key_sha256=" + strings.Repeat("0", 64),
+					"CLUSTERFORM_VAR_marathon_image=" + servedImage(t, "v1.10.26")}
 			case "leaving-mesos", "shop":
 				w.Environ = []string{"CLUSTERFORM_VAR_mesos_deb=" + deb(t, "mesos", "1.12.0-2.0.1"),
 					"CLUSTERFORM_VAR_marathon_deb=" + deb(t, "marathon", "1.10.26-1")}
@@ -55,6 +64,18 @@ func TestTestsOfExamples(t *testing.T) {
 			}
 		})
 	}
+}
+
+// servedImage returns the repository of an image with a tag, in a registry of the test.
+func servedImage(t *testing.T, tag string) string {
+	server := httptest.NewServer(ocireg.New(ocireg.Logger(log.New(io.Discard, "", 0))))
+	t.Cleanup(server.Close)
+	repository := server.Listener.Addr().String() + "/marathon"
+	ref, err := imagename.NewTag(repository + ":" + tag)
+	if err := errors.Join(err, remote.Write(ref, empty.Image)); err != nil {
+		t.Fatal(err)
+	}
+	return repository
 }
 
 // TestEnvironments checks the configurations that this example has in further directories.
