@@ -11,8 +11,8 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/review"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
-	"github.com/clusterform/clusterform/steps/lab"
 	"github.com/clusterform/clusterform/plan/sample"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 const closableHCL = mesostest.PackagesHCL + `
