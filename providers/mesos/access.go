@@ -42,7 +42,8 @@ func (c *deployment) seal(ro role) {
 		return
 	}
 	s := daemon.Seal{Path: sealPath(ro.Of), Key: c.Key, Ports: []int{ro.node.Port},
-		Title: "the masters of " + string(c.in.Addr), Hosts: c.masterHosts(), Known: daemon.DeclaredAddresses(c.in.World)}
+		Title: "the masters of " + string(c.in.Addr), Hosts: c.masterHosts(),
+		Known: daemon.DeclaredAddresses(c.in.World)}
 	if ro.Of == release.Agent {
 		s.Title, s.Hosts = "the agents of "+string(c.in.Addr), c.agentHosts()
 	}
@@ -105,7 +106,8 @@ func (o makeKey) Describe() string   { return "make the key " + o.Path }
 func (o makeKey) Replaces() []string { return []string{o.Path} }
 
 func (o makeKey) Expand() ([]plan.Operation, error) {
-	return []plan.Operation{steps.WriteFile{Path: o.Path, Secret: secret.New(rand.Text() + rand.Text()), Mode: 0o600}}, nil
+	key := secret.New(rand.Text() + rand.Text())
+	return []plan.Operation{steps.WriteFile{Path: o.Path, Secret: key, Mode: 0o600}}, nil
 }
 
 // prepareTasks adds what an agent of a closed cluster needs for its tasks.

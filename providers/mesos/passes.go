@@ -260,8 +260,10 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 		}
 		if c.switchesSecrets(o) {
 			if len(out) == distributed {
-				ofMasters := func(r *plan.Resource) bool { return strings.HasPrefix(string(r.Addr), string(c.in.Addr)+".master[") }
-				out = append(out, plan.Pass{Title: "masters get the new secrets", Resources: providers.Filter(x.Resources, ofMasters),
+				masters := providers.Filter(x.Resources, func(r *plan.Resource) bool {
+					return strings.HasPrefix(string(r.Addr), string(c.in.Addr)+".master[")
+				})
+				out = append(out, plan.Pass{Title: "masters get the new secrets", Resources: masters,
 					Why: "Until then, a restart of ZooKeeper would lock frameworks out."})
 			}
 			out[distributed].Others = c.Election.Ensemble.Held()

@@ -178,9 +178,10 @@ func (g gate) Diff(in plan.Input) plan.Change {
 // cutOff reports whether the instance can't pass requests on to the leader after its restart.
 // Instances do that with their own protocol, and the leader changes last (LeaderProxyFilter.scala).
 func (g gate) cutOff(in plan.Input) bool {
-	return g.f.ca == nil && !g.f.leads(g.i.Host.Name, in.Facts) && slices.ContainsFunc(g.f.Instances, func(other Instance) bool {
+	switches := func(other Instance) bool {
 		return other.Host != g.i.Host && g.f.switchesProtocol(in.Lanes[other.Host.Name])
-	})
+	}
+	return g.f.ca == nil && !g.f.leads(g.i.Host.Name, in.Facts) && slices.ContainsFunc(g.f.Instances, switches)
 }
 
 // trial tests the framework after its leader has changed. Standbys start no tasks, and the leader changes last, so only

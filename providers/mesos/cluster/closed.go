@@ -39,7 +39,9 @@ func (b *Block) Closed(key *providers.Key) *Block {
 		}
 		principals = append(principals, a.Credential.V)
 	}
-	principals = providers.Filter(principals, func(p string) bool { return p == agentPrincipal || p == operatorPrincipal })
+	principals = providers.Filter(principals, func(p string) bool {
+		return p == agentPrincipal || p == operatorPrincipal
+	})
 	for _, p := range providers.SortedSet(append(principals, frameworkPrincipals...)) {
 		if !slices.ContainsFunc(b.Credentials, func(c credentialBlock) bool { return c.Principal == p }) {
 			out.Credentials = append(out.Credentials, credentialBlock{Principal: p})
@@ -98,7 +100,9 @@ func hidingProcesses(a *agentsBlock) (added []string) {
 		slices.ContainsFunc(a.Isolators.V, otherFiles) {
 		return nil
 	}
-	return providers.Filter(isolators.OwnProcesses, func(name string) bool { return !slices.Contains(a.Isolators.V, name) })
+	return providers.Filter(isolators.OwnProcesses, func(name string) bool {
+		return !slices.Contains(a.Isolators.V, name)
+	})
 }
 
 // sameAddress makes a daemon refuse a message that names another sender than the host it comes from. Otherwise anybody
