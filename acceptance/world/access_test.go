@@ -1,6 +1,9 @@
 package world
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -11,6 +14,12 @@ func (c *cluster) closeWith(secret string) {
 	c.hcl = strings.Replace(c.hcl, `clusterform { name = "test" }`, "clusterform {\nname = \"test\"\nsecret = var.secret\n}", 1)
 	c.more = "variable \"secret\" {\nsensitive = true\ndefault = \"" + secret + "\"\n}\n"
 }
+
+const withPlugin = `marathon "main" {
+plugins {
+  jars   = [%q]
+  config = jsonencode({ plugins = { one = { plugin = "mesosphere.marathon.plugin.%s", implementation = "Own" } } })
+}`
 
 func TestSecretCloses(t *testing.T) {
 	first, second := strings.Repeat("first-", 6), strings.Repeat("second-", 6)
@@ -55,6 +64,25 @@ func TestSecretCloses(t *testing.T) {
 			closed(c)
 			c.closeWith(second)
 			c.must(0, apply+" -allow=access", "ZooKeeper and frameworks get the new secret")
+		}},
+		{"only an authenticator replaces Marathon's login", func(c *cluster) {
+			closed(c)
+			jar := filepath.Join(c.t.TempDir(), "plugin.jar")
+			if err := os.WriteFile(jar, []byte("jar"), 0o600); err != nil {
+				c.t.Fatal(err)
+			}
+			for kind, code := range map[string]int{"task.RunSpecTaskProcessor": 0, "auth.Authenticator": 1} {
+				undo := c.edit(`marathon "main" {`, fmt.Sprintf(withPlugin, jar, kind))
+				c.must(code, "logins marathon.main")
+				undo()
+			}
+		}},
+		{"tasks get no token with a key of the user's either", func(c *cluster) {
+			c.edit(`masters { hosts = host.m1 }`, "masters { hosts = host.m1 }\nauthentication { jwt_key = \"sesame-key\" }")
+			c.hcl = strings.Replace(c.hcl, "  marathon {\n", "  marathon {\nuser = \"daemon\"\n", 1)
+			c.must(0, apply)
+			closed(c)
+			c.must(0, "status", `Open: app.web \(can become root until its next change\)$`)
 		}},
 		{"certificates on demand", func(c *cluster) {
 			closed(c)

@@ -57,7 +57,7 @@ func newMarathon(in *providers.Instance, b *Block) (*marathon, diag.List) {
 	f.API.Credentials = f.PasswordPath()
 	f.Migrates, f.Older, f.Former = m.migrates, m.older, m.refuseChange
 	login := b.Auth
-	if login == nil && f.Key != nil && b.Plugins == nil { // a plugin may check clients itself
+	if login == nil && f.Key != nil && !f.HasAuthenticator {
 		if in.World.LacksSecret {
 			ds = append(ds, diag.Errorf(in.Range, "Login is unknown", "The login of %s comes from the secret of its "+
 				"configuration. Set that variable in the configuration block, or give Marathon a login block, whose "+

@@ -33,7 +33,7 @@ func (f *Framework) account(i Instance, parts []*plan.Resource, service *plan.Re
 		Declared:    func(inFiles setting.List) setting.List { return f.declared(i, inFiles) },
 		Running:     f.startedWith,
 		Attribute:   f.attributeOf,
-		Protections: f.protections(),
+		Protections: f.protections(f.HasAuthenticator),
 		Private:     i.Host.Private,
 		Stock: func(s setting.Setting) bool {
 			limit, err := strconv.Atoi(s.Value)

@@ -48,6 +48,9 @@ func (i Instance) prefix() string { return fmt.Sprintf("instance[%q].", i.Host.N
 
 // Framework is an expanded block.
 type Framework struct {
+	// HasAuthenticator says that a declared plugin checks the clients of the API.
+	HasAuthenticator bool
+
 	*Software
 	Addr      string // of the block
 	Version   *version.Version

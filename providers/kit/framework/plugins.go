@@ -13,6 +13,9 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
+// authenticator is the interface of plugins that check the clients of the API.
+const authenticator = "mesosphere.marathon.plugin.auth.Authenticator"
+
 // addPlugins finds the files of plugins. Marathon starts with both flags or none.
 func (f *Framework) addPlugins(in *providers.Instance, b *Plugins) diag.List {
 	if b == nil {
@@ -25,6 +28,7 @@ func (f *Framework) addPlugins(in *providers.Instance, b *Plugins) diag.List {
 		return diag.Errorf(b.Config.At, "Not a configuration of plugins", "config must be JSON text with an object plugins that names at least one. %s would fail to start.", f.Title)
 	}
 	for _, name := range slices.Sorted(maps.Keys(said.Plugins)) {
+		f.HasAuthenticator = f.HasAuthenticator || said.Plugins[name].Plugin == authenticator
 		if p := said.Plugins[name]; p.Plugin == "" || p.Implementation == "" {
 			return diag.Errorf(b.Config.At, "Not a configuration of plugins", "%q lacks plugin or implementation, the names of two classes. %s would fail to start.", name, f.Title)
 		}

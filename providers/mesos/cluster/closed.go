@@ -131,7 +131,8 @@ func (c *Cluster) TaskUser() string {
 // WithholdsTokens reports whether plain commands must be kept from the token of their executor, and can do without it.
 // With that token, a task could start a nested container as root (LocalImplicitExecutorObjectApprover).
 func (c *Cluster) WithholdsTokens() bool {
-	return c.OwnTokenKey() != "" && !slices.ContainsFunc(c.Groups, func(g *Group) bool {
+	issues := c.Key != nil && (c.access.auth.ownKeys || c.access.auth.JWTKey.Set)
+	return issues && !slices.ContainsFunc(c.Groups, func(g *Group) bool {
 		return g.On("http_command_executor") && g.On("authenticate_http_executors")
 	})
 }
