@@ -266,15 +266,15 @@ func readActivity(lane string, answer steps.OutputFact) *activity {
 		first, second, _ := strings.Cut(rest, " ")
 		switch word {
 		case "address":
-			a.addresses[kernelAddress(first).Addr()] = true
+			a.addresses[KernelAddress(first).Addr()] = true
 		case "inner":
-			a.inner[kernelAddress(first).Addr()] = true
+			a.inner[KernelAddress(first).Addr()] = true
 		case "listens":
-			a.listens[first] = append(a.listens[first], kernelAddress(":"+second).Port())
+			a.listens[first] = append(a.listens[first], KernelAddress(":"+second).Port())
 		case "client":
-			a.clients = append(a.clients, client{kernelAddress(first).Addr(), kernelAddress(second)})
+			a.clients = append(a.clients, client{KernelAddress(first).Addr(), KernelAddress(second)})
 		case "calls":
-			server := kernelAddress(second)
+			server := KernelAddress(second)
 			a.calls[server] = append(a.calls[server], first)
 		case "holds":
 			a.holds = append(a.holds, first)
@@ -337,9 +337,9 @@ func (a *activity) readProcess(line string) {
 	a.processes[pid] = p
 }
 
-// kernelAddress reads ADDRESS:PORT of /proc/net/tcp and tcp6; either may be missing. The address
+// KernelAddress reads ADDRESS:PORT of /proc/net/tcp and tcp6; either may be missing. The address
 // consists of 32-bit words in the host's byte order, which is little endian on supported hosts.
-func kernelAddress(text string) netip.AddrPort {
+func KernelAddress(text string) netip.AddrPort {
 	address, port, _ := strings.Cut(text, ":")
 	raw, _ := hex.DecodeString(address)
 	for word := range slices.Chunk(raw, 4) {

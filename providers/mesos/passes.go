@@ -209,9 +209,9 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 	return &plan.Sequence{Block: c.in.Addr, Source: c.in.Range, Passes: func(facts map[string]plan.Facts) ([]plan.Pass, diag.List) {
 		o, b := c.observe(facts), c.block
 		out := c.rotation(o, facts, x.Resources)
-		if len(out) == 0 && c.switchesSecrets(o) && !c.Election.Tenant.Admitted(facts) {
+		if len(out) == 0 && c.switchesSecrets(o) && !c.Election.Tenant.HasSuperUser(facts) {
 			out = append(out, plan.Pass{Title: "ZooKeeper and frameworks get the new secret",
-				Why: "Masters need ZooKeeper's new login, and drains those of the frameworks."})
+				Why: "Masters need the new login of ZooKeeper, and drains need the new login of Marathon."})
 		}
 		distributed := len(out)
 		var ds diag.List
@@ -264,7 +264,8 @@ func (c *deployment) sequence(x *providers.Expansion) *plan.Sequence {
 					return strings.HasPrefix(string(r.Addr), string(c.in.Addr)+".master[")
 				})
 				out = append(out, plan.Pass{Title: "masters get the new secrets", Resources: masters,
-					Why: "Until then, a restart of ZooKeeper would lock frameworks out."})
+					Why: "ZooKeeper waits for this pass: its restart makes frameworks restart, and the masters " +
+						"would reject their new secrets."})
 			}
 			out[distributed].Others = c.Election.Ensemble.Held()
 		}

@@ -173,7 +173,7 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 	if g.Networks != nil {
 		ro.networks(g.Networks)
 	}
-	if c.TLS.ExecutorsApart() {
+	if c.TLS.ExecutorsHaveOwnKey() {
 		ro.d.Settings("executors_certificate", c.ExecutorsCertificate(n)).Words.Generated = true
 	}
 	ro.libraries()

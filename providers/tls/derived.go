@@ -8,7 +8,9 @@ import (
 	"encoding/pem"
 	"math/big"
 	"net"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -69,7 +71,7 @@ func expandLogin(in *providers.Instance, b *loginBlock) (providers.Expansion, di
 			"configuration's secret, and there is none. %s", providers.AddSecret)
 	}
 	host, _, err := net.SplitHostPort(b.Server.V)
-	if err != nil || host == "" || !isASCII(host) {
+	if err != nil || host == "" || strings.ContainsFunc(host, func(r rune) bool { return r > unicode.MaxASCII }) {
 		return providers.Expansion{}, diag.Errorf(b.Server.At, "Not a server",
 			"server must be a host and a port, such as 10.0.0.11:5000; this is %q.", b.Server.V)
 	}
@@ -87,5 +89,3 @@ func expandLogin(in *providers.Instance, b *loginBlock) (providers.Expansion, di
 			"key":         cty.StringVal(own.Key.Reveal()).Mark(providers.SensitiveMark),
 		}}, nil
 }
-
-func isASCII(text string) bool { return len(text) == len([]rune(text)) }

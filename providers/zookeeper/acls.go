@@ -34,8 +34,8 @@ func (h *Handle) Tenant(user, path string) *Tenant {
 	return &Tenant{h.ensemble, path, user, h.ensemble.key.Password("path " + path)}
 }
 
-// Admitted reports whether the settings of all servers that were read have the declared super user.
-func (t *Tenant) Admitted(lanes map[string]plan.Facts) bool {
+// HasSuperUser reports whether the settings of all servers that were read have the declared super user.
+func (t *Tenant) HasSuperUser(lanes map[string]plan.Facts) bool {
 	e := t.ensemble
 	return !slices.ContainsFunc(e.servers, func(s member) bool {
 		other := e.keysOn(lanes[s.host])

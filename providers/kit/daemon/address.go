@@ -1,16 +1,14 @@
 package daemon
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -50,26 +48,15 @@ func Clients(q *plan.Inquiry, hosts []string, ports []int, known []string) (clie
 		answer, _ := connections.In(f)
 		for line := range strings.Lines(answer.String()) {
 			own, other, _ := strings.Cut(strings.TrimSpace(line), " ")
-			from := socket(other).Addr()
-			if slices.Contains(ports, int(socket(own).Port())) && from.IsValid() && !from.IsLoopback() &&
+			port := linux.KernelAddress(own).Port()
+			from := linux.KernelAddress(other).Addr()
+			if slices.Contains(ports, int(port)) && from.IsValid() && !from.IsLoopback() &&
 				!slices.Contains(known, from.String()) {
 				clients = append(clients, from.String())
 			}
 		}
 	}
 	return providers.SortedSet(clients)
-}
-
-// socket reads an end of a connection. Its address consists of little-endian words.
-func socket(text string) netip.AddrPort {
-	address, port, _ := strings.Cut(text, ":")
-	words, _ := hex.DecodeString(address) // what is unreadable gives no valid address
-	for at := 0; at+4 <= len(words); at += 4 {
-		binary.BigEndian.PutUint32(words[at:], binary.LittleEndian.Uint32(words[at:]))
-	}
-	ip, _ := netip.AddrFromSlice(words)
-	number, _ := strconv.ParseUint(port, 16, 16)
-	return netip.AddrPortFrom(ip.Unmap(), uint16(number))
 }
 
 // DeclaredAddresses returns a function that lists all addresses of a configuration's hosts.

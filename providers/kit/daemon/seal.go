@@ -35,7 +35,7 @@ var _ plan.StatusReporter = Seal{}
 func (d *Daemon) Seal(s Seal, ready string) *plan.Resource {
 	s.Service, s.Block = d.Service.Name, string(d.in.Addr)
 	r := d.Add("seal", s, ready)
-	r.Group, r.Words.Verb = "", "record the secret"
+	r.Group, r.Words.Verb = "", "record the secret's fingerprint"
 	return r
 }
 

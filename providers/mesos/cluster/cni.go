@@ -81,7 +81,7 @@ func (s *settling) cni(in *providers.Instance, a *agentsBlock, g *Group) {
 	s.cniPlugins(in, a.CNIPlugins, n)
 	s.set("network_cni_config_dir", cniConfigDir, a.CNI[0].Range)
 	s.set("network_cni_plugins_dir", n.Plugins, a.CNIPlugins.Dir.Place(a.CNIPlugins.Range))
-	if s.c.TLS.On && s.c.TLS.ExecutorsApart() && s.c.TLS.byAddress &&
+	if s.c.TLS.On && s.c.TLS.ExecutorsHaveOwnKey() && s.c.TLS.byAddress &&
 		accepts(release.Agent, "http_command_executor", g.Version) {
 		// Otherwise the agent connects to the executor, at an address that no certificate has.
 		s.usual("http_command_executor", true)

@@ -81,7 +81,7 @@ func (c *Cluster) RoleDefaults(d *Daemons, n Node) process.NamedFile {
 		zk, _ := c.Election.ofMasters()
 		text += "ZK=" + zk + "\n"
 	}
-	if d.Of == release.Agent && c.TLS.On && c.TLS.ExecutorsApart() {
+	if d.Of == release.Agent && c.TLS.On && c.TLS.ExecutorsHaveOwnKey() {
 		text += c.tlsPrefix() + "CA_DIR=" + executorsDir + "\n"
 	}
 	for _, k := range slices.Sorted(maps.Keys(d.environment)) {

@@ -31,8 +31,8 @@ const (
 // Signed reports whether the certificates come from a certificate block, or from the secret.
 func (e TLS) Signed() bool { return e.signer != nil }
 
-// ExecutorsApart reports whether executors have the ExecutorsCertificate instead of that of the daemons.
-func (e TLS) ExecutorsApart() bool { return e.Signed() || e.guardsKey }
+// ExecutorsHaveOwnKey reports whether executors have the ExecutorsCertificate instead of that of the daemons.
+func (e TLS) ExecutorsHaveOwnKey() bool { return e.Signed() || e.guardsKey }
 
 func signedTLS(in *providers.Instance, b *sslBlock, v *version.Version) (TLS, diag.List) {
 	var issuer tls.Issuer
@@ -96,7 +96,7 @@ func (c *Cluster) ExecutorsCertificate(n Node) tls.Certificate {
 
 // executorSettings are the tlsSettings of executors.
 func (c *Cluster) executorSettings() (out []setting) {
-	if !c.TLS.ExecutorsApart() {
+	if !c.TLS.ExecutorsHaveOwnKey() {
 		return c.tlsSettings()
 	}
 	own := strings.NewReplacer(tlsCertificate, executorsCertificate, tlsKey, executorsKey)

@@ -203,7 +203,7 @@ func (s *settling) executors() {
 	}
 	flag.Value = operator.Compact(env)
 	s.joined[executorVariables] = flag
-	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set && !s.c.TLS.ExecutorsApart() {
+	if s.c.TLS.On && !s.c.TLS.block.KeyGroup.Set && !s.c.TLS.ExecutorsHaveOwnKey() {
 		s.note("only root can read the TLS key, so tasks of other users fail; key_group lets a group read it")
 	}
 }
