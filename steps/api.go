@@ -86,7 +86,7 @@ type Socket struct {
 // system. Any other value allows only https URLs, unless it is Lenient.
 type TLS struct {
 	CA string // PEM text of the authorities to trust, instead of those of the system
-	// CAFiles, with Lenient, replaces CA where only the hosts have the CAs: paths, separated by spaces.
+	// CAFiles, with Lenient, adds the CAs that only the hosts have: paths, separated by spaces.
 	// They are read on the host that asks, or else on that of the server; see HostConn.
 	CAFiles string `json:",omitempty"`
 	// Certificate and Key are PEM text, for servers that require a client certificate. The key is

@@ -21,6 +21,18 @@ plugins {
   config = jsonencode({ plugins = { one = { plugin = "mesosphere.marathon.plugin.%s", implementation = "Own" } } })
 }`
 
+const ownCertificate = `certificate "own" {
+  on        = host.m1
+  signed_by = mesos.prod
+  path      = "/etc/own.pem"
+  key_path  = "/etc/own.key"
+  keystore {
+    path     = "/etc/own.p12"
+    password = "sesame-store"
+  }
+}
+`
+
 func TestSecretCloses(t *testing.T) {
 	first, second := strings.Repeat("first-", 6), strings.Repeat("second-", 6)
 	closed := func(c *cluster) {
@@ -83,6 +95,13 @@ func TestSecretCloses(t *testing.T) {
 			c.must(0, apply)
 			closed(c)
 			c.must(0, "status", `Open: app.web \(can become root until its next change\)$`)
+		}},
+		{"a certificate of the user's opens no plain port", func(c *cluster) {
+			closed(c)
+			c.more += ownCertificate
+			c.edit(`marathon "main" {`, "marathon \"main\" {\ntls { certificate = certificate.own }")
+			c.must(0, apply, "trusted.jks")
+			c.must(0, "logins", `https://[0-9.]+:8080`)
 		}},
 		{"certificates on demand", func(c *cluster) {
 			closed(c)

@@ -2,11 +2,14 @@ package tls
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
+	"errors"
+	"strconv"
 	"strings"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
@@ -97,4 +100,23 @@ func (s Certificate) keystore(key crypto.Signer, der []byte, cert *x509.Certific
 		return secret.Text{}, err
 	}
 	return secret.New(b.String()), nil
+}
+
+// TrustStore returns a keystore in which Java finds these CAs (PEM). It has no secret, and is read without a password.
+func TrustStore(authorities string) ([]byte, error) {
+	chain, err := Certificate{CA: &Authority{Certificate: authorities}}.authorities()
+	if err != nil || len(chain) == 0 {
+		return nil, cmp.Or(err, errors.New("it contains no PEM certificate"))
+	}
+	ks := keystore.New(keystore.WithOrderedAliases())
+	for i, c := range chain {
+		ca := keystore.TrustedCertificateEntry{CreationTime: c.NotBefore,
+			Certificate: keystore.Certificate{Type: "X509", Content: c.Raw}}
+		if err := ks.SetTrustedCertificateEntry("ca"+strconv.Itoa(i), ca); err != nil {
+			return nil, err
+		}
+	}
+	var b bytes.Buffer
+	err = ks.Store(&b, []byte("changeit"))
+	return b.Bytes(), err
 }

@@ -86,8 +86,8 @@ func curlTLS(ask string, t steps.TLS) string {
 	}
 	files, texts := "", ""
 	if t.CAFiles != "" {
-		t.CA = "$(cat " + t.CAFiles + " 2>/dev/null)"
-		return ask + " --cacert /dev/fd/3 3<<cf-end-3\n" + here(3, t.CA)
+		all := "$(cat " + t.CAFiles + " 2>/dev/null)\n" + strings.NewReplacer("$", "", "`", "", `\`, "").Replace(t.CA)
+		return ask + " --cacert /dev/fd/3 3<<cf-end-3\n" + here(3, all)
 	}
 	if t.CA != "" {
 		files, texts = " --cacert /dev/fd/3 3<<'cf-end-3'", here(3, t.CA)

@@ -35,7 +35,7 @@ func Transport(t steps.TLS, dial steps.Dial) (*http.Transport, error) {
 		conf := conf
 		if host, ok := plain.(steps.HostConn); ok && t.CAFiles != "" {
 			conf = conf.Clone()
-			conf.VerifyConnection = func(s tls.ConnectionState) error { return verifyOn(ctx, host, t.CAFiles, s) }
+			conf.VerifyConnection = func(s tls.ConnectionState) error { return verifyOn(ctx, host, t, s) }
 		}
 		c := tls.Client(plain, conf)
 		if err := c.HandshakeContext(ctx); err != nil {
@@ -121,15 +121,15 @@ func verifyChain(s tls.ConnectionState, roots *x509.CertPool) error {
 	return nil
 }
 
-// verifyOn checks a chain against the files of a host. It rereads them before it fails: a run may change them.
-func verifyOn(ctx context.Context, host steps.HostConn, files string, s tls.ConnectionState) (err error) {
+// verifyOn checks a chain also against the files of a host. It rereads them before it fails: a run may change them.
+func verifyOn(ctx context.Context, host steps.HostConn, t steps.TLS, s tls.ConnectionState) (err error) {
 	for _, fresh := range []bool{false, true} {
-		text, unread := host.Authorities(ctx, files, fresh)
+		text, unread := host.Authorities(ctx, t.CAFiles, fresh)
 		if unread != nil {
 			return unread
 		}
 		roots := x509.NewCertPool()
-		roots.AppendCertsFromPEM([]byte(text))
+		roots.AppendCertsFromPEM([]byte(t.CA + "\n" + text))
 		if err = verifyChain(s, roots); err == nil {
 			break
 		}

@@ -27,7 +27,7 @@ func (f *Framework) closedTLS(in *providers.Instance) *TLS {
 		f.stores[i.Host.Name] = &tls.Store{Keystore: *f.certificate(i).Keystore, Resource: key,
 			Authority: f.ca.Certificate}
 	}
-	return &TLS{Port: providers.Attr[int]{V: f.port, Set: true}, Only: providers.Attr[bool]{V: true, Set: true}}
+	return &TLS{}
 }
 
 const httpsPart = "https"
@@ -43,7 +43,7 @@ func (f *Framework) certificate(i Instance) tls.Certificate {
 // Asked returns the API as clusterform asks it: also while the instances have yet to change to the secret's HTTPS.
 func (f *Framework) Asked() steps.API {
 	api := f.API
-	if f.ca != nil {
+	if f.Key != nil {
 		api.Servers = providers.Map(api.Servers, func(s steps.Server) steps.Server {
 			s.URL = strings.Replace(s.URL, "https://", "http://", 1) // TLS is tried first; see steps.TLS
 			return s

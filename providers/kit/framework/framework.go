@@ -97,7 +97,8 @@ type Framework struct {
 	tenant     *zookeeper.Tenant         // nil if it needs no login there
 	access     *daemon.Access
 	trustStore string
-	backups    string // directory for copies of the stored data, "" for none
+	trusted    map[string]linux.File // the CA of a certificate block, by part
+	backups    string                // directory for copies of the stored data, "" for none
 
 	plugins    map[string]linux.File // by name
 	pluginConf *linux.File

@@ -63,6 +63,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 		own[secretPart] = linux.File{Path: f.secretPath(), Secret: f.password, Mode: 0o400,
 			Owner: f.user(), Group: f.user(), Parents: true}
 	}
+	maps.Copy(own, f.trusted)
 	if f.pluginConf != nil {
 		own["plugin_conf"] = *f.pluginConf
 		makers[f.pluginDir()] = []string{d.Settings("plugins", f.pluginDirectory(), etc...).Key()}

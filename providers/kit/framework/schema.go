@@ -55,9 +55,9 @@ type TLS struct {
 	Range       diag.Range                    `cf:",range"`
 	Certificate providers.Attr[providers.Ref] `cf:"certificate,required" feeds:"ssl_keystore_path ssl_keystore_password" doc:"a certificate block that creates a keystore on every host of the framework"`
 	Port        providers.Attr[int]           `cf:"port" feeds:"https_port" doc:"default: 8443 for Marathon, 9443 for Metronome"`
-	Only        providers.Attr[bool]          `cf:"only" feeds:"disable_http" doc:"serve HTTPS only, and close http_port"`
+	Only        providers.Attr[bool]          `cf:"only" feeds:"disable_http" doc:"serve HTTPS only, and close http_port; with the secret, Marathon serves only HTTPS on http_port, unless you set this"`
 	CA          providers.Attr[string]        `cf:"ca" doc:"CA certificate (PEM) with which clusterform verifies the server when only = true; default: the ca of the certificate block"`
-	TrustStore  providers.Attr[string]        `cf:"trust_store" doc:"a keystore on the hosts with the CA certificates that Java trusts, readable without a password; required if several instances run and tls.only is true, unless Java already trusts the CA"`
+	TrustStore  providers.Attr[string]        `cf:"trust_store" doc:"a keystore on the hosts with the CA certificates that Java trusts, readable without a password; with only = true, several instances need it to trust each other; default: for Marathon with the secret, one that has ca"`
 }
 
 // Plugins is the block plugins.

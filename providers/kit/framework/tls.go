@@ -12,6 +12,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/tls"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -24,8 +25,11 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 	if b == nil {
 		b = f.closedTLS(in)
 	}
-	port := b.Port.Or(f.TLSPort)
-	if port < 1 || port > 65535 || port == f.port && !b.Only.V {
+	port, only := b.Port.Or(f.TLSPort), b.Only.V
+	if f.Key != nil && !b.Only.Set { // another certificate neither opens nor moves a port
+		port, only = b.Port.Or(f.port), true
+	}
+	if port < 1 || port > 65535 || port == f.port && !only {
 		return diag.Errorf(b.Port.At, "Not a port for TLS", "The port must be from 1 to 65535 and differ from http_port; this is %d.", port)
 	}
 	ca, derived := b.CA.V, f.stores
@@ -41,27 +45,45 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 		f.Flags["ssl_keystore_password"] = Flag{s.Password.Reveal(), true}
 	}
 	f.Flags.Set("https_port", strconv.Itoa(port))
-	if b.TrustStore.Set {
-		if !path.IsAbs(b.TrustStore.V) || strings.ContainsAny(b.TrustStore.V, " \t\n") {
-			return diag.Errorf(b.TrustStore.At, "Path is not absolute", "trust_store must be an absolute path without spaces; this is %q.", b.TrustStore.V)
-		}
-		f.trustStore = b.TrustStore.V
-		f.java = append(slices.Clip(f.java), "-Djavax.net.ssl.trustStore="+b.TrustStore.V)
+	if only && ca == "" {
+		return diag.Errorf(b.Only.Place(b.Range), "No CA to check with", "Without plain HTTP clusterform can only "+
+			"ask %s over TLS, and needs the CA that signed its certificate: ca = file(\"ca.pem\").", f.Title)
 	}
-	if !b.Only.V {
-		return nil
-	}
-	if ca == "" {
-		return diag.Errorf(b.Only.At, "No CA to check with", "Without plain HTTP clusterform can only ask %s over TLS, and needs the CA that signed its certificate: ca = file(\"ca.pem\").", f.Title)
+	if ds := f.trust(b, ca, only && f.Key != nil && f.ca == nil); ds != nil || !only {
+		return ds
 	}
 	f.Flags.Set(f.NoHTTP[0], f.NoHTTP[1])
 	f.API.TLS = steps.TLS{CA: ca, Lenient: true}
-	if f.ca != nil { // a new secret isn't applied yet
-		f.API.TLS.CAFiles = f.httpsFile("ca.pem")
+	if f.Key != nil { // the instances may still have a former CA
+		f.API.TLS.CAFiles = f.httpsFile("ca.pem") + " " + f.etc("trusted.pem")
 	}
 	for n, i := range f.Instances {
 		f.API.Servers[n] = steps.Server{URL: "https://" + net.JoinHostPort(i.address, strconv.Itoa(port)), Names: []string{net.JoinHostPort(i.hostname, strconv.Itoa(port))}}
 	}
+	return nil
+}
+
+// trust tells Java the CA of the other instances, to which one that doesn't lead passes requests.
+func (f *Framework) trust(b *TLS, ca string, needed bool) diag.List {
+	switch given := b.TrustStore.V; {
+	case b.TrustStore.Set && (!path.IsAbs(given) || strings.ContainsAny(given, " \t\n")):
+		return diag.Errorf(b.TrustStore.At, "Path is not absolute",
+			"trust_store must be an absolute path without spaces; this is %q.", given)
+	case b.TrustStore.Set:
+		f.trustStore = given
+	case needed:
+		store, err := tls.TrustStore(ca)
+		if err != nil {
+			return diag.Errorf(b.CA.Place(b.Range), "CA is unreadable", "The CA of %s can't be used: %v.", f.Title, err)
+		}
+		f.trustStore = f.etc("trusted.jks")
+		f.trusted = map[string]linux.File{
+			"trust_store": {Path: f.trustStore, Content: store, Mode: 0o644, Parents: true},
+			"ca":          {Path: f.etc("trusted.pem"), Content: []byte(ca), Mode: 0o644, Parents: true}}
+	default:
+		return nil
+	}
+	f.java = append(slices.Clip(f.java), "-Djavax.net.ssl.trustStore="+f.trustStore)
 	return nil
 }
 
