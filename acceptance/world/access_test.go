@@ -68,6 +68,7 @@ func TestSecretCloses(t *testing.T) {
 			c.closeWith(second)
 			c.must(0, "logins", "hasn't been applied to zookeeper.main")
 			c.must(7, apply, "closes the present logins of zookeeper.main")
+			c.must(7, apply+" -limit=a1", "Another secret has closed marathon.main, mesos.prod")
 			c.must(0, apply+" -allow=access", "masters get the new secrets")
 		}},
 		{"ZooKeeper gets a new secret before the masters", func(c *cluster) {
@@ -100,6 +101,7 @@ func TestSecretCloses(t *testing.T) {
 			closed(c)
 			c.more += ownCertificate
 			c.edit(`marathon "main" {`, "marathon \"main\" {\ntls { certificate = certificate.own }")
+			c.must(0, "plan -expand", "all instances stop together")
 			c.must(0, apply, "trusted.jks")
 			c.must(0, "logins", `https://[0-9.]+:8080`)
 		}},

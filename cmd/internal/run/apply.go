@@ -93,7 +93,7 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
 	p, ds := s.makePlan(ctx, s.config.Desired, o)
 	defer p.Release()
-	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
+	ds = Ended(ctx, append(s.refuseOtherSecret(p, ds), s.lacking(ctx, p)...))
 	told := last.told(p)
 	switch {
 	case ctx.Err() != nil:
@@ -222,7 +222,7 @@ func (s *Session) Plan(ctx context.Context, o plan.Options, vo view.PlanOptions)
 	if o.Lock == nil && !s.o.Testing { // otherwise the apply follows at once, or never
 		ds = append(ds, s.missingPrograms(ctx, p)...)
 	}
-	ds = Ended(ctx, append(ds, s.lacking(ctx, p)...))
+	ds = Ended(ctx, append(s.refuseOtherSecret(p, ds), s.lacking(ctx, p)...))
 	s.show(p, ds, vo)
 	return p, ds
 }

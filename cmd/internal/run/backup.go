@@ -201,6 +201,12 @@ func (s *Session) ledgers(ctx context.Context, m *backupfile.Manifest) (texts ma
 				Size: int64(len(text)), Digest: plan.Hash(text)})
 		}
 	}
+	ofOthers := func(r plan.Reading) bool { return len(r.Others) > 0 }
+	if len(texts) == 0 && slices.ContainsFunc(slices.Collect(maps.Values(read)), ofOthers) {
+		ds = diag.Warnf(diag.Range{}, "Backup has no ledgers", "The hosts have only those of other configurations than "+
+			"%q. If it has got another name, such as that of its directory, set name in the clusterform block.",
+			s.config.Desired.Name)
+	}
 	m.Unread = slices.Sorted(maps.Keys(errs))
 	for _, d := range HostProblems(errs) {
 		d.Severity, d.Detail = diag.Warning, d.Detail+" The backup lacks the ledger of "+d.Host+"."

@@ -59,8 +59,9 @@ type Session struct {
 	o  Options
 	mu sync.Mutex
 	*opened
-	before []*opened // evaluated before images were built
-	lost   bool      // the last Status missed a host
+	seals  map[string]plan.Facts // see TakeSeeds
+	before []*opened             // evaluated before images were built
+	lost   bool                  // the last Status missed a host
 }
 
 // opened is a configuration as it was evaluated once.

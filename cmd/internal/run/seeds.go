@@ -2,9 +2,12 @@ package run
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 )
 
@@ -14,15 +17,30 @@ func (s *Session) TakeSeeds(ctx context.Context, limit []string) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	within := focus{excludes: plan.Options{Limit: limit}.Excludes}
-	seeds := daemon.Seeds(s.config.Desired.Resources, func(asked map[string][]plan.Query) map[string]plan.Facts {
-		facts, _ := s.read(ctx, within.lanes(asked)) // the command itself reports the hosts that fail
-		return facts
-	})
+	// The command itself reports the hosts that fail.
+	s.seals, _ = s.read(ctx, within.lanes(daemon.SealQueries(s.config.Desired.Resources)))
+	seeds := daemon.Seeds(s.config.Desired.Resources, s.seals)
 	if len(seeds) == 0 {
 		return nil
 	}
 	s.o.Seeds = seeds
 	return s.open(ctx)
+}
+
+// refuseOtherSecret refuses each change with another secret than the cluster's. Any block may derive a login from it,
+// so a plan that leaves out the sealed daemons could still lock them out.
+func (s *Session) refuseOtherSecret(p *planner.Plan, ds diag.List) diag.List {
+	o := p.Options
+	consents := func(allow string) bool { return plan.ParseConsent(allow).Danger == plan.AllowAccess }
+	blocks := daemon.ForeignBlocks(s.config.Desired.Resources, s.seals)
+	if len(blocks) == 0 || !o.Partial() || o.Rollback || p.Empty() || ds.HasErrors() ||
+		slices.ContainsFunc(o.Allow, consents) {
+		return ds
+	}
+	return append(ds, diag.Diagnostic{Kind: diag.Refused, Summary: "Another secret than the cluster's",
+		Detail: fmt.Sprintf("Another secret has closed %s, so this plan would write logins that don't work there. "+
+			"Get the cluster's secret from whoever has it. To replace it, apply the whole configuration with "+
+			"-allow=access.", diag.Listed(blocks, 5))})
 }
 
 // Unapplied warns if daemons have the logins of another secret, or none yet.

@@ -161,16 +161,29 @@ func Witnesses(all []*plan.Resource) []*plan.Resource {
 	})
 }
 
-// Seeds returns the seeds that the hosts of blocks have instead of the declared ones, by block. ask gets the queries
-// whose answers it needs, by host.
-func Seeds(all []*plan.Resource, ask func(map[string][]plan.Query) map[string]plan.Facts) map[plan.Addr]string {
+// SealQueries asks for the seals of the Witnesses, by host.
+func SealQueries(all []*plan.Resource) map[string][]plan.Query {
 	asked := map[string][]plan.Query{}
-	all = Witnesses(all)
-	for _, r := range all {
+	for _, r := range Witnesses(all) {
 		asked[r.Lane] = append(asked[r.Lane], r.Spec.(Seal).file())
 	}
-	facts, seeds, agreed := ask(asked), map[plan.Addr]string{}, map[plan.Addr]bool{}
-	for _, r := range all {
+	return asked
+}
+
+// ForeignBlocks returns those that another secret has closed. facts has the SealQueries.
+func ForeignBlocks(all []*plan.Resource, facts map[string]plan.Facts) (blocks []string) {
+	for _, r := range Witnesses(all) {
+		if s := r.Spec.(Seal); s.Foreign(facts[r.Lane]) {
+			blocks = append(blocks, s.Block)
+		}
+	}
+	return providers.SortedSet(blocks)
+}
+
+// Seeds returns the seeds that the hosts of blocks have instead of the declared ones, by block. facts has the SealQueries.
+func Seeds(all []*plan.Resource, facts map[string]plan.Facts) map[plan.Addr]string {
+	seeds, agreed := map[plan.Addr]string{}, map[plan.Addr]bool{}
+	for _, r := range Witnesses(all) {
 		s, block := r.Spec.(Seal), r.Addr.Instance()
 		if _, seed := s.found(facts[r.Lane]); seed == s.Key.Seed {
 			agreed[block] = true // the others come from another cluster

@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -80,16 +81,24 @@ func loginOf(zk string) string { return zk[:strings.LastIndex(zk, "@")+1] }
 func (f *Framework) hasKeys(facts plan.Facts) bool {
 	const password = "ssl_keystore_password"
 	was := f.past(facts)
+	ca, _ := f.trustedCA().In(facts)
 	return (f.tenant == nil || loginOf(was["zk"]) == loginOf(f.zk.Reveal())) &&
-		(f.ca == nil || f.directory() || was[password] == f.Flags[password].Value)
+		(!f.sharesCA() || f.directory() || was[password] == f.Flags[password].Value) &&
+		(f.trusted == nil || bytes.Equal(ca.Content, f.trusted["ca"].Content))
 }
+
+// sharesCA reports whether the instances trust each other by a CA that clusterform gives them.
+func (f *Framework) sharesCA() bool { return f.ca != nil || f.trusted != nil }
+
+func (s *Software) trustedCA() steps.File { return pastFile(s.etc("trusted.pem")) }
 
 // runsWithOtherKeys reports whether an instance must stop before any starts with the declared files.
 func (f *Framework) runsWithOtherKeys(facts plan.Facts) bool {
 	service, _ := steps.Service{Name: f.Name}.In(facts)
 	file, _ := pastFile(f.SecretsPath()).In(facts)
-	return (f.tenant != nil || f.ca != nil) && service.Running() &&
-		(!f.hasKeys(facts) || linux.Later(file.ModTime, service.StartedAt))
+	ca, _ := f.trustedCA().In(facts)
+	return (f.tenant != nil || f.sharesCA()) && service.Running() && (!f.hasKeys(facts) ||
+		linux.Later(file.ModTime, service.StartedAt) || linux.Later(ca.ModTime, service.StartedAt))
 }
 
 // betweenKeys reports whether a run was interrupted while the instances got other keys. One that exits may then be locked
@@ -105,7 +114,8 @@ func (f *Framework) betweenKeys(lanes map[string]plan.Facts) bool {
 func (s Role) ownPath(c *plan.Change, in plan.Input) {
 	f := s.f
 	rewritten := slices.ContainsFunc(in.Changed, func(key string) bool {
-		return strings.HasSuffix(key, ".secrets@"+s.i.Host.Name) || strings.Contains(key, `.flag["zk"]@`)
+		return strings.HasSuffix(key, ".secrets@"+s.i.Host.Name) || strings.HasSuffix(key, ".ca@"+s.i.Host.Name) ||
+			strings.Contains(key, `.flag["zk"]@`)
 	})
 	if !daemon.Starts(c.Ops) || in.Rollback || !f.hasKeys(in.Facts) && !rewritten {
 		return // a restore starts it with the files that it has

@@ -75,6 +75,13 @@ func (e formerEnsemble) addresses(q *plan.Inquiry, lane string, servers []string
 			all = append(all, address)
 		}
 	}
+	for _, server := range servers { // a host may have moved to its private address
+		for _, h := range e.f.declaredHosts {
+			if h.Is(server) {
+				all = append(all, h.Names()...)
+			}
+		}
+	}
 	local := func(a string) bool { return a == "localhost" || net.ParseIP(a).IsLoopback() }
 	if slices.ContainsFunc(all, local) {
 		all = append(all, e.i.Host.Address, e.i.address)

@@ -100,8 +100,9 @@ type Framework struct {
 	trusted    map[string]linux.File // the CA of a certificate block, by part
 	backups    string                // directory for copies of the stored data, "" for none
 
-	plugins    map[string]linux.File // by name
-	pluginConf *linux.File
+	declaredHosts map[string]*providers.Host
+	plugins       map[string]linux.File // by name
+	pluginConf    *linux.File
 }
 
 // New reads the part of a block that all frameworks share.
@@ -110,8 +111,8 @@ func New(in *providers.Instance, block Embedder, s *Software) (*Framework, diag.
 	f := &Framework{
 		Software: s, Addr: string(in.Addr), Role: b.Role.Or("*"), principal: cmp.Or(b.Credential.V, b.Principal.Or(s.Name)), secret: b.Credential.Set,
 		port: b.HTTPPort.Or(s.Port), failover: b.FailoverTimeout.Or(providers.Duration{Duration: 7 * 24 * time.Hour}).Duration,
-		implied: impliedBy(b),
-		heap:    b.Heap.Or(512 << 20), java: b.JavaOptions.V,
+		implied: impliedBy(b), declaredHosts: in.World.Hosts,
+		heap: b.Heap.Or(512 << 20), java: b.JavaOptions.V,
 		start: b.StartTimeout.Or(providers.Duration{Duration: 5 * time.Minute}).Duration,
 	}
 	v, err := version.NewVersion(b.Version.V)

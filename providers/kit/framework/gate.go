@@ -181,7 +181,7 @@ func (g gate) cutOff(in plan.Input) bool {
 	switches := func(other Instance) bool {
 		return other.Host != g.i.Host && g.f.switchesProtocol(in.Lanes[other.Host.Name])
 	}
-	return g.f.ca == nil && !g.f.leads(g.i.Host.Name, in.Facts) && slices.ContainsFunc(g.f.Instances, switches)
+	return !g.f.sharesCA() && !g.f.leads(g.i.Host.Name, in.Facts) && slices.ContainsFunc(g.f.Instances, switches)
 }
 
 // trial tests the framework after its leader has changed. Standbys start no tasks, and the leader changes last, so only

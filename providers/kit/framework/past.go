@@ -44,6 +44,9 @@ func (s Role) Former(facts plan.Facts, flag string) (value string, ran bool) {
 
 func (s *Software) asksPast() []plan.Query {
 	qs := []plan.Query{pastFile(s.EnvironmentPath()), pastFile(s.SecretsPath()), steps.Service{Name: s.Name}}
+	if s.HasLogin {
+		qs = append(qs, s.trustedCA())
+	}
 	if s.Directory != "" {
 		for _, name := range kept {
 			qs = append(qs, pastFile(s.Directory+"/"+name))

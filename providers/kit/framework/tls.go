@@ -55,7 +55,7 @@ func (f *Framework) serveTLS(in *providers.Instance, b *TLS) diag.List {
 	f.Flags.Set(f.NoHTTP[0], f.NoHTTP[1])
 	f.API.TLS = steps.TLS{CA: ca, Lenient: true}
 	if f.Key != nil { // the instances may still have a former CA
-		f.API.TLS.CAFiles = f.httpsFile("ca.pem") + " " + f.etc("trusted.pem")
+		f.API.TLS.CAFiles = f.httpsFile("ca.pem") + " " + f.trustedCA().Path
 	}
 	for n, i := range f.Instances {
 		f.API.Servers[n] = steps.Server{URL: "https://" + net.JoinHostPort(i.address, strconv.Itoa(port)), Names: []string{net.JoinHostPort(i.hostname, strconv.Itoa(port))}}
@@ -79,7 +79,7 @@ func (f *Framework) trust(b *TLS, ca string, needed bool) diag.List {
 		f.trustStore = f.etc("trusted.jks")
 		f.trusted = map[string]linux.File{
 			"trust_store": {Path: f.trustStore, Content: store, Mode: 0o644, Parents: true},
-			"ca":          {Path: f.etc("trusted.pem"), Content: []byte(ca), Mode: 0o644, Parents: true}}
+			"ca":          {Path: f.trustedCA().Path, Content: []byte(ca), Mode: 0o644, Parents: true}}
 	default:
 		return nil
 	}
