@@ -182,6 +182,16 @@ type Change struct {
 	// Repairs: until this change is made, a task of the resource that ends may not start again.
 	// It comes before rollouts that end tasks.
 	Repairs bool
+	// Gist is for the history: the values that tell most of an update. It is short, and has no secret.
+	Gist string
+	// Broken: what it replaces is of no use, such as an empty key. If that is drift in a member, the change comes before
+	// all restarts, and nothing undoes it.
+	Broken bool
+	// Instead is a better change, which the plan takes if its effects have their consent. May be nil.
+	Instead *Change
+	// Opens is recorded when the change begins. Closes deletes the turn of this resource when it has succeeded.
+	Opens  *Turn
+	Closes bool
 	// Starts: the update starts an object of which nothing runs now.
 	Starts bool
 	// NeedsPeers: it may only become healthy once other hosts have the same change.

@@ -62,7 +62,11 @@ func (g *Group) HealthOf(lane string, lanes map[string]Facts) Health {
 	if g.Health == nil || lanes[lane] == nil {
 		return Health{}
 	}
-	return g.Health(lane, lanes)
+	h := g.Health(lane, lanes)
+	if lanes[lane][TurnKey(g.Name)] != nil && h.Counts() {
+		h.State, h.Why, h.AwaitsReturn = Out, "an earlier run didn't finish its turn", true
+	}
+	return h
 }
 
 // Decision is what the rules of a group make of the state of its members.
@@ -118,6 +122,9 @@ type Member struct {
 	Lane    string
 	Facts   Facts
 	Serving bool
+	// Tasks and Suspect are those of rollout.Host.
+	Tasks   int
+	Suspect bool
 	// Changing: this plan changes something on it. Disruptive: something of
 	// it restarts, stops or worse.
 	Changing   bool
@@ -130,8 +137,8 @@ type Member struct {
 	// was unreachable: it stays as it is, and may still run.
 	Leaving bool
 	// Maintained: its host is taken out of service as a whole, and Specs are all that it declares.
-	// Parked: it stays out when the run ends.
-	Maintained, Parked bool
+	// Parked: it stays out when the run ends. Strands: tasks that can't move may stay down meanwhile.
+	Maintained, Parked, Strands bool
 	// LeftOut: this plan doesn't change it, whatever there is to do. If it is also Leaving, it
 	// wasn't read.
 	LeftOut bool

@@ -13,6 +13,8 @@ type Health struct {
 	Restarts int
 	// Hung names its service if that has finished starting, and answers nothing on its own host. A plan restarts it.
 	Hung string
+	// AwaitsReturn: it is Out only because its turn is open.
+	AwaitsReturn bool
 	// Wants are the queries on its lane that tell whether a silent member hangs.
 	Wants []Query
 }
@@ -25,7 +27,7 @@ const (
 	Down State = iota
 	// Uncounted: it serves by its own word, but its peers don't count it, or its tasks fail.
 	Uncounted
-	// Out: it is drained or cordoned.
+	// Out: it is drained or cordoned, or its turn is open.
 	Out
 	// Unclear: it runs, but doesn't tell its state, for example because it denies access.
 	Unclear

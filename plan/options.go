@@ -33,6 +33,8 @@ type Options struct {
 	Maintenance string
 	// Drain is what the command drain records, or what undrain deletes.
 	Drain *Drain
+	// LaterPass: the run has carried out a plan with these options, so the hosts of Forget may be forgotten already.
+	LaterPass bool
 	// EvenIfDrained names hosts that the plan must not leave out.
 	EvenIfDrained []string
 	// Lacks reports whether the configuration's checkout lacks a revision. It is nil without a checkout.

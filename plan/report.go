@@ -78,6 +78,9 @@ const (
 	TasksMissing
 	// RouteDown is Unreachable, with the exception of TasksMissing.
 	RouteDown
+	// WrongAnswers: tasks run, and their users get errors. It is Unreachable, also if tasks move, unless the run has
+	// deployed an app that the finding Lacks: that step has judged the app.
+	WrongAnswers
 	// Advisory stops no run: everything still works, or the run isn't the cause.
 	Advisory
 )
@@ -95,6 +98,12 @@ type Examiner func(read Reader, hosts []string) []Report
 type StatusReporter interface {
 	StatusQueries() []Query
 	Status(Input) []Report
+}
+
+// Diagnoser is a process that knows the errors in its log. A failed step of its member then gets the remedy that status
+// would give.
+type Diagnoser interface {
+	Remedy(log string, lanes map[string]Facts) string
 }
 
 // Checker is implemented by specs that depend on something no diff can see: a server that

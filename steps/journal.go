@@ -35,12 +35,17 @@ journalctl --no-pager -q -a --show-cursor -o $form %s %s | tail -n %d`, from, ma
 }
 
 // ServiceLogFile asks for at most the last bytes of the file to which a service logs if it has no unit of systemd.
-// Mesos' packages hand what their daemons print to syslog.
+// Mesos' packages hand what their daemons print to syslog. With the flag quiet, they write only to their log_dir.
 func ServiceLogFile(service string, bytes int, after LogPosition) Output {
 	name := strings.TrimSuffix(unit(service), ".service")
 	return Output{Script: fmt.Sprintf(`name=%s
-[ ! -d /run/systemd/system ] || [ -e "/run/systemd/generator.late/$name.service" ] || exit 0
-for file in "/var/log/upstart/$name.log" "/var/log/$name.log" "/var/log/$name/$name.log" /var/log/syslog \
+own=
+if [ -e "/etc/$name/quiet" ] || [ -e "/etc/$name/?quiet" ]; then
+  dir=$(cat "/etc/$name/log_dir" 2>/dev/null) || dir=/var/log/mesos
+  for file in "$dir/$name.INFO" "$dir/mesos-agent.INFO"; do [ -n "$own" ] || own=$(readlink -e "$file"); done
+fi
+[ -n "$own" ] || [ ! -d /run/systemd/system ] || [ -e "/run/systemd/generator.late/$name.service" ] || exit 0
+for file in "$own" "/var/log/upstart/$name.log" "/var/log/$name.log" "/var/log/$name/$name.log" /var/log/syslog \
   /var/log/messages; do
   case $file in */syslog | */messages) [ ! -d /run/systemd/system ] || break ;; esac
   [ -s "$file" ] || continue

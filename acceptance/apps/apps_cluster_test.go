@@ -80,6 +80,11 @@ func TestAcceptanceApps(t *testing.T) {
 	}
 	wantSecretsClosed(t, s, "m1", "open-sesame")
 	suite.Want(t, suite.On(t, s, "m1", "stat -c '%a %U:%G' /etc/store.conf"), "^640 daemon:daemon")
+	// A migration that fails keeps its version from being deployed.
+	back = suite.Edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus = 0.2\npre_deploy = \"echo no table; exit 4\"")
+	said(suite.Must(t, d, 1, "apply", "-auto-approve"), "exited with status 4", "no table", "Nothing was deployed")
+	back()
+	suite.Must(t, d, 0, "apply", "-auto-approve")
 	// The plan rejects an app that doesn't fit on any agent.
 	back = suite.Edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus      = 64")
 	said(suite.Must(t, d, 1, "plan"), "a task needs 64 of cpus, and the largest suitable agent has 2")
@@ -95,6 +100,8 @@ func TestAcceptanceApps(t *testing.T) {
 	}
 	said(suite.Must(t, d, 0, "app", "logs", "web"), `(?m)^  10\.\S+  one$`)
 	said(suite.Must(t, d, 7, "app", "exec", "web", "-instance=3", "--", "sh", "-c", "echo $MARATHON_APP_ID ${#TOKEN}; exit 7"), "^/web 15\n$")
+	said(suite.Must(t, d, 7, "app", "exec", "web", "-new", "--", "sh", "-c", "echo $MARATHON_APP_ID ${#TOKEN}; exit 7"),
+		"^/web 15\n$")
 	said(suite.Must(t, d, 0, "app", "rollback", "web", "-auto-approve"), "sleep 1001 -> echo one; sleep 1000", "the configuration still declares the newer version")
 	if now := tasks(); strings.Count(now, "sleep 1000") < 3 || strings.Contains(now, "sleep 1001") {
 		t.Errorf("after the rollback, these tasks run:\n%s", now)

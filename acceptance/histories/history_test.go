@@ -255,6 +255,8 @@ func TestKnownHistories(t *testing.T) {
 		"apply timeout 0, maintain 0, rollback 0, kill-maintain 351, kill-maintain 540, drain 1, maintain 2",
 		"apply move 0, apply move 1, kill move 40, apply broken-app 1, apply platform 0, kill move 260, rollback 0",
 		"apply timeout 0, mend 0, mend 1, mend 2, mend 3, rollback 0",
+		"kill-mend 440, interrupt-mend 348, apply rack 0, kill-mend 451, interrupt-mend 551",
+		"damage timeout 1, damage broken-agents 0, damage version 2",
 		"adopt 0, mend 0, mend 3, mend 1, apply banner 0",
 		"adopt 0, apply proxy 0, adopted-app 1, adopted-app 0, apply proxy 0, rollback 0",
 		"adopt 0, restore 0, apply zookeeper 0, rollback 0, restore 253",

@@ -50,7 +50,8 @@ func (t *trial) maintain(n int, at cut) {
 }
 
 // mend restarts one daemon, replaces one task, or spreads an app. A rollback still undoes the change before that.
-func (t *trial) mend(n int) {
+// If the run is cut short, the next apply must return everything to service.
+func (t *trial) mend(n int, at cut) {
 	t.settle()
 	host := t.declared.agents[n/4%len(t.declared.agents)]
 	args, touched := []string{"app", "restart", "web", "-spread"}, t.declared.agents
@@ -66,16 +67,19 @@ func (t *trial) mend(n int) {
 		})
 		args[3], touched = "-task="+first.name, []string{own[first]}
 	}
-	o := t.run(t.command(append(args, "-auto-approve", "-lock-timeout=2m")...), cut{})
-	o.maintained = touched
-	t.finishes(o, cut{})
+	o := t.run(t.command(append(args, "-auto-approve", "-lock-timeout=2m")...), at)
+	if o.maintained = touched; !t.finishes(o, at) {
+		o = t.run(t.command("apply"), cut{})
+		o.maintained = touched
+		t.finishes(o, cut{})
+	}
 }
 
-// finishes judges a run that must succeed unless it is killed, and reports whether it has.
+// finishes judges a run that must succeed unless it is cut short, and reports whether it has.
 func (t *trial) finishes(o *outcome, at cut) bool {
 	o.exits, o.complete = []int{0}, true
-	if at.signal == os.Kill && o.exit == -1 {
-		o.exits, o.complete = []int{-1}, false
+	if at.signal == os.Kill && o.exit == -1 || at.signal == os.Interrupt && o.exit == 130 {
+		o.exits, o.complete = []int{o.exit}, false
 	}
 	t.judge(o)
 	return o.complete

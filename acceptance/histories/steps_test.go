@@ -181,7 +181,10 @@ var actions = []action{
 	}},
 	{"maintain", 2, nil, func(t *trial, _ change, n int) { t.maintain(n, cut{}) }},
 	{"kill-maintain", 1, nil, func(t *trial, _ change, n int) { t.maintain(n, cutAt(os.Kill, n)) }},
-	{"mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n) }},
+	{"mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n, cut{}) }},
+	{"kill-mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n, cutAt(os.Kill, n)) }},
+	{"interrupt-mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n, cutAt(os.Interrupt, n)) }},
+	{"damage", 1, runnable, func(t *trial, c change, n int) { t.damage(n); t.change(c, n, cut{}) }},
 	{"drain", 1, nil, func(t *trial, _ change, n int) { t.drain(n) }},
 	{"backup", 1, nil, func(t *trial, _ change, n int) { t.backUp(killedIfOdd(n)) }},
 	{"restore", 1, nil, func(t *trial, _ change, n int) { t.restore(n/2, killedIfOdd(n)) }},
@@ -390,6 +393,16 @@ func (t *trial) repair() {
 	if t.unfinished || t.stopped != (key{}) || down {
 		t.apply(succeeds, cut{})
 	}
+}
+
+// damage empties a file that a running agent needs for its next start.
+func (t *trial) damage(n int) {
+	t.settle()
+	k := key{flagOf, t.declared.agents[n%len(t.declared.agents)], "executor_registration_timeout"}.file()
+	t.w.Write(k.of, map[string]string{k.name: ""})
+	t.rollout.mayRefuse = true
+	t.look()
+	t.handEdits = append(t.handEdits, snapshot{k: t.seen[k]})
 }
 
 // repairMarathon stops Marathon in a cluster that is as declared. The apply that starts it must replace no task.

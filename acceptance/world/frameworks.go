@@ -157,8 +157,11 @@ func (s *mesos) launch(f *scheduler, i tasks.Info) {
 	})
 }
 
-// testTask is the result of a test task on a host.
-func (m *machine) testTask() error {
+// testTask is the result of a task of clusterform's scheduler on a host.
+func (m *machine) testTask(what string) error {
+	if strings.Contains(what, "pre_deploy") {
+		m.script(steps.Command{Script: "note pre_deploy"})
+	}
 	if m.agent.ID != nil {
 		if a := m.w.mesos.agent(m.agent.ID.Value); a != nil && !a.connected && !a.recovered {
 			return errors.New("the agent is disconnected, so nobody is offered it")

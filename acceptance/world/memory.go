@@ -285,8 +285,8 @@ func (l lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([]
 			if op, delegates := s.Ops[n].(steps.Delegate); delegates && op.Optional {
 				continue // the proxy in memory reaches all tasks
 			}
-			if _, tests := s.Ops[n].(steps.Tunnel); tests { // no framework can subscribe to a master in memory
-				if lost := l.send(func() { out[i].Err = l.m.testTask() }); lost != nil {
+			if op, tests := s.Ops[n].(steps.Tunnel); tests { // no framework can subscribe to a master in memory
+				if lost := l.send(func() { out[i].Err = l.m.testTask(op.What) }); lost != nil {
 					return nil, lost
 				} else if out[i].Err != nil {
 					out[i].Failed = n

@@ -179,13 +179,7 @@ func TestMending(t *testing.T) {
 }
 
 func spreadTasks(c *cluster) {
-	c.least = nil
-	for _, host := range []string{"a2", "a3"} {
-		c.Systemctl(host, "stop", "mesos-slave")
-	}
-	c.more = app("api", "1", 5, "")
-	c.must(0, apply+" -target=app.api -limit=m1")
-	c.must(0, apply)
+	c.crowd()
 	c.least = map[string]int{"/api": 4}
 	c.must(0, "status", "app api: all its 5 tasks run on a1", "app restart -spread api")
 	c.must(0, "app restart -auto-approve -spread api", "replaces three tasks; at least 4 of 5 keep serving")

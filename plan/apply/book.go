@@ -199,6 +199,9 @@ func (b *book) put(it *planner.Item, applying bool) {
 func (b *book) begin(p *run, ba *rollout.Batch, l plan.Lane) plan.Batch {
 	for _, n := range ba.Nodes {
 		b.history.begin(p.Node(n))
+		if t := p.Node(n).Change.Opens; t != nil {
+			b.ledger.Turns = append(withoutTurn(b.ledger.Turns, t.By), *t)
+		}
 	}
 	if b.aside {
 		return b.changed()
@@ -257,6 +260,9 @@ func (b *book) intend(p *run, lane string) {
 
 // done writes down that an item ended well.
 func (b *book) done(it *planner.Item) {
+	if it.Change.Closes {
+		b.ledger.Turns = withoutTurn(b.ledger.Turns, it.Addr)
+	}
 	switch {
 	case b.back:
 		if b.ledger.Last == nil {
@@ -275,6 +281,10 @@ func (b *book) done(it *planner.Item) {
 	case it.Change.IsChange():
 		b.put(it, false)
 	}
+}
+
+func withoutTurn(all []plan.Turn, by plan.Addr) []plan.Turn {
+	return slices.DeleteFunc(slices.Clone(all), func(t plan.Turn) bool { return t.By == by })
 }
 
 // changed returns a batch without steps. It has the ledger if that is not what the lane has.

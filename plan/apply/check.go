@@ -25,8 +25,11 @@ type checks struct {
 	undone  map[string]bool
 	// changed has the items that have changed each host, in order.
 	changed map[string][]*planner.Item
-	// restarts and endsTasks say what the run has done so far.
-	restarts, endsTasks bool
+	// restarts and done say what the run has done so far.
+	restarts bool
+	done     doings
+	// proved are the hosts that have passed a check since their last change.
+	proved []string
 
 	// stage compares with the start of the present stage. tests are those that passed before its present batch.
 	stage comparison
@@ -37,15 +40,20 @@ type checks struct {
 func (c *checks) note(it *planner.Item) {
 	if it.ChangesHost() {
 		c.changed[it.Lane] = append(c.changed[it.Lane], it)
+		c.proved = slices.DeleteFunc(slices.Clone(c.proved), func(lane string) bool { return lane == it.Lane })
 	}
 	risk, isWorkload := it.Change.Risk, it.Words.Name != "" || it.Entry.Shared
 	c.restarts = c.restarts || risk.Level >= plan.Restart
-	c.endsTasks = c.endsTasks || risk.Tasks > 0 || isWorkload
+	c.done.endsTasks = c.done.endsTasks || risk.Tasks > 0 || isWorkload
+	if isWorkload {
+		c.done.deployed = append(slices.Clip(c.done.deployed), string(it.Addr))
+	}
 }
 
 // sinceStart returns a comparison with the start of the run.
 func (c *checks) sinceStart() comparison {
-	return comparison{examine: c.examine, before: c.before.of(c.endsTasks), restarts: c.restarts, undone: c.undone}
+	return comparison{examine: c.examine, before: c.before.of(c.done), restarts: c.restarts, undone: c.undone,
+		passed: c.proved}
 }
 
 // beginChecks takes the baseline of the run.
@@ -139,7 +147,7 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 			return append(examine(read, hosts), drift(read, hosts)...)
 		}
 	}
-	c.hosts = s.Hosts(done)
+	c.hosts, c.passed = s.Hosts(done), s.Hosts(max(0, done-1))
 	var next []string
 	if done < len(s.Batches) && !w.stopping() {
 		next = s.Tested[done]
@@ -154,7 +162,7 @@ func (w *walker) checkStage(ctx context.Context, s *planner.Stage, done int) {
 			w.tellWait(unproved[0], "", "")
 		}
 		if done == 0 {
-			c.before = baselineOf(c.examine(read, all)).of(endsTasks)
+			c.before = baselineOf(c.examine(read, all)).of(doings{endsTasks: endsTasks})
 		} else if harms = w.compare(ctx, c, read); harms != nil {
 			return harms
 		}

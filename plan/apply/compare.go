@@ -38,15 +38,22 @@ func subjectOf(r plan.Report) subject { return subject{r.Of, r.Kind, r.Name, r.H
 type earlier struct {
 	faults []plan.Finding
 	hosts  []string // that it concerned
-	// endsTasks: missing tasks are no fault.
-	endsTasks bool
+	since  doings
 }
 
-// of returns comparison.before. endsTasks says that the run has ended tasks since.
-func (b baseline) of(endsTasks bool) func(plan.Report) (earlier, bool) {
+// doings are the changes of a run that explain findings.
+type doings struct {
+	// endsTasks: missing tasks are no fault.
+	endsTasks bool
+	// deployed has the addresses of the apps that it has changed. They may answer differently on purpose.
+	deployed []string
+}
+
+// of returns comparison.before.
+func (b baseline) of(since doings) func(plan.Report) (earlier, bool) {
 	return func(r plan.Report) (earlier, bool) {
 		was, known := b[subjectOf(r)]
-		return earlier{faults(was, endsTasks), was.Peers, endsTasks}, known
+		return earlier{faults(was, since), was.Peers, since}, known
 	}
 }
 
@@ -69,6 +76,8 @@ type comparison struct {
 	restarts bool
 	// undone are blocks whose reports don't count; see planner.Plan.Undone.
 	undone map[string]bool
+	// passed are those of hosts that have passed a check since their change.
+	passed []string
 }
 
 // lasting examines the hosts until nothing is worse than before, or something has stayed so for too long.
@@ -89,7 +98,7 @@ func (c comparison) lasting(ctx context.Context, read plan.Reader, waiting func(
 
 func (c comparison) patience(s plan.Symptom) time.Duration {
 	switch {
-	case s == plan.Unreachable, s == plan.RouteDown:
+	case s == plan.Unreachable, s == plan.RouteDown, s == plan.WrongAnswers:
 		return unreachableLasts
 	case c.restarts:
 		return restartLasts
@@ -102,19 +111,18 @@ func (c comparison) worse(read plan.Reader) (harms []harm) {
 	told := map[string]bool{}
 	for _, r := range c.examine(read, c.hosts) {
 		was, known := c.before(r)
-		old, now := was.faults, faults(r, was.endsTasks)
+		old, now := was.faults, faults(r, was.since)
 		if !known || len(now) <= len(old) || c.undone[r.Of.Block()] {
-			continue
-		}
-		concerned := slices.Concat([]string{r.Host}, r.Peers, was.hosts)
-		hosts := slices.DeleteFunc(slices.Clone(c.hosts), func(h string) bool { return !slices.Contains(concerned, h) })
-		if len(hosts) == 0 {
 			continue
 		}
 		isNew := func(f plan.Finding) bool {
 			return !slices.ContainsFunc(old, func(o plan.Finding) bool { return o.Problem == f.Problem })
 		}
 		f := now[max(0, slices.IndexFunc(now, isNew))]
+		hosts := c.blamed(f, slices.Concat([]string{r.Host}, r.Peers, was.hosts))
+		if len(hosts) == 0 {
+			continue
+		}
 		if f.Symptom == plan.Unreachable && told[r.Host+f.Problem] {
 			continue // one address has several names
 		}
@@ -124,11 +132,21 @@ func (c comparison) worse(read plan.Reader) (harms []harm) {
 	return harms
 }
 
+// blamed returns the hosts whose change may have caused a finding. The answers of an app depend on other hosts too, and
+// show a harm only once a task has moved to it. So they blame the change wherever it hasn't been seen to work.
+func (c comparison) blamed(f plan.Finding, concerned []string) []string {
+	return slices.DeleteFunc(slices.Clone(c.hosts), func(h string) bool {
+		return !slices.Contains(concerned, h) && (f.Symptom != plan.WrongAnswers || slices.Contains(c.passed, h))
+	})
+}
+
 // faults returns the findings of a report that can stop this run.
-func faults(r plan.Report, endsTasks bool) []plan.Finding {
+func faults(r plan.Report, since doings) []plan.Finding {
 	return slices.DeleteFunc(slices.Clone(r.Findings), func(f plan.Finding) bool {
 		ofTasks := f.Symptom == plan.TasksMissing || f.Symptom == plan.RouteDown
-		return f.OutOfService || f.Symptom == plan.Advisory || ofTasks && endsTasks
+		intended := f.Symptom == plan.WrongAnswers &&
+			slices.ContainsFunc(f.Lacks, func(app string) bool { return slices.Contains(since.deployed, app) })
+		return f.OutOfService || f.Symptom == plan.Advisory || ofTasks && since.endsTasks || intended
 	})
 }
 

@@ -25,9 +25,9 @@ func (b *book) openHistory(p *run, lane string, o Options, removed map[string]st
 	h := &b.history
 	h.record = ledger.Record{Run: b.ledger.Run, By: b.ledger.By, Begun: o.Holder.Since.UTC().Truncate(time.Millisecond),
 		Operation: cmp.Or(o.Operation, p.Options.Maintenance, ledger.Apply), Program: o.Program,
-		Commit: o.Head.Commit, Tree: o.Head.Tree, Committed: o.Head.Time, Modified: o.Modified,
+		Command: o.Command, Commit: o.Head.Commit, Tree: o.Head.Tree, Committed: o.Head.Time, Modified: o.Modified,
 		Partial: p.Options.Partial() || len(p.Unreachable)+len(p.Read.Paused) > 0 || p.Later(),
-		Outcome: ledger.Unfinished}
+		Later:   p.Later(), Outcome: ledger.Unfinished}
 	switch {
 	case p.Options.Destroy:
 		h.record.Operation = "destroy"
@@ -58,7 +58,7 @@ func (h *history) begin(it *planner.Item) {
 }
 
 func changeOf(it *planner.Item, outcome string) ledger.Change {
-	return ledger.Change{Addr: it.Addr, Action: it.Change.Action, Outcome: outcome}
+	return ledger.Change{Addr: it.Addr, Action: it.Change.Action, Outcome: outcome, Gist: it.Change.Gist}
 }
 
 // end records the outcome of an item that was begun; "" says that it was skipped.

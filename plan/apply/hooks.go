@@ -12,16 +12,19 @@ import (
 	"github.com/clusterform/clusterform/plan/ledger"
 )
 
-// noteHook records that an item has run, successfully or not.
-func (w *walker) noteHook(n int) {
+// noteTurn records that an item has run, successfully or not.
+func (w *walker) noteTurn(n int, out plan.Outcome) {
 	delete(w.turns, n)
-	if after := w.p.Node(n).FinishedBy; after != 0 {
-		w.turns[after] = true
+	switch it := w.p.Node(n); {
+	case it.FinishedBy != 0:
+		w.turns[it.FinishedBy] = plan.Turn{}
+	case it.Change.Opens != nil && it.Change.Closes && out.Err != nil && w.stopping():
+		w.turns[n] = *it.Change.Opens
 	}
 }
 
-// finishTurns runs the last hook of the members whose turn has ended early, after their restores. An aborted run leaves
-// that to the next one.
+// finishTurns ends the turns that were cut short, after the restores of their members. An aborted run leaves that to the
+// next one.
 func (w *walker) finishTurns(ctx context.Context) {
 	if len(w.restores) > 0 || ctx.Err() != nil {
 		return
@@ -34,8 +37,8 @@ func (w *walker) finishTurns(ctx context.Context) {
 		if w.s.Busy[it.Lane] || !w.s.Skipped(n) && !w.stopping() {
 			continue
 		}
+		step := plan.Step{Key: it.Key(), Ops: it.Spec.(plan.Finisher).Finish(w.turns[n], outcome)}
 		delete(w.turns, n)
-		step := plan.Step{Key: it.Key(), Ops: []plan.Operation{it.Spec.(plan.Finisher).Finish(outcome)}}
 		w.onLane(it.Lane, func(l plan.Lane) batchResult {
 			var r batchResult
 			r.outcomes, r.err = l.Run(ctx, plan.Batch{Steps: []plan.Step{step}}, func(plan.Progress) {})
@@ -47,6 +50,12 @@ func (w *walker) finishTurns(ctx context.Context) {
 
 func (w *walker) tellFinished(n int, outcome string, out plan.Outcome) {
 	it := w.p.Node(n)
+	if b := w.books[it.Lane]; !it.IsHook() {
+		if out.Err == nil { // otherwise the next run does it
+			b.ledger.Turns = withoutTurn(b.ledger.Turns, it.Addr)
+		}
+		return
+	}
 	d := diag.Diagnostic{Severity: diag.Warning, Summary: "Host's turn ended early", Host: it.Lane,
 		Detail: fmt.Sprintf("On %s, the command after its turn ran with the outcome %q.", it.Lane, outcome)}
 	if out.Err != nil {

@@ -53,7 +53,7 @@ func findingsByHost(reports []plan.Report, hosts []string) map[string]map[string
 		all[host] = map[string]int{}
 	}
 	for _, r := range reports {
-		key, n := ledger.CheckKey(nameOf(r)), len(faults(r, true))
+		key, n := ledger.CheckKey(nameOf(r)), len(faults(r, doings{endsTasks: true}))
 		for _, host := range append([]string{r.Host}, r.Peers...) {
 			if before := all[host]; before != nil && !r.Unknown {
 				before[key] = max(before[key], n)
@@ -69,6 +69,9 @@ func (w *walker) judged(ctx context.Context, hosts []string, harms []harm) {
 	for _, lane := range hosts {
 		if len(harms) == 0 && ctx.Err() == nil {
 			w.emit(plan.Event{Type: plan.Checked, Lane: lane})
+			if !slices.Contains(w.checks.proved, lane) {
+				w.checks.proved = append(slices.Clip(w.checks.proved), lane)
+			}
 		}
 		switch b, failed := w.books[lane], failedOn(lane, harms); {
 		case ctx.Err() != nil:
@@ -106,7 +109,7 @@ func (w *walker) recheck(ctx context.Context) {
 	for _, lane := range r.Hosts {
 		pending[lane] = w.books[lane].earlierChecks
 	}
-	c := comparison{examine: w.checks.examine, before: remembered(pending), hosts: r.Hosts,
+	c := comparison{examine: w.checks.examine, before: remembered(pending, w.checks.done.deployed), hosts: r.Hosts,
 		restarts: w.checks.restarts, undone: w.checks.undone}
 	memberTests := w.p.Tests(r.Hosts)
 	w.check(ctx, r.Hosts, func(read plan.Reader) []harm {
@@ -124,14 +127,16 @@ func (w *walker) recheck(ctx context.Context) {
 
 // remembered returns what pending checks know of the state before. Apps lose tasks for many reasons, so that counts
 // only if a run has seen it follow its change.
-func remembered(pending map[string]*ledger.Checks) func(plan.Report) (earlier, bool) {
+func remembered(pending map[string]*ledger.Checks, deployed []string) func(plan.Report) (earlier, bool) {
 	return func(r plan.Report) (was earlier, known bool) {
 		name := nameOf(r)
-		was.endsTasks = true
+		was.since = doings{endsTasks: true, deployed: deployed}
 		for lane, c := range pending {
 			if n, has := c.Findings(name); has {
-				_, failed := c.Failed[name]
-				was.faults, was.endsTasks = make([]plan.Finding, n), was.endsTasks && !failed
+				if _, failed := c.Failed[name]; failed {
+					was.since = doings{}
+				}
+				was.faults = make([]plan.Finding, n)
 				was.hosts, known = append(was.hosts, lane), true
 			}
 		}

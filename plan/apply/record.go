@@ -50,6 +50,9 @@ func (b *book) record(p *run, it *planner.Item, l plan.Lane) {
 		b.ledger.Last = nil
 		return
 	}
+	if it.Mends() {
+		return
+	}
 	things := b.replaced(p, it, l)
 	lasting := func(op plan.Operation) bool { return !plan.TraitsOf(op).Incidental }
 	if len(things) == 0 && (it.Gate || !slices.ContainsFunc(it.Change.Ops, lasting)) {
@@ -136,7 +139,7 @@ func (b *book) pastIn(pasts map[string]plan.Snapshot, p *run, it *planner.Item) 
 func (b *book) recordWorking(p *run, first *planner.Item, l plan.Lane) {
 	last, group, lane, serves := b.ledger.Last, first.Group, first.Lane, first.Served
 	items := slices.DeleteFunc(slices.Clone(p.On(lane)), func(it *planner.Item) bool {
-		return it.Group != group || it.Gate
+		return it.Group != group || it.Gate || it.Mends()
 	})
 	working := last.WorkingOf(group)
 	noRestart := len(working) > 0 && !slices.ContainsFunc(items, func(it *planner.Item) bool {

@@ -25,7 +25,7 @@ func (w *walker) finished(ctx context.Context, r batchResult) {
 		w.books[it.Lane].history.end(it, outcomeOf(out, r.err != nil))
 		cut := r.err != nil && ctx.Err() != nil
 		if !out.Skipped {
-			w.noteHook(n)
+			w.noteTurn(n, out)
 		}
 		switch {
 		case out.Skipped:
@@ -96,6 +96,14 @@ func (w *walker) failed(n int, out plan.Outcome, cut bool, did func(int) bool) {
 	if it.Gated && it.Group == "" && peersWait && out.Elapsed >= longStep {
 		more = append(more, "The hosts of this block change in turn. If the step waits for the same step on another "+
 			"host, set lifecycle { gate = false } in the block.")
+	}
+	for _, peer := range w.p.On(it.Lane) {
+		if d, knows := peer.Spec.(plan.Diagnoser); knows && peer.Group == it.Group && (it.Group != "" || peer == it) {
+			if remedy := d.Remedy(out.Output+"\n"+out.Err.Error(), w.p.Read.Facts); remedy != "" {
+				more = append(more, remedy)
+				break
+			}
+		}
 	}
 	w.report(it, failure(it, out, len(skipped), more))
 }

@@ -25,9 +25,9 @@ import (
 type Options struct {
 	Holder plan.Holder
 	// These are for the history; see ledger.Record. The plan's options give the default of Operation.
-	Operation, Program string
-	Head               plan.Revision
-	Modified           bool
+	Operation, Command, Program string
+	Head                        plan.Revision
+	Modified                    bool
 	// Stop, when closed, starts nothing new; what runs is finished.
 	Stop <-chan struct{}
 	// LockTimeout is how long to wait for locks that others hold; 0 gives up
@@ -88,7 +88,7 @@ func Walk(ctx context.Context, p *planner.Plan, lanes plan.Lanes, o Options) (*R
 		rested: map[int]bool{}, looking: map[int]bool{}, silent: map[string]bool{}, all: lanes, current: true,
 		passed: map[member]*planner.Item{}, restarts: map[member]int{}, failures: map[member]int{},
 		progress: map[int]plan.Progress{}, returned: map[string]bool{}, secrets: again.UndeclaredSecrets()}
-	w.unnoted, w.abort, w.turns = touched, overtaken, map[int]bool{}
+	w.unnoted, w.abort, w.turns = touched, overtaken, map[int]plan.Turn{}
 	removed := w.p.removedHosts()
 	for _, n := range touched {
 		w.books[n] = w.p.book(n, o.Holder)
@@ -167,7 +167,7 @@ type walker struct {
 	restarts map[member]int           // Health.Restarts after the change of its process
 	failures map[member]int           // the index of its diagnostic
 	progress map[int]plan.Progress    // by node: the last that its lane sent
-	turns    map[int]bool             // the nodes of hooks that end a turn which has begun
+	turns    map[int]plan.Turn        // those that have begun, by the node that ends them
 }
 
 // batchResult is what a lane's goroutine sends back: progress while it runs,

@@ -22,6 +22,7 @@ func (r *State) forget(d *plan.Desired, o plan.Options) diag.List {
 		case still:
 			ds = append(ds, diag.Diagnostic{Summary: "Host is still declared", Subject: d.HostSource[name].Ptr(),
 				Detail: fmt.Sprintf("-forget names %s, which is still declared here. Remove it from the configuration first.", name)})
+		case !known && o.LaterPass:
 		case !known:
 			ds = append(ds, diag.Diagnostic{Summary: "Unknown host",
 				Detail: fmt.Sprintf("-forget names %s, which no host's ledger knows: there is nothing to forget.", name)})

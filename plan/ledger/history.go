@@ -26,13 +26,15 @@ const (
 	Unfinished  = "unfinished" // it is still running, was killed, or lost its connection
 )
 
-// Record is what a run did on one lane. It contains no values, so no secrets.
+// Record is what a run did on one lane. It contains no secrets.
 type Record struct {
 	Run       string    `json:"run"`
 	By        string    `json:"by"` // user@workstation
 	Begun     time.Time `json:"begun"`
 	Ended     time.Time `json:"ended,omitzero"`
 	Operation string    `json:"operation"` // apply, rollback, destroy, restore, or plan.Options.Maintenance
+	// Command is that of an apply for one app, such as "app scale".
+	Command string `json:"command,omitempty"`
 	// Program is the version and commit of the clusterform that ran.
 	Program string `json:"clusterform,omitempty"`
 	// Commit is HEAD of the configuration's repository. Modified: tracked files differed from it.
@@ -43,6 +45,8 @@ type Record struct {
 	Committed int64  `json:"committed,omitempty"`
 	// Partial: the run left out hosts, resources or later passes.
 	Partial bool `json:"partial,omitempty"`
+	// Later says that later passes were among these.
+	Later bool `json:"later_passes,omitempty"`
 	// Outcome is that of the whole run.
 	Outcome string `json:"outcome"`
 	// Changes are the first of the changes that it began, those that didn't succeed first. More
@@ -130,6 +134,8 @@ type Change struct {
 	Addr    plan.Addr   `json:"address"`
 	Action  plan.Action `json:"action"`
 	Outcome string      `json:"outcome,omitempty"` // "" if it succeeded
+	// Gist is plan.Change.Gist.
+	Gist string `json:"gist,omitempty"`
 }
 
 // Recent returns the last records that fit into HistoryBytes.

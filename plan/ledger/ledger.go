@@ -55,6 +55,8 @@ type Ledger struct {
 	Missed []string `json:"missed,omitempty"`
 	// Checks are pending if it isn't nil. Releases that don't know them drop them.
 	Checks *Checks `json:"checks,omitempty"`
+	// Turns are those that are open.
+	Turns []plan.Turn `json:"turns,omitempty"`
 	// Drained has the ledger's own host while it is drained. Index hosts list all drained hosts, so
 	// that status can tell why one is switched off.
 	Drained map[string]plan.Drain `json:"drained,omitempty"`

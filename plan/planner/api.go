@@ -11,13 +11,18 @@ import (
 // nothing while the first lane of each API is reachable.
 func (p *draft) reach(ctx context.Context, kept []*plan.Resource) ([]*plan.Resource, diag.List) {
 	now := *p.declared
-	now.Resources = plan.AssignReachableLanes(now.Resources, p.Read.Planned)
+	now.Resources = plan.AssignReachableLanes(withinLimit(p.Options, now.Resources), p.Read.Planned)
 	p.Desired = &now
 	kept = plan.AssignReachableLanes(kept, p.Read.Planned)
 	if len(p.Read.Errs) == 0 {
 		return kept, nil
 	}
 	return kept, p.Read.ReadMore(ctx, kept)
+}
+
+// withinLimit moves the resources of APIs away from the lanes that Limit excludes by name.
+func withinLimit(o plan.Options, rs []*plan.Resource) []*plan.Resource {
+	return plan.AssignReachableLanes(rs, func(lane string) bool { return !o.Excludes(lane) })
 }
 
 // postpone leaves a removal to the next plan when the API says nothing about the object: the

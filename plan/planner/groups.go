@@ -57,7 +57,7 @@ func (p *draft) rollouts() diag.List {
 		for lane, m := range ms.lane {
 			for _, n := range m.nodes {
 				if it := p.item[n]; it.Group == g.Name {
-					it.Served = m.Serving || !m.lost && d.Impacts[lane].Works
+					it.Served = m.Serving || m.health.AwaitsReturn || !m.lost && d.Impacts[lane].Works
 				}
 			}
 		}
@@ -129,7 +129,7 @@ func (p *draft) groupMembers() map[string]*members {
 			_, lost := p.Read.Errs[lane]
 			if !lost && !p.Read.Drained[lane] {
 				m.health = ms.HealthOf(lane, p.Read.Facts)
-				m.Serving = m.health.Counts()
+				m.Serving, m.Tasks, m.Suspect = m.health.Counts(), m.health.Tasks, p.isSuspect(lane)
 			}
 			m.Leaving = m.away || len(m.nodes) > 0 && !m.stays
 			m.lost = lost && !m.away

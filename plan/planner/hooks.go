@@ -91,7 +91,7 @@ func (p *draft) decideHook(h hookPair, work []int, earlier *graph.Graph) {
 		p.precede(first, turn, earlier)
 	}
 	staysOut := (p.Options.Drain != nil || p.Read.Drained[lane]) && !returns
-	if h.after == nil || staysOut || len(work) == 0 && !h.group.HealthOf(lane, p.Read.Facts).Counts() {
+	if h.after == nil || staysOut || len(work) == 0 && !h.group.HealthOf(lane, p.Read.Facts).AwaitsReturn {
 		return
 	}
 	last, member := int(p.ix.Node[h.after.Key()]), p.item[first]

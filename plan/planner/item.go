@@ -40,6 +40,7 @@ type Item struct {
 	Gated bool
 
 	hook          bool // see plan.Hooks
+	early         bool // it mends its member before that one's turn
 	renews        bool // its diff is repeated when its step begins
 	reacts        bool // to changes of its triggers
 	gone          bool // the object of a removal doesn't exist any more
@@ -134,11 +135,14 @@ func (it *Item) Disturbs() bool {
 	return it.Group != "" && !it.Gate && it.Change.IsChange() && it.Change.Risk.Level >= plan.Restart
 }
 
+// Mends reports whether an item brings back a part of a member that has broken since the last apply.
+func (it *Item) Mends() bool { return it.Change.Broken && it.Drift && it.Group != "" }
+
 // Row is what the schedule of a rollout must know of an item.
 func (it *Item) Row() rollout.Item {
 	c := it.Change
 	row := rollout.Item{Lane: it.Lane, Groups: it.Groups(), Todo: c.IsChange() ||
-		c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create,
+		c.Action == plan.Wait, Preinstall: it.Preinstall && c.Action == plan.Create || it.early,
 		Gate: it.Gate || it.Return, Return: it.Return, Removal: it.Removal, Disturbs: c.Risk.Level >= plan.Restart,
 		Leads: c.Blind || it.hook && it.Return}
 	row.Heavy, row.Joint = heavy(c.Ops)

@@ -46,7 +46,7 @@ func (p *Plan) Touched() []string {
 		for lane, l := range p.Read.Ledgers {
 			_, host := p.declared.Members[lane]
 			switch {
-			case l.Unsettled, len(l.Missed) > 0, l.Checks != p.pendingChecks(lane),
+			case l.Unsettled, len(l.Missed) > 0, l.Checks != p.pendingChecks(lane), len(p.lostTurns(lane)) > 0,
 				len(p.stillPending(l.PendingTriggers)) < len(l.PendingTriggers):
 				set[lane] = true
 			case p.Options.Destroy || !p.declared.Declares(lane):
@@ -71,7 +71,7 @@ func (p *Plan) Touched() []string {
 
 // whole reports whether the plan is of the whole configuration.
 func (p *Plan) whole() bool {
-	return !p.Options.Partial() && len(p.Unreachable) == 0
+	return !p.Options.Partial() && len(p.Unreachable) == 0 && !p.repairs
 }
 
 // NothingToDo reports whether a walk would write nothing at all, not even a
@@ -209,6 +209,10 @@ func (p *Plan) NextLedger(lane string) (next *ledger.Ledger, final map[string]pl
 		maps.Copy(next.Members, old.Members)
 		next.Index, next.Unsettled, next.PendingTriggers = old.Index, old.Unsettled, p.stillPending(old.PendingTriggers)
 		next.Origin, next.Checks, next.Missed = old.Origin, p.pendingChecks(lane), p.missed(old.Missed, lane)
+		lost := p.lostTurns(lane)
+		next.Turns = slices.DeleteFunc(slices.Clone(old.Turns), func(t plan.Turn) bool {
+			return slices.ContainsFunc(lost, func(x plan.Turn) bool { return x.By == t.By })
+		})
 		if old.Last != nil {
 			last := *old.Last
 			last.Changed, last.Working = maps.Clone(last.Changed), maps.Clone(last.Working)

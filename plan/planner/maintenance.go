@@ -25,7 +25,7 @@ func (p *draft) orMaintained(groups []*plan.Group) []*plan.Group {
 // guardMaintenance refuses to take down the members of other configurations. Consent overrides that, because two
 // configurations with members on one host would otherwise block each other.
 func (p *draft) guardMaintenance() {
-	if slices.Contains([]string{"", plan.Undrain, plan.RestartDaemon}, p.Options.Maintenance) {
+	if slices.Contains([]string{"", plan.Undrain, plan.RestartDaemon, plan.FinishTurns}, p.Options.Maintenance) {
 		return
 	}
 	named := map[string]bool{}

@@ -54,6 +54,7 @@ type Plan struct {
 	OtherOwners []string
 
 	declared *plan.Desired   // as declared
+	repairs  bool            // it is the pass of onlyRepairs
 	forgets  bool            // hosts are forgotten
 	ix       *depend.Graph   // over the resources of Items, with the edges of the rollouts
 	item     []*Item         // by node of ix
@@ -85,19 +86,35 @@ type draft struct {
 	awaits map[*Item][]string
 	former []*formerEntry // see inherited
 	hooks  []hookPair
+	only   map[string]bool // see makeOnce
 }
 
 // Make reads every lane, compares, orders and proves. The plan is returned even
 // when there are errors, as far as it got, so that it can be shown; it may be
 // walked only when there are none.
 func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options) (*Plan, diag.List) {
-	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}}
+	p, ds := makeOnce(ctx, d, lanes, o, nil)
+	if members := p.repairsBeforeRefusal(); members != nil {
+		p.Release()
+		first, fds := makeOnce(ctx, d, lanes, o, members)
+		if !fds.HasErrors() && !first.Empty() {
+			return first.Plan, fds
+		}
+		first.Release()
+	}
+	return p.Plan, ds
+}
+
+// makeOnce plans only the members in only, by plan.MemberKey, unless that is nil.
+func makeOnce(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options,
+	only map[string]bool) (*draft, diag.List) {
+	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}, only: only}
 	p.Plan = &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
 		waits: map[string]bool{}}
 	kept, ds, ok := p.read(ctx, lanes)
 	if !ok {
-		return p.Plan, ds
+		return p, ds
 	}
 	if o.Rollback {
 		ds = append(ds, p.decideBack(ctx, kept)...)
@@ -105,14 +122,14 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 		ds = append(ds, p.decide(ctx, kept)...)
 	}
 	disturbed, gds := p.guard(ctx)
-	return p.Plan, p.prove(disturbed, append(ds, gds...))
+	return p, p.prove(disturbed, append(ds, gds...))
 }
 
 // read selects the resources of the plan, and reads their lanes. Without ok, nothing can be decided.
 func (p *draft) read(ctx context.Context, lanes plan.Lanes) (kept []*plan.Resource, ds diag.List, ok bool) {
 	d, o := p.declared, p.Options
 	ds = append(diag.List(nil), d.Checks...)
-	kept, unknown := depend.Select(o, d.Resources)
+	kept, unknown := depend.Select(o, withinLimit(o, d.Resources))
 	if len(unknown) > 0 {
 		return nil, append(ds, depend.Unmatched(o, d.Resources, unknown)), false
 	}
@@ -128,6 +145,7 @@ func (p *draft) read(ctx context.Context, lanes plan.Lanes) (kept []*plan.Resour
 		return nil, append(ds, fleet.Interrupted(ctx)), false
 	}
 	p.pending = ledger.Pending(p.Read.Ledgers)
+	p.readTurns()
 	kept, rds = p.reach(ctx, kept)
 	ds = append(ds, rds...)
 
@@ -155,10 +173,14 @@ func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List
 		p.forgets = len(p.Read.Forgotten) > 0
 		kept, pds = p.pass(ctx, kept)
 		kept, ds = p.Read.Unpaused(kept), append(ds, pds...)
+		kept = p.onlyRepairs(kept)
 		p.findHooks(kept)
 	}
 
 	orphans, ods := p.orphans(ctx)
+	if p.only != nil {
+		orphans = nil
+	}
 	ds = append(ds, ods...)
 	if o.Destroy {
 		ds = append(ds, p.planDestroy(ctx, kept, orphans)...)
@@ -183,7 +205,7 @@ func (p *draft) guard(ctx context.Context) (_ disturbances, ds diag.List) {
 	disturbed, mds := p.guardMembers(ctx)
 	ds = append(ds, mds...)
 	ds = append(ds, p.inquire(ctx)...)
-	ds = slices.Concat(ds, p.guardNewerRuns(ctx), p.olderRelease())
+	ds = slices.Concat(ds, p.guardNewerRuns(ctx), p.olderRelease(), p.warnOfLostTurns())
 	p.guardMaintenance()
 	p.markGated()
 	return disturbed, append(ds, p.readLoads(ctx)...)
@@ -215,6 +237,8 @@ func (p *draft) prove(disturbed disturbances, ds diag.List) diag.List {
 	p.departuresFirst()
 	p.watchersFirst()
 	p.repairsFirst()
+	p.mendsFirst()
+	p.freeFromDownMembers()
 	ds = append(ds, p.rollouts()...)
 	ds = append(ds, p.unmatchedConsents()...)
 	ds = append(ds, p.consents()...)
@@ -325,6 +349,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 		}
 	}
 	it.Change = it.Compare(in)
+	p.takeOffer(it)
 	it.forgetOtherCluster()
 	p.others.spare(it, p.Options.Rollback)
 	p.postpone(it)

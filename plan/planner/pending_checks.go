@@ -53,6 +53,12 @@ func (p *Plan) pendingChecks(lane string) *ledger.Checks {
 	return l.Checks
 }
 
+// isSuspect reports whether a change has failed on a lane, or hasn't passed there. It then changes first, so that a
+// retry reaches no further host.
+func (p *Plan) isSuspect(lane string) bool {
+	return p.pendingChecks(lane) != nil || p.Read.Ledgers[lane].HasFailed()
+}
+
 // ChangeDigest identifies the change of an item in a ledger; "" for a reaction, which is the same after any change.
 func (it *Item) ChangeDigest(l *ledger.Ledger) string {
 	switch {

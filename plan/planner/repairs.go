@@ -1,10 +1,12 @@
 package planner
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/planfile"
 )
 
 // repairsFirst moves changes with Repairs ahead of the rollouts, if these end tasks. An app depends
@@ -36,6 +38,146 @@ func (p *draft) repairsFirst() {
 // needsOtherChange reports whether one of the marked nodes is a change that belongs to no group.
 func (p *draft) needsOtherChange(earlier []bool) bool {
 	return len(p.nodes(func(n int, it *Item) bool { return earlier[n] && it.Group == "" && it.Change.IsChange() })) > 0
+}
+
+// mendsFirst moves the items that mend members ahead of all restarts: one daemon's restart may end others, which
+// couldn't start again.
+func (p *draft) mendsFirst() {
+	mends := p.nodes(func(_ int, it *Item) bool { return it.Mends() })
+	if len(mends) == 0 {
+		return
+	}
+	restarts := p.nodes(func(_ int, it *Item) bool { return it.Disturbs() && !it.Mends() })
+	before := p.ix.Edges.Reversed()
+	for _, n := range mends { // in the order of their declaration
+		earlier, lane := before.Reach(n), p.item[n].Lane
+		needed := p.nodes(func(m int, it *Item) bool {
+			return earlier[m] && m != n && it.Change.IsChange() && (it.Group == "" || it.Lane == lane && !it.IsProcess())
+		})
+		if slices.ContainsFunc(needed, func(m int) bool { return !p.item[m].early }) {
+			continue
+		}
+		for _, m := range before.Next(n) {
+			p.ix.Edges.Cut(int(m), n)
+		}
+		p.tie(needed, []int{n})
+		p.tie([]int{n}, restarts)
+		p.item[n].early = true
+	}
+}
+
+// downMembers returns the nodes of the members that don't serve, and that the plan only brings back as they were, by
+// plan.MemberKey. serving counts the members of each group that serve.
+func (p *draft) downMembers() (down map[string][]int, serving map[string]int) {
+	down, serving = map[string][]int{}, map[string]int{}
+	starts := func(it *Item) bool { return it.IsProcess() && !it.New && it.Change.IsChange() }
+	if !slices.ContainsFunc(p.item, starts) {
+		return nil, nil
+	}
+	for name, ms := range p.groupMembers() {
+		for lane, m := range ms.lane {
+			items := make([]*Item, len(m.nodes))
+			for i, n := range m.nodes {
+				items[i] = p.item[n]
+			}
+			edited := func(it *Item) bool {
+				return it.Change.IsChange() && !it.Drift && !it.IsProcess() && !it.hook && !it.Gate
+			}
+			if m.Serving {
+				serving[name]++
+			} else if m.health.State == plan.Down && !m.Leaving && slices.ContainsFunc(items, starts) &&
+				!slices.ContainsFunc(items, edited) {
+				down[plan.MemberKey(name, lane)] = m.nodes
+			}
+		}
+	}
+	return down, serving
+}
+
+// freeFromDownMembers lets only rollouts wait for the repair of a member, if most of its group serves. All else needs
+// the group, and not that member.
+func (p *draft) freeFromDownMembers() {
+	down, serving := p.downMembers()
+	rolls := map[string]bool{}
+	for _, it := range p.item {
+		member := plan.MemberKey(it.Group, it.Lane)
+		rolls[member] = rolls[member] || it.Disturbs()
+	}
+	for _, member := range slices.Sorted(maps.Keys(down)) {
+		own := down[member]
+		if g := p.Rules(p.item[own[0]].Group); g == nil || 2*serving[g.Name] <= g.Size {
+			continue
+		}
+		later := make([][]bool, len(own))
+		for i, n := range own {
+			later[i] = p.ix.Edges.Reach(n)
+		}
+		for i, n := range own {
+			for _, m := range slices.Clone(p.ix.Edges.Next(n)) {
+				p.ix.Edges.Cut(n, int(m))
+			}
+			p.tie([]int{n}, p.nodes(func(m int, it *Item) bool {
+				waits := it.Removal || down[plan.MemberKey(it.Group, it.Lane)] != nil ||
+					rolls[plan.MemberKey(it.Group, it.Lane)]
+				return later[i][m] && m != n && it.Row().Todo && waits
+			}))
+		}
+	}
+}
+
+// repairsBeforeRefusal returns the members that are down, if the plan refuses to disturb others. They may be the reason:
+// an agent can't be drained while its framework is away.
+func (p *draft) repairsBeforeRefusal() map[string]bool {
+	if o := p.Options; o.Rollback || o.Destroy || o.Maintenance != "" || p.Later() || len(p.item) == 0 {
+		return nil
+	}
+	refused := func(it *Item) bool {
+		return it.Group != "" && (it.Change.Unsafe() || p.OptionsFor(it.Resource).RefusesKills(it.Change))
+	}
+	if !slices.ContainsFunc(p.item, refused) {
+		return nil
+	}
+	down, _ := p.downMembers()
+	if len(down) == 0 {
+		return nil
+	}
+	members := map[string]bool{}
+	for member := range down {
+		members[member] = true
+	}
+	return members
+}
+
+// onlyRepairs makes the plan a pass for the members in only.
+func (p *draft) onlyRepairs(kept []*plan.Resource) []*plan.Resource {
+	if p.repairs = p.only != nil; !p.repairs {
+		return kept
+	}
+	kept = slices.DeleteFunc(slices.Clone(kept), func(r *plan.Resource) bool {
+		return !p.only[plan.MemberKey(r.Group, r.Lane)]
+	})
+	for _, r := range kept {
+		block := r.Addr.Instance()
+		if !slices.ContainsFunc(p.Passes, func(n planfile.PassNote) bool { return n.Block == block }) {
+			p.Passes = append(p.Passes, planfile.PassNote{Block: block, Source: r.Source, Passes: []planfile.PassText{
+				{Title: "repairs", Why: "Other members can't change safely while these are down."}, {Title: asDeclared}}})
+		}
+	}
+	return kept
+}
+
+// takeOffer replaces a change by its Instead if that has its consent, and otherwise names the flag.
+func (p *draft) takeOffer(it *Item) {
+	offer := it.Change.Instead
+	if offer == nil {
+		return
+	}
+	if refused := p.OptionsFor(it.Resource).RefusedEffects(*offer); len(refused) > 0 {
+		it.Change.Notes = append(it.Change.Notes, fmt.Sprintf("%s. With %s, this step repairs that",
+			offer.Why[len(offer.Why)-1], plan.Consent{Danger: refused[0].Needs, Target: string(it.Addr)}.Flag()))
+		return
+	}
+	it.Change = *offer
 }
 
 // departuresFirst orders deployments after the members that leave with tasks. Each of them counts

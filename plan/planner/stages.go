@@ -220,7 +220,7 @@ func (p *draft) restarts(n int) bool { return p.rows[n].Disturbs || p.item[n].re
 
 // stagedHost describes the host of some nodes. loads has rollout.Group.Load of each group.
 func (p *draft) stagedHost(lane string, nodes []int, loads map[string]rollout.Load) rollout.Host {
-	h := rollout.Host{Lane: lane, Suspect: p.pendingChecks(lane) != nil || p.Read.Ledgers[lane].HasFailed()}
+	h := rollout.Host{Lane: lane, Suspect: p.isSuspect(lane)}
 	var kind []string
 	limits := map[string]int{}
 	for _, n := range nodes {

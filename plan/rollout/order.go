@@ -56,7 +56,7 @@ func (p *Pace) Batches(hosts []Host) (batches [][]Host) {
 			p.passed[all] = max(p.passed[all], p.passed[class{h.Kind, busy}])
 		}
 	}
-	for left := sorted(hosts); len(left) > 0; {
+	for left := Sorted(hosts); len(left) > 0; {
 		var batch []Host
 		turn, counts, taken, untried := left[0].Turn, map[class]int{}, map[string]int{}, p.untried(left)
 		left = slices.DeleteFunc(left, func(h Host) bool {
@@ -97,7 +97,8 @@ func (h Host) fits(taken map[string]int) bool {
 	return !slices.ContainsFunc(h.Loads, func(l Load) bool { return taken[l.Of] > 0 && taken[l.Of]+l.Takes > l.Room })
 }
 
-func sorted(hosts []Host) []Host {
+// Sorted returns hosts in the order of Batches.
+func Sorted(hosts []Host) []Host {
 	pilots := map[class]Host{}
 	for _, h := range hosts {
 		c := class{h.Kind, h.Tasks > 0}

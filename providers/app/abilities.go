@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"reflect"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/transfer"
 	"github.com/clusterform/clusterform/providers/onhost/wire/feed"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // This file has the optional part of the contract. A platform that lacks an ability also lacks the checks that need
@@ -154,6 +156,17 @@ type Replacer interface {
 	ReplaceTask(ask Ask, id string) (Replacement, error)
 	// Spread moves tasks until no host has more than its share.
 	Spread(Ask) (Replacement, error)
+	// Reactivate ends what a spread has done to the agents of Replacement.Agents.
+	Reactivate(agents map[string]string) plan.Operation
+}
+
+// Runner is an app that can start a task with its declared image and settings, and another command.
+type Runner interface {
+	// CannotRun says why this app can't, "" if it can.
+	CannotRun() string
+	// RunOnce returns when the task has ended, and fails unless its command ran to its end. dial connects from a host
+	// that reaches the platform.
+	RunOnce(ctx context.Context, dial steps.Dial, say func(string), o OneOff) (Outcome, error)
 }
 
 // Source is an app whose data can be copied away.

@@ -18,6 +18,7 @@ func (r Resource) Scaled(instances int) plan.Spec { return scale{variant{r}, ins
 func (r Resource) Earlier(ask Ask) (plan.Spec, error) {
 	var err error
 	r.App, err = r.App.Revision(ask, Previous)
+	r.preDeploy = nil
 	return earlier{variant{r}}, err
 }
 

@@ -249,6 +249,9 @@ func (d *Declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 		}
 		return ds
 	})
+	if !ds.HasErrors() {
+		ds = append(ds, s.checkPreDeploy(a)...)
+	}
 	if ds.HasErrors() {
 		return nil, nil, ds
 	}
@@ -265,7 +268,7 @@ func (d *Declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 		how.ownAddresses = addressesOf(ports)
 		ports = nil
 	}
-	r := resource(in, d.Platform, Resource{App: a, managed: m, ports: ports, moving: how})
+	r := resource(in, d.Platform, Resource{App: a, managed: m, ports: ports, moving: how, preDeploy: s.preDeploy(a)})
 	if how.awaitsRemoval() {
 		r.Needs = append(r.Needs, plan.Vacated(r.Addr))
 	}

@@ -49,7 +49,7 @@ func (r Resource) Diagnose(addr plan.Addr, f plan.Facts, o Observer, differs fun
 func DiagnoseUndeclared(a App, f plan.Facts, o Observer) plan.Report {
 	d := diagnosis{Observer: o, app: a, name: a.Name(), state: a.Compare(plan.Input{Facts: f})}
 	r := d.report(f, false)
-	r.Kind, r.Findings, r.Notes = "undeclared app", nil, append(r.Findings, d.risks()...)
+	r.Kind, r.Findings, r.Notes = KindUndeclared, nil, append(r.Findings, d.risks()...)
 	return r
 }
 
@@ -90,8 +90,11 @@ func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
 	if d.Parts {
 		r.Parts = d.parts()
 	}
-	r.Facts = append(d.facts(), plan.ReportField{Name: "state", Value: state, Text: brief},
+	r.Facts = append(append(d.facts(), d.size()...), plan.ReportField{Name: "state", Value: state, Text: brief},
 		plan.ReportField{Name: "reason", Value: why.Text})
+	if text := d.crowded(); text != "" {
+		r.Facts = append(r.Facts, plan.ReportField{Name: "crowded", Value: text})
+	}
 	r.Wants = append(replay.Missing, d.wants...)
 	return r
 }
@@ -253,12 +256,15 @@ func (d *diagnosis) finding(state string, why Reason, differs bool) plan.Finding
 		found.Remedy += " " + why.Attribute + d.place(why.Attribute)
 	}
 	switch {
-	case differs:
+	case differs && (found.Remedy == "" || len(found.Lacks) == 0):
 		found.Remedy = "It differs from the configuration. Deploy the declared app: clusterform apply"
 	case d.block == nil:
 		found.Remedy = cmp.Or(found.Remedy, "Tell its owner")
 	case found.Remedy == "":
 		found.Remedy = "Read the logs of its tasks: clusterform app logs " + shellescape.Quote(d.name)
+	}
+	if d.seen.Backoff > time.Minute && d.block != nil {
+		found.Remedy += "\nOnce the cause is gone, end the delay: clusterform app restart " + shellescape.Quote(d.name)
 	}
 	return found
 }

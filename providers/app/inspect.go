@@ -25,6 +25,7 @@ const (
 	KindDeployment = "deployment"
 	KindVersion    = "version"
 	KindRun        = "run"
+	KindUndeclared = "undeclared app"
 )
 
 // LiveTask is one that hasn't ended.
@@ -106,12 +107,12 @@ func TextField(name, text string) plan.ReportField {
 // Megabyte is the unit of memory in Mesos.
 const Megabyte = 1 << 20
 
-// Report returns that of a task of a workload. use is zero if it wasn't measured.
-func (t LiveTask) Report(of string, now time.Time, use Use) plan.Report {
+// facts returns the memory and the CPUs of a sample, each with its limit.
+func (use Use) facts() []plan.ReportField {
 	memory := plan.ReportField{Name: "memory_bytes", Text: "?"}
-	memoryLimit := plan.ReportField{Name: "memory_limit_bytes"}
+	memoryLimit := plan.ReportField{Name: limitFact}
 	cpus, cpuLimit := plan.ReportField{Name: "cpus", Text: "?"}, plan.ReportField{Name: "cpus_limit"}
-	if use = t.limited(use); use.At > 0 {
+	if use.At > 0 {
 		memory.Value, memory.Text = use.Memory, fmt.Sprintf("%.0f", use.Memory/Megabyte)
 	}
 	if use.CPUs != nil {
@@ -121,11 +122,47 @@ func (t LiveTask) Report(of string, now time.Time, use Use) plan.Report {
 		memoryLimit.Value, memory.Text = use.MemoryLimit, fmt.Sprintf("%s/%.0f", memory.Text, use.MemoryLimit/Megabyte)
 	}
 	if use.CPULimit > 0 {
-		cpuLimit.Value, cpus.Text = use.CPULimit, fmt.Sprintf("%s/%.3g", cpus.Text, use.CPULimit)
+		cpuLimit.Value, cpus.Text = math.Round(use.CPULimit*1000)/1000, fmt.Sprintf("%s/%.3g", cpus.Text, use.CPULimit)
 	}
-	return plan.Report{Kind: KindTask, Name: ShortID(t.ID), Host: t.Host, Facts: []plan.ReportField{
+	return []plan.ReportField{memory, memoryLimit, cpus, cpuLimit}
+}
+
+const limitFact = "memory_limit_bytes"
+
+// Report returns that of a task of a workload. use is zero if it wasn't measured.
+func (t LiveTask) Report(of string, now time.Time, use Use) plan.Report {
+	return plan.Report{Kind: KindTask, Name: ShortID(t.ID), Host: t.Host, Facts: append([]plan.ReportField{
 		{Name: "id", Value: t.ID}, TextField("of", of), TextField("host", t.Host), TextField("state", t.State),
-		TextField("version", t.Version), AgeField(now, t.Started), memory, memoryLimit, cpus, cpuLimit}}
+		TextField("version", t.Version), AgeField(now, t.Started)}, t.limited(use).facts()...)}
+}
+
+// size returns what all tasks of the app use and reserve, if parts are asked for. The use is unknown unless each task
+// was measured.
+func (d *diagnosis) size() []plan.ReportField {
+	if !d.Parts {
+		return nil
+	}
+	sum := Use{At: 1, CPUs: new(0.0)}
+	for _, t := range d.seen.Tasks {
+		use := d.Use[d.Host(t.Host)][t.ID]
+		sum.MemoryLimit += cmp.Or(t.Memory, use.MemoryLimit)
+		sum.CPULimit += cmp.Or(t.CPUs, use.CPULimit)
+		if sum.Memory, sum.At = sum.Memory+use.Memory, min(sum.At, use.At); use.CPUs == nil {
+			sum.CPUs = nil
+		} else if sum.CPUs != nil {
+			*sum.CPUs += *use.CPUs
+		}
+	}
+	if d.state.Unread != "" {
+		sum = Use{}
+	}
+	return sum.facts()
+}
+
+// Reserved returns the bytes of memory that the tasks of an app reserve, by a report with its parts.
+func Reserved(r plan.Report) float64 {
+	n, _ := r.Fact(limitFact).Value.(float64)
+	return n
 }
 
 // parts returns the reports of the app's tasks, and of its deployment.
@@ -150,14 +187,22 @@ func (d *diagnosis) parts() (list []plan.Report) {
 // nearLimit is the share of its memory limit from which a task gets a note.
 const nearLimit = 0.9
 
+// crowded is "" unless all tasks of the app share one of several hosts.
+func (d *diagnosis) crowded() (text string) {
+	if !d.seen.Crowded {
+		return ""
+	}
+	text = fmt.Sprintf("all its %d tasks run on %s", len(d.seen.Hosts), d.Host(d.seen.Hosts[0]))
+	if d.seen.Movable && d.block != nil {
+		text += "; to spread them: clusterform app restart -spread " + shellescape.Quote(d.name)
+	}
+	return text
+}
+
 // risks returns the notes on an app that the loss of one host, or a little more load, would stop.
 func (d *diagnosis) risks() (notes []plan.Finding) {
 	name := shellescape.Quote(d.name)
-	if d.seen.Crowded {
-		text := fmt.Sprintf("all its %d tasks run on %s", len(d.seen.Hosts), d.Host(d.seen.Hosts[0]))
-		if d.seen.Movable && d.block != nil { // no remedy, which would rank it with the apps that fail now
-			text += "; to spread them: clusterform app restart -spread " + name
-		}
+	if text := d.crowded(); text != "" { // no remedy, which would rank it with the apps that fail now
 		notes = append(notes, plan.Finding{Problem: text})
 	}
 	full := map[string]float64{} // the highest share, by host

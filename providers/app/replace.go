@@ -19,6 +19,8 @@ type Replacement struct {
 	Ops          []plan.Operation
 	Notes        []string
 	Effects      []plan.Effect
+	// Agents are those that the operations may take out of service for a while; see plan.Turn.
+	Agents map[string]string
 }
 
 var errReplacesAll = errors.New("its platform replaces only all tasks. Leave out -task and -spread")
@@ -39,6 +41,19 @@ func (r Resource) Spread() (plan.Spec, error) {
 		return nil, errReplacesAll
 	}
 	return replacement{variant{r}, replacer.Spread}, nil
+}
+
+// Finish implements plan.Finisher.
+func (r Resource) Finish(t plan.Turn, _ string) []plan.Operation {
+	if replacer, can := r.App.(Replacer); can {
+		return []plan.Operation{replacer.Reactivate(t.Agents)}
+	}
+	return nil
+}
+
+// Finish implements plan.Finisher.
+func (r replacement) Finish(t plan.Turn, outcome string) []plan.Operation {
+	return r.Resource.Finish(t, outcome)
 }
 
 type replacement struct {
@@ -69,6 +84,9 @@ func (r replacement) Diff(in plan.Input) plan.Change {
 	}
 	c := plan.Change{Action: plan.Update, Ops: incidental(x.Ops), Effects: x.Effects,
 		Risk: plan.Risk{Level: plan.Drains, Tasks: len(x.Tasks)}}
+	if x.Agents != nil {
+		c.Opens, c.Closes = &plan.Turn{By: r.Resource.Written.In.Addr, Agents: x.Agents}, true
+	}
 	for _, t := range x.Tasks {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "task " + ShortID(t.ID), Before: "on " + t.Host,
 			After: "replaced", Inherited: true}) // it is no drift

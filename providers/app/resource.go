@@ -3,7 +3,9 @@ package app
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -150,8 +152,10 @@ type Resource struct {
 	managed
 	ports []declaredPort
 	moving
-	// reached follow a deployment of new tasks, and fail unless the proxies can connect to them.
-	reached []plan.Operation
+	// reached follow a deployment of new tasks, and fail unless these serve the proxies' users. compared come before it.
+	compared, reached []plan.Operation
+	// preDeploy is nil for an app without that command, and for its earlier versions.
+	preDeploy plan.Operation
 }
 
 var _ plan.Digester = Resource{}
@@ -203,6 +207,7 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 	if final {
 		if c.Action == plan.Create {
 			c.Notes = append(c.Notes, r.uncheckedStart(s)...)
+			c = r.afterPreDeploy(c)
 		}
 		return r.arrival(c, in)
 	}
@@ -221,13 +226,15 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 				"the app may lose the tasks that still serve")
 		}
 		c.Risk, c.Agreed = s.risk()
-		c.Starts = s.starts()
+		c.Starts, c.Gist = s.starts(), gistOf(c.Deltas)
 		if r.idle && s.Running > 0 {
 			c.Finders = append(c.Finders, earlyStop{r.Written.In.Addr, r.ID})
 		}
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
 		c.Why = []string{"it must be healthy before the app that it replaces is removed"}
+	case s.Unhealthy == "" && in.Interrupted && len(r.compared) > 0 && s.Running > 0:
+		c.Why = []string{"no run has seen its new tasks serve their users"}
 	case s.Unhealthy == "" && (s.Deployment.ID == "" || s.Deployment.Shared && !in.Interrupted):
 		return plan.NoChange()
 	case in.Interrupted || s.Deployment.ID != "":
@@ -236,10 +243,35 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.None, Notes: []string{s.Unhealthy}}
 	}
 	c.Ops = r.App.Apply(goal, s)
-	if s.Replaces || goal == Follow {
+	if goal == Follow {
 		c.Ops = slices.Concat(c.Ops, r.reached)
+	} else if s.Replaces {
+		c = r.afterPreDeploy(c)
+		c.Ops = slices.Concat(r.compared, c.Ops, r.reached)
 	}
 	return c
+}
+
+// gistOf returns the new image and the new number of instances. Other values may be secret without a mark.
+func gistOf(deltas []plan.Delta) string {
+	var parts []string
+	for _, d := range deltas {
+		name := d.Field[strings.LastIndex(d.Field, ".")+1:]
+		known := d.Field == "instances" || name == "image" && !strings.Contains(d.Field, "env.")
+		if known && !d.Secret && !d.Hidden && len(parts) < 2 {
+			parts = append(parts, fmt.Sprintf("%s %s -> %s", name, shortImage(d.Before), shortImage(d.After)))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// shortImage leaves out the registry, and most of a digest.
+func shortImage(ref string) string {
+	name, digest, pinned := strings.Cut(path.Base(strings.Trim(cmp.Or(ref, "none"), `"`)), "@sha256:")
+	if pinned {
+		return fmt.Sprintf("%s@%.12s", name, digest)
+	}
+	return name
 }
 
 // resumes refuses a change that would give the remaining tasks a version that has failed.
@@ -251,6 +283,12 @@ func (r Resource) resumes() plan.Change {
 // Reached returns the resource with a further check of its new tasks. If that fails, the app goes back.
 func (r Resource) Reached(check plan.Operation) Resource {
 	r.reached = append(slices.Clip(r.reached), check)
+	return r
+}
+
+// Compared returns the resource with an operation that notes, for such a check, how its old tasks do.
+func (r Resource) Compared(note plan.Operation) Resource {
+	r.compared = append(slices.Clip(r.compared), note)
 	return r
 }
 

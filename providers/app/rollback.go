@@ -71,8 +71,8 @@ func (r returned) revision(ask Ask) (App, error) {
 // target returns the resource that declares the noted version, and the input for it.
 func (r returned) target(in plan.Input) (Resource, plan.Input, error) {
 	old, err := r.revision((&Replay{Facts: in.Facts}).Ask)
-	r.Resource.reached = nil // they check the declared ports, which that version may lack
-	r.Resource.App, r.Resource.gone = old, false
+	r.Resource.compared, r.Resource.reached = nil, nil // they check the declared ports, which that version may lack
+	r.Resource.App, r.Resource.gone, r.Resource.preDeploy = old, false, nil
 	if r.noted[notedFree] != "" {
 		in.Ignored = []string{"instances"}
 	}
@@ -151,6 +151,8 @@ func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 		out.notes = append(out.notes, lines)
 	}
 	switch version := lastGood(before, now, f.Drift); {
+	case version != "" && version != now.Version && r.preDeploy != nil && (before.Replaces || before.Interrupted):
+		out.notes = append(out.notes, fmt.Sprintf(staysMigrated, strings.TrimPrefix(string(r.Written.In.Addr), "app.")))
 	case version != "" && version != now.Version:
 		old, err := r.App.Revision(f.Ask, version)
 		if err == nil && before.Exists && version != before.Version && !before.Interrupted {

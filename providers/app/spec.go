@@ -31,7 +31,9 @@ type Spec struct {
 	Overlap providers.Attr[bool] `cf:"overlap" doc:"false stops a task before its replacement starts: in updates, moves to another platform and renames; default: true"`
 	Move    *Move                `cf:"move,block" doc:"a second platform that also runs the app, with a share of its traffic"`
 
-	TestInstance providers.Attr[bool] `cf:"test_instance" doc:"on Marathon: a rollout may start one more instance, without routes, to test the first changed agent; default: false"`
+	PreDeploy providers.Attr[Command] `cf:"pre_deploy" doc:"on Marathon: a command that runs once from the new image and settings before each deployment, such as a migration; if it fails, nothing is deployed, and after it, a failed deployment isn't rolled back"`
+
+	TestInstance providers.Attr[bool] `cf:"test_instance" doc:"on Marathon: a rollout may start one more instance, without routes, to test the first changed agent; default: true if the app has a route, no volume, and overlap"`
 }
 
 // Program is a task that serves.

@@ -38,7 +38,7 @@ func chooseEnded(w Workload, ask Ask, o LogOptions) ([]Instance, error) {
 	case err != nil:
 		return nil, err
 	case len(all) == 0 && o.Failed:
-		return nil, errors.New("the platform remembers no task of it that failed; a new leader of Mesos forgets them")
+		return nil, errors.New("the platform remembers no task of it that failed")
 	case len(all) == 0 && o.Run != "":
 		return nil, fmt.Errorf("the platform remembers no task of the run %s", o.Run)
 	case len(all) == 0:

@@ -111,6 +111,7 @@ type view struct {
 	workloads workloads
 	err       error // why the scheduler doesn't tell
 	onWorkers workloads
+	declared  func(name string) census.Workload // see daemon.Scheduler
 	// agents has the ids of the workers that answer.
 	agents map[string]bool
 	// oldRegistry: the restore also brings back the list of workers that the backup has.
@@ -123,7 +124,7 @@ type view struct {
 func (r Restore) view(s scheduler, workers []worker, facts map[string]plan.Facts) view {
 	list, err := s.list(facts)
 	v := view{workloads: byName(list), err: err, onWorkers: workloads{}, agents: map[string]bool{},
-		forgotten: map[string]bool{}, foreign: map[string]bool{}}
+		forgotten: map[string]bool{}, foreign: map[string]bool{}, declared: s.Declared}
 	ids := r.Copies[s.store].Report.IDs
 	for _, w := range workers {
 		agent, tasks := w.Tasks(facts[w.host])
@@ -339,7 +340,8 @@ var (
 	routeComesBack = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
 		When: "An app's labels in the backup ask marathon-lb or Traefik for a route, and the present ones don't, or " +
 			"Marathon doesn't answer or no longer has the app.",
-		Unless:    "None on Swarm if the service itself comes back, or if its swarm doesn't answer.",
+		Unless: "None if Marathon doesn't list the app, and its block has these labels. " +
+			"None on Swarm if the service itself comes back, or if its swarm doesn't answer.",
 		Unchecked: "labels for other proxies, and the Ingresses of Kubernetes"}
 	routeLosesLimits = plan.Rule{Kind: plan.Exposes, Needs: plan.AllowAccess,
 		When: "An app's labels in the backup have further host names or rules, lack a present protection, or have " +
@@ -347,12 +349,16 @@ var (
 		Unchecked: "a login or networks that a `route` block has lost since the backup"}
 )
 
-// widened names the routes of an app whose labels in the backup admit clients that the present ones don't. An app or
-// a port that the scheduler doesn't list admits nobody.
+// widened names the routes of an app whose labels in the backup admit clients that the present ones don't. An app
+// that the scheduler doesn't list has those of its block.
 func widened(then, now census.Workload, v view) (effects []plan.Effect) {
 	opening := "its labels in the backup ask proxies for a route"
 	if v.err != nil {
 		opening += ", and the present ones are unknown"
+	}
+	_, listed := v.workloads[then.Name]
+	if !listed && v.declared != nil {
+		now = v.declared(then.Name)
 	}
 	compare := func(object string, then, now census.Port) {
 		switch lost := lostLimits(then, now); {
@@ -371,7 +377,7 @@ func widened(then, now census.Workload, v view) (effects []plan.Effect) {
 		}
 		compare(fmt.Sprintf("the port with the index %d of %s", i, then.Name), port, present)
 	}
-	if _, listed := v.workloads[then.Name]; listed || len(then.Traefik.Limits[census.Routers]) > 0 {
+	if listed || len(then.Traefik.Limits[census.Routers]) > 0 {
 		compare("the Traefik routes of "+then.Name, then.Traefik, now.Traefik)
 	}
 	return effects

@@ -96,6 +96,32 @@ func (e *Engine) Strays() steps.Output {
 		Timeout: answersWithin / 3}
 }
 
+// Chains asks whether the engine has lost the chain to which it adds published ports. Its status is 1 then.
+func (e *Engine) Chains() steps.Output {
+	if e.External || e.keys["iptables"] == false || e.keys["firewall-backend"] != nil || e.args != nil {
+		return steps.Output{Script: "true"}
+	}
+	return steps.Output{Script: `[ -e /sys/class/net/docker0 ] && iptables -w -t nat -S >/dev/null 2>&1 || exit 0
+pidof dockerd >/dev/null || exit 0
+{ iptables -w -t nat -S; iptables-legacy -w -t nat -S; } 2>/dev/null | grep -q '^-N DOCKER$'`}
+}
+
+// LostRules is the remedy for an engine without its chains.
+const LostRules = "Docker has lost its firewall rules, for example to nft flush ruleset. Restart it: " +
+	"clusterform reboot -daemon=docker -limit=" + linux.OwnHost
+
+// Unchained has the finding for an answer to Chains. e may be nil.
+func (e *Engine) Unchained(f plan.Facts) []plan.Finding {
+	if e == nil {
+		return nil
+	}
+	if answer, _ := e.Chains().In(f); answer.Status != 1 || answer.Late {
+		return nil
+	}
+	return []plan.Finding{{Problem: "its containers can't reach other hosts, and new ones get no ports",
+		Remedy: LostRules, Symptom: plan.Unreachable}}
+}
+
 // StopStrays stops these containers.
 func (e *Engine) StopStrays() steps.Command {
 	return steps.Command{Label: "stop Mesos' containers that have no task", Long: true, Incidental: true,

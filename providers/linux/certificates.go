@@ -43,7 +43,7 @@ type renewal struct {
 // certificateNotes returns the finders for a change of the content. The first certificate of a bundle of
 // authorities says nothing about the rest.
 func (s File) certificateNotes() []plan.NoteFinder {
-	chain := Certificates(slices.Concat(s.Content, s.Shown, []byte(s.Secret.Reveal())))
+	chain := s.declaredCertificates()
 	if len(chain) == 0 || len(chain) > 1 && chain[0].IsCA {
 		return nil
 	}
@@ -88,7 +88,21 @@ func (s File) StatusQueries() []plan.Query {
 func (s File) Status(in plan.Input) []plan.Report {
 	q, _ := s.certificates()
 	have, _ := q.In(in.Facts)
-	return CertificateStatus(s.Path, Certificates(have.Stdout), in.Facts, Renewal, Replace)
+	chain := Certificates(have.Stdout)
+	if len(chain) == 0 && have.Status == 0 && !have.Late && len(s.declaredCertificates()) > 0 {
+		return UnusableCertificate(s.Path, s.Path+" contains no readable certificate")
+	}
+	return CertificateStatus(s.Path, chain, in.Facts, Renewal, Replace)
+}
+
+func (s File) declaredCertificates() []*x509.Certificate {
+	return Certificates(slices.Concat(s.Content, s.Shown, []byte(s.Secret.Reveal())))
+}
+
+// UnusableCertificate reports a declared certificate whose files can't be used.
+func UnusableCertificate(name, why string) []plan.Report {
+	return []plan.Report{{Kind: "certificate", Name: name, Findings: []plan.Finding{{
+		Problem: why + ", so programs that read it won't start again", Remedy: "Write it again: clusterform apply"}}}}
 }
 
 // Certificates returns the readable certificates of a PEM text.
@@ -106,7 +120,7 @@ func Certificates(text []byte) (out []*x509.Certificate) {
 
 // CertificateStatus reports how long the first certificate of a file is valid, by the clock of its
 // host, and the authorities in its chain that end earlier. It reports nothing about a file without
-// a certificate: the plan does that.
+// a certificate.
 func CertificateStatus(name string, chain []*x509.Certificate, f plan.Facts, early time.Duration,
 	remedy string) []plan.Report {
 	now, _ := steps.Clock{}.In(f)

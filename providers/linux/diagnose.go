@@ -22,6 +22,8 @@ type Daemon struct {
 	Needs []string
 	// Errors are those that its provider knows. The first row that the log matches counts.
 	Errors []LoggedError
+	// Damaged is the remedy for its damaged data.
+	Damaged string
 }
 
 // LoggedError is a known line in the log of a daemon.
@@ -30,7 +32,12 @@ type LoggedError struct {
 	Remedy  string
 	// Follows says that the daemon logs this when one of its Needs fails.
 	Follows bool
+	// Damaged says that its data is damaged.
+	Damaged bool
 }
+
+// OwnHost stands in a remedy for the host of its report.
+const OwnHost = "\x00host"
 
 // commonErrors are those of the kernel, the C library and systemd.
 var commonErrors = []LoggedError{
@@ -56,20 +63,20 @@ func (d Daemon) Report(r *plan.Report, f plan.Facts, h plan.Health) {
 func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
 	s, asked := steps.Service{Name: d.Unit}.In(f)
 	known, service := asked && s.Error == "", "the service "+d.Unit
-	remedy := "If clusterform drift shows a change by hand, undo it: clusterform apply\n" +
-		"Otherwise, read its log: clusterform logs " + d.Unit
 	var found plan.Finding
 	switch {
 	case known && !s.Loaded:
 		r.Findings = []plan.Finding{{Problem: service + " isn't installed", Remedy: "Install it: clusterform apply"}}
 		return
 	case s.Sub == "auto-restart", s.Active == "activating" && s.Restarts > 0:
-		found = plan.Finding{Problem: service + " ends soon after each start", Remedy: remedy}
+		found = plan.Finding{Problem: service + " ends soon after each start",
+			Remedy: "Start it with its declared settings, and see why it fails: clusterform apply"}
 	case known && !s.Running():
 		found = plan.Finding{Problem: fmt.Sprintf("%s isn't running (%s)", service, s.Active),
 			Remedy: "Start it: clusterform apply"}
 	case why != "":
-		found = plan.Finding{Problem: why, Remedy: remedy, Lacks: d.Needs}
+		found = plan.Finding{Problem: why, Lacks: d.Needs,
+			Remedy: "Restart it: clusterform reboot -daemon=" + d.Unit + " -limit=" + OwnHost}
 	default:
 		return
 	}
@@ -109,13 +116,37 @@ var gravest = []string{
 	`^E\d{4}|ERROR|level=error`,
 }
 
+// cause returns the first known error that a log has, with its line; "" for none.
+func (d Daemon) cause(log []string) (LoggedError, string) {
+	for _, e := range slices.Concat(commonErrors, d.Errors) {
+		if line := LastLogged(log, e.Pattern); line != "" {
+			if e.Damaged {
+				e.Remedy = cmp.Or(d.Damaged, e.Remedy)
+			}
+			return e, line
+		}
+	}
+	return LoggedError{}, ""
+}
+
+// Remedy returns that of the cause in a log, "" if none is known.
+func (d Daemon) Remedy(log []string) string {
+	e, _ := d.cause(log)
+	return e.Remedy
+}
+
+// Damage returns the line of a log which says that the daemon's data is damaged, "" for none.
+func (d Daemon) Damage(log []string) string {
+	if e, line := d.cause(log); e.Damaged {
+		return line
+	}
+	return ""
+}
+
 // quote adds the line of a log that tells most, and what is known about it.
 func (d Daemon) quote(found *plan.Finding, log []string, ended bool) {
-	for _, e := range slices.Concat(commonErrors, d.Errors) {
-		if found.Quote = LastLogged(log, e.Pattern); found.Quote == "" {
-			continue
-		}
-		found.Remedy = cmp.Or(e.Remedy, found.Remedy)
+	if e, line := d.cause(log); line != "" {
+		found.Quote, found.Remedy = line, cmp.Or(e.Remedy, found.Remedy)
 		if e.Follows {
 			found.Lacks = d.Needs
 		}

@@ -182,6 +182,7 @@ func (s File) Diff(in plan.Input) plan.Change {
 	if s.explainClosing(&c, have, in); s.keepsPrivate {
 		c.Found = []string{s.Path}
 	}
+	c.Broken = c.IsChange() && (have.Kind == steps.Absent || have.Kind == steps.Regular && have.Size == 0)
 	return c
 }
 

@@ -168,8 +168,7 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 func (h *host) drain(in plan.Input) plan.Change {
 	p := h.progress(in.Facts)
 	if p.Stage == done {
-		return plan.Change{Action: plan.None, Notes: []string{fmt.Sprintf("it is skipped: the unfinished run of %s "+
-			"has done this here", p.At.Format(time.RFC3339))}}
+		return skipped(p)
 	}
 	pending, err := h.upgrade.Pending(in.Facts)
 	if err != nil {
@@ -208,6 +207,11 @@ func (h *host) drain(in plan.Input) plan.Change {
 	note.Long = true
 	c.Ops = append(c.Ops, note)
 	return c
+}
+
+func skipped(p progress) plan.Change {
+	return plan.Change{Action: plan.None, Notes: []string{fmt.Sprintf("it is skipped: the unfinished run of %s "+
+		"has done this here", p.At.Format(time.RFC3339))}}
 }
 
 // missing refuses a host whose gates could never pass.

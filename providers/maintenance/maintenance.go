@@ -51,6 +51,8 @@ type Request struct {
 	Now         time.Time
 	// Reinstalled: the host of an Undrain has lost its ledger since it was drained.
 	Reinstalled bool
+	// Strands is plan.Member.Strands.
+	Strands bool
 
 	// more: other hosts follow, so the markers stay.
 	more bool
@@ -70,7 +72,7 @@ func (r Request) Begun(d *plan.Desired, lanes map[string]plan.Facts) (part Reque
 }
 
 func (r Request) digest() string {
-	return plan.Hash(fmt.Appendf(nil, "%s %s %q", r.Operation, r.Reboot, r.Command))[:16]
+	return plan.Hash(fmt.Appendf(nil, "%s %s %q%s", r.Operation, r.Reboot, r.Command, r.Daemon))[:16]
 }
 
 // CommandStep is the block of the step that runs Request.Command.
@@ -179,9 +181,7 @@ func (j *job) take(r *plan.Resource) bool {
 // resources are the steps of a host, each after the one before.
 func (h *host) resources() (list []*plan.Resource) {
 	add := func(name string, diff func(plan.Input) plan.Change) *plan.Resource {
-		r := &plan.Resource{Addr: plan.Addr(fmt.Sprintf("maintenance.%s[%q]", name, h.name)), Lane: h.name,
-			Within: h.Operation, Spec: step{h, diff}, Group: allHosts, OtherGroups: h.groups}
-		r.Words = plan.Words{Command: h.Operation, Verb: h.verb(name), Explain: h.explain}
+		r := h.step(name, diff)
 		if len(list) > 0 {
 			r.Needs = []string{list[len(list)-1].Key()}
 		}
@@ -213,13 +213,25 @@ func (h *host) resources() (list []*plan.Resource) {
 			Words: plan.Words{Command: h.Operation, Verb: g.Words.Verb}})
 	}
 	if h.Operation != Undrain {
-		done := add("done", h.finish)
-		done.Gate, done.Return, done.OtherGroups, done.In = true, true, nil, []string{finished}
-		tidy := add("end", h.forget)
-		tidy.Gate, tidy.Group, tidy.OtherGroups = true, "", nil
-		tidy.Needs = []string{finished}
+		list = append(list, h.ending(allHosts, []string{list[len(list)-1].Key()})...)
 	}
 	return list
+}
+
+func (h *host) step(name string, diff func(plan.Input) plan.Change) *plan.Resource {
+	return &plan.Resource{Addr: plan.Addr(fmt.Sprintf("maintenance.%s[%q]", name, h.name)), Lane: h.name,
+		Within: h.Operation, Spec: step{h, diff}, Group: allHosts, OtherGroups: h.groups,
+		Words: plan.Words{Command: h.Operation, Verb: h.verb(name), Explain: h.explain}}
+}
+
+// ending returns the steps that note that the host is done, and forget that when all are.
+func (h *host) ending(group string, needs []string) []*plan.Resource {
+	done, tidy := h.step("done", h.finish), h.step("end", h.forget)
+	done.Gate, done.Return, done.Group, done.OtherGroups = true, true, group, nil
+	done.Needs, done.In = needs, []string{finished}
+	tidy.Gate, tidy.Group, tidy.OtherGroups = true, "", nil
+	tidy.Needs = []string{finished}
+	return []*plan.Resource{done, tidy}
 }
 
 // verbs has what the order of a plan says of each step. The first row that fits counts; an empty column fits all.

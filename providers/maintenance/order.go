@@ -57,6 +57,7 @@ func (j *job) decide(g *plan.Group, ms []plan.Member, lanes map[string]plan.Fact
 		if m := &ms[i]; m.Changing {
 			changing = append(changing, m.Lane)
 			m.Specs, m.Maintained, m.Parked = j.specs[plan.MemberKey(g.Name, m.Lane)], true, j.Operation == Drain
+			m.Strands = j.Strands
 		}
 	}
 	if g.Decide == nil {
@@ -154,7 +155,7 @@ func (j *job) placeIn(index int, g *plan.Group, places map[string]*place, lanes 
 		p, f := places[lane], lanes[lane]
 		m := plan.Member{Lane: lane, Facts: f, Changing: p != nil, Disruptive: p != nil}
 		h := g.HealthOf(lane, lanes)
-		m.Serving, m.Moves = h.Counts(), p != nil && h.Tasks > 0
+		m.Serving, m.Tasks, m.Moves = h.Counts(), h.Tasks, p != nil && h.Tasks > 0
 		if ms = append(ms, m); p != nil {
 			p.tasks += h.Tasks
 			some, p.down, p.quorum = true, p.down || !m.Serving, p.quorum || isQuorum(g)

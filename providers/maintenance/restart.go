@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 )
 
@@ -24,20 +25,27 @@ func (r Request) restarting(d *plan.Desired) (list []*plan.Resource) {
 			}
 		}
 	}
+	j, last := r.job(d), map[string][]string{} // the steps of each host
 	for _, res := range d.Resources {
 		switch {
 		case isTarget(res):
 			service, _ := daemon.ServiceOf(res)
 			trigger := &plan.Resource{Addr: plan.Addr(fmt.Sprintf("maintenance.restart[%q]", res.Lane)), Lane: res.Lane,
-				Within: Restart, Group: res.Group, OtherGroups: res.OtherGroups, Spec: restart{res, service},
+				Within: Restart, Group: res.Group, OtherGroups: res.OtherGroups, Spec: restart{res, service, &host{job: j}},
 				Words: plan.Words{Command: Restart}}
 			triggered := *res
 			triggered.Triggers, triggered.RecordedTriggers = []string{trigger.Key()}, nil
-			list = append(list, trigger, &triggered)
+			list, last[res.Lane] = append(list, trigger, &triggered), append(last[res.Lane], triggered.Key())
 		case res.Gate && restarted[plan.MemberKey(res.Group, res.Lane)]:
-			list = append(list, res)
+			list, last[res.Lane] = append(list, res), append(last[res.Lane], res.Key())
 		case res.Group != "":
 			list = append(list, onlyRead(res))
+		}
+	}
+	for _, res := range providers.Filter(d.Resources, isTarget) {
+		if needs := last[res.Lane]; needs != nil {
+			list = append(list, (&host{job: j, name: res.Lane}).ending(res.Group, needs)...)
+			delete(last, res.Lane)
 		}
 	}
 	return list
@@ -47,9 +55,10 @@ func (r Request) restarting(d *plan.Desired) (list []*plan.Resource) {
 type restart struct {
 	of      *plan.Resource
 	service daemon.Service
+	host    *host // for its progress
 }
 
-func (r restart) Queries() []plan.Query { return r.of.Spec.Queries() }
+func (r restart) Queries() []plan.Query { return append(r.of.Spec.Queries(), r.host.marker) }
 func (restart) Claim() plan.Claim       { return plan.Claim{} }
 
 // Digest implements plan.Digester.
@@ -60,6 +69,9 @@ func (r restart) Digest() string { return r.service.Name }
 func (r restart) Diff(in plan.Input) plan.Change {
 	if in.Lanes == nil { // it is being verified
 		return plan.NoChange()
+	}
+	if p := r.host.progress(in.Facts); p.Stage == done {
+		return skipped(p)
 	}
 	c := plan.Change{Action: plan.Update, Deltas: []plan.Delta{{Field: "daemon", After: r.service.Name}}}
 	if role, ok := r.service.Role.(daemon.Comparer); ok {

@@ -59,7 +59,7 @@ func (c *deployment) appCosts(ms []plan.Member, lanes map[string]plan.Facts) ([]
 	}
 	costs, ds := c.apps.Outlook(lanes, changes, c.Rollout.Budgeted(), c.Groups[0].At)
 	for i := range costs {
-		if c.Rollout.Drain == "always" {
+		if c.Rollout.Drain == "always" && costs[i].Why != workload.Stranded {
 			costs[i].Remedy = `Without drain = "always", tasks stay on agents that can keep them`
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -136,10 +137,15 @@ func (k *Canary) run(ctx context.Context, dial steps.Dial, say func(string), a C
 		return nil, err
 	}
 	defer transport.CloseIdleConnections()
-	return scheduler.Run(ctx, scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret,
-		HTTP: transport, Roles: []string{a.role}, Checkpoint: true, User: "root", Task: tasks[0], More: tasks[1:],
-		Limits:             limits,
-		Agents:             []scheduler.Agent{{Address: a.address, Name: a.Host, URL: a.URL}},
-		AgentAuthorization: k.Masters.Authorization,
-		Progress:           func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }})
+	spec := k.spec(transport, say, a.role)
+	spec.Task, spec.More, spec.Limits = tasks[0], tasks[1:], limits
+	spec.Agents = []scheduler.Agent{{Address: a.address, Name: a.Host, URL: a.URL}}
+	return scheduler.Run(ctx, spec)
+}
+
+// spec returns a framework of the operator, without tasks.
+func (k *Canary) spec(via http.RoundTripper, say func(string), role string) scheduler.Spec {
+	return scheduler.Spec{API: k.Masters, Principal: k.Principal, Secret: k.Secret, HTTP: via, Roles: []string{role},
+		Checkpoint: true, User: "root", AgentAuthorization: k.Masters.Authorization,
+		Progress: func(w scheduler.Waiting) { say(strings.TrimSuffix(w.What+": "+w.Last, ": ")) }}
 }

@@ -1,16 +1,20 @@
 package mesos
 
 import (
+	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/docker"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/mesos/agent"
 	"github.com/clusterform/clusterform/providers/mesos/cluster"
+	"github.com/clusterform/clusterform/providers/mesos/master"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/process"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -33,6 +37,12 @@ type watch struct {
 	view      *agent.MastersView // may be nil
 	// cluster and ensemble are the addresses of the blocks.
 	cluster, ensemble string
+	data              *daemon.Data
+	// differs compares the flags of its process with the declared ones.
+	differs func(plan.Facts) []plan.Delta
+	// lostLogs reports whether no master has a log any more.
+	lostLogs func(lanes map[string]plan.Facts) bool
+	log      steps.File // of masters
 }
 
 var (
@@ -49,7 +59,8 @@ func (c *deployment) watched(ro role, p process.Daemon) watch {
 		g, _ := providers.First(c.Groups, func(g *cluster.Group) bool { return &g.Daemons == ro.Daemons })
 		return c.agentHealth(agentMember{g, ro.node, ro.connection}, lanes)
 	}
-	return watch{health: health, barred: barred, host: p.Host, of: ro.Of, name: ro.node.Host.Name,
+	return watch{data: ro.d.Service.Data, differs: func(f plan.Facts) []plan.Delta { return p.Compare(f).Differs },
+		lostLogs: c.lostLogs, log: master.State{WorkDir: c.Masters.WorkDir}.Log(), health: health, barred: barred, host: p.Host, of: ro.Of, name: ro.node.Host.Name,
 		agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
 		view: c.view, cluster: string(c.in.Addr), ensemble: c.block.ZooKeeper.V.ID,
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
@@ -84,12 +95,12 @@ func (g gate) Check(in plan.Input) []plan.Report {
 func (g gate) StatusQueries() []plan.Query {
 	qs := append(process.Asked(g.own, g.wait.Logs), steps.Service{Name: g.wait.Logs})
 	if g.watch.of == release.Master {
-		return append(append(qs, g.watch.version), g.watch.whitelist.queries()...)
+		return append(append(qs, g.watch.version, g.watch.log), g.watch.whitelist.queries()...)
 	}
 	if e := g.watch.engine; e != nil {
-		qs = append(qs, e.Strays())
+		qs = append(qs, e.Strays(), e.Chains())
 	}
-	return append(qs, g.watch.marker, g.watch.agent.Latest)
+	return append(qs, g.watch.marker, g.watch.agent.Latest, agent.Checkpoint(g.watch.agent.Latest))
 }
 
 // absent says why the leading master doesn't count an agent; "" if it does, or doesn't tell.
@@ -109,6 +120,9 @@ var loggedErrors = []linux.LoggedError{
 	{Pattern: `refused authentication`, Remedy: "Give it and the masters the declared secret: clusterform apply"},
 	{Pattern: `(Master|Agent) bound to loopback interface`, Remedy: "Its name resolves to a loopback address, which " +
 		"it announces to its peers. Give it the declared flag ip: clusterform apply"},
+	{Pattern: `Failed to recover the log: .*(Corruption|IO error)|Failed to (perform recovery|recover resources)`,
+		Damaged: true},
+	{Pattern: `iptables failed`, Remedy: docker.LostRules},
 	{Pattern: `committing suicide|Failed to recover registrar`, Follows: true},
 }
 
@@ -117,7 +131,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	well, last := g.wait.Until(in.Facts)
 	verdict := g.watch.health(in.Lanes)
 	r := plan.Report{Kind: string(g.watch.of), Service: g.watch.cluster}
-	d := linux.Daemon{Unit: g.wait.Logs, Needs: []string{g.watch.ensemble, g.watch.cluster}, Errors: loggedErrors}
+	d := linux.Daemon{Unit: g.wait.Logs, Needs: []string{g.watch.ensemble, g.watch.cluster}, Errors: loggedErrors,
+		Damaged: g.watch.data.Remedy(in.Lanes)}
 	if !well {
 		d.Report(&r, in.Facts, verdict.As(verdict.State, last))
 	}
@@ -135,13 +150,22 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		if h.Metrics != nil {
 			r.Facts = []plan.ReportField{{Name: "tasks", Value: h.Tasks(), Text: strconv.Itoa(h.Tasks())}}
 		}
-		r.Findings = append(r.Findings, strays(g.watch.engine, in.Facts)...)
+		if info, asked := agent.Checkpoint(g.watch.agent.Latest).In(in.Facts); asked && well && info.Kind == steps.Absent {
+			r.Findings = append(r.Findings, plan.Finding{Problem: agent.NoCheckpoint,
+				Remedy: "Move its tasks, and let it register anew: clusterform reboot -limit=" + g.watch.name})
+		}
+		r.Findings = slices.Concat(r.Findings, strays(g.watch.engine, in.Facts), g.watch.engine.Unchained(in.Facts))
 		return []plan.Report{r}
 	}
 	r.Leads, r.Serves = h.Leads(), h.Leads() && h.HasRegistry()
 	if verdict.State == plan.Waits && g.watch.view.Leaderless(in.Lanes) {
 		d.Report(&r, in.Facts, verdict)
 		r.Findings[0].Symptom = plan.Advisory // the report of the cluster stops a run
+	}
+	if len(r.Findings) > 0 && g.watch.lostLogs(in.Lanes) {
+		r.Findings[0].Remedy = "No master has a registry. On a new cluster: clusterform apply. Otherwise: clusterform restore"
+	} else if len(r.Findings) > 0 && len(g.watch.differs(in.Facts)) > 0 {
+		r.Findings[0].Remedy = "It runs with other flags than the declared ones. Give it these: clusterform apply"
 	}
 	r.Findings = append(r.Findings, g.watch.whitelist.findings(in)...)
 	role := "down"
@@ -160,4 +184,32 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Facts = append(r.Facts, plan.ReportField{Name: "log_recovered", Value: true})
 	}
 	return []plan.Report{r}
+}
+
+func (c *deployment) lostLogs(lanes map[string]plan.Facts) bool {
+	return !slices.ContainsFunc(c.masterHosts(), func(host string) bool {
+		log, asked := master.State{WorkDir: c.Masters.WorkDir}.Log().In(lanes[host])
+		return !asked || log.Kind != steps.Absent
+	})
+}
+
+// masterData is the log, which a new replica copies from a quorum.
+func (c *deployment) masterData(n cluster.Node, state master.State) *daemon.Data {
+	return &daemon.Data{Paths: []string{state.Log().Path}, Member: fmt.Sprintf("%s.master[%q]", c.in.Addr, n.Host.Name),
+		Then: "it copies that of the other masters", Lacks: func(lanes map[string]plan.Facts) string {
+			leads := func(m cluster.Node) bool {
+				h := operator.HealthOf(lanes[m.Host.Name], c.Metrics(m))
+				return h.Leads() && h.HasRegistry()
+			}
+			if c.othersServe(n, lanes) < c.Masters.Quorum || !slices.ContainsFunc(c.Masters.Nodes, leads) {
+				return "the other masters have no quorum"
+			}
+			return ""
+		}}
+}
+
+// agentData is the link to the checkpoints of an agent's tasks. Its persistent volumes are recorded elsewhere.
+func (c *deployment) agentData(n cluster.Node, state agent.State) *daemon.Data {
+	return &daemon.Data{Paths: []string{state.Latest().Path}, Member: fmt.Sprintf("%s.agent[%q]", c.in.Addr, n.Host.Name),
+		Then: "it registers as a new agent, whose former tasks end", First: state.Anew}
 }

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers/mesos/process"
+	"github.com/clusterform/clusterform/providers/mesos/settings"
 )
 
 // apart refuses a cluster that elects its masters at the same ZooKeeper path as another one.
@@ -42,4 +45,17 @@ func electedAt(url string) string {
 	list := strings.Split(hosts, ",")
 	slices.Sort(list)
 	return strings.Join(list, ",") + "/" + path
+}
+
+// agentsMeetAt returns the addresses at which the running agents look for the leader.
+func (c *deployment) agentsMeetAt(lanes map[string]plan.Facts) (urls []string) {
+	for _, g := range c.Groups {
+		for _, n := range g.Nodes {
+			proc, _ := process.Listener{Service: g.Service}.Process().In(lanes[n.Host.Name])
+			if flags, read := settings.Running(proc); read {
+				urls = append(urls, flags["master"])
+			}
+		}
+	}
+	return urls
 }

@@ -33,8 +33,11 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			What:    "mesos-master on " + n.Host.Name + " to recover its log, and one to lead",
 			Checks:  "it has its log, a master leads",
 			Queries: process.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
-			Until: func(f plan.Facts) (bool, string) { return masterWell(f, own) },
-			Hint:  c.ElectionHint(),
+			Until: func(f plan.Facts) (bool, string) {
+				h := c.masterHealth(n.Host.Name, map[string]plan.Facts{n.Host.Name: f})
+				return h.State != plan.Down, h.Why
+			},
+			Hint: c.ElectionHint(),
 		},
 		before: func(in plan.Input) []plan.Operation {
 			if !c.TLS.On || len(c.Masters.Nodes) < 2 || !operator.HealthOf(in.Facts, own).Leads() {
@@ -52,17 +55,6 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			})
 		},
 	}
-}
-
-func masterWell(f plan.Facts, own steps.HTTP) (bool, string) {
-	h := operator.HealthOf(f, own)
-	switch {
-	case !h.Up:
-		return false, h.Last
-	case !h.Recovered():
-		return false, "its log hasn't recovered"
-	}
-	return true, ""
 }
 
 // These say how long the tasks of a restarted agent must keep running. The executor of a pod registers first, and

@@ -85,9 +85,11 @@ func (c *deployment) masterHealth(lane string, lanes map[string]plan.Facts) plan
 		peer := lanes[m.Host.Name]
 		return peer[c.Metrics(m).Key()] != nil && c.mayLead(peer)
 	})
-	switch well, why := masterWell(f, c.Metrics(n)); {
-	case !well:
-		return unlessHung(h.As(plan.Down, why), &c.Masters.Daemons, c.Metrics(n), f)
+	switch {
+	case !own.Up:
+		return unlessHung(h.As(plan.Down, own.Last), &c.Masters.Daemons, c.Metrics(n), f)
+	case !own.Recovered():
+		return h.As(plan.Down, "its log hasn't recovered")
 	case c.cutOff(&c.Masters.Daemons, f):
 		h.State = plan.Down // the report of its certificate tells why
 	case own.Closed:

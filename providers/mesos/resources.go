@@ -118,9 +118,10 @@ func (c *deployment) newRole(r *hostResources, of *cluster.Daemons, n cluster.No
 
 func (c *deployment) master(r *hostResources, n cluster.Node) {
 	d := &c.Masters.Daemons
-	state := master.State{WorkDir: d.WorkDir, Quorum: c.Masters.Quorum, Metrics: c.Metrics(n), Rebuild: c.registry()}
+	state := master.State{WorkDir: d.WorkDir, Quorum: c.Masters.Quorum, Metrics: c.Metrics(n), Rebuild: c.registry(),
+		AgentsMeetAt: c.agentsMeetAt}
 	ro := c.newRole(r, d, n)
-	ro.is, ro.gate = state, c.masterGate(n)
+	ro.is, ro.gate, ro.d.Service.Data = state, c.masterGate(n), c.masterData(n, state)
 	if c.Election.Ready != "" {
 		ro.before = append(ro.before, c.Election.Ready)
 	}
@@ -162,7 +163,7 @@ func (c *deployment) agent(r *hostResources, g *cluster.Group, n cluster.Node) {
 		state.Frameworks = agent.FrameworksOf(state.Metrics)
 	}
 	ro := c.newRole(r, &g.Daemons, n)
-	ro.connection = c.connection(g, n)
+	ro.connection, ro.d.Service.Data = c.connection(g, n), c.agentData(n, state)
 	ro.is, ro.gate, ro.before = state, c.agentGate(n, g, window), []string{c.mastersReady()}
 	ro.d.Service.Worker = state.Worker(string(c.in.Addr), c.mastersGroup(), g.Service, g.Foreign)
 	if g.NeedsEngine {
@@ -281,7 +282,7 @@ func (c *deployment) run(r *hostResources, ro role) (svc, gate *plan.Resource) {
 	}
 	d.RestartOn(flagDir)
 	c.cramMD5(ro)
-	d.Service.Settle, d.Service.Named = settle, namedFiles(ro.Daemons)
+	d.Service.Settle, d.Service.Named, d.Service.Errors = settle, namedFiles(ro.Daemons), loggedErrors
 	d.Service.Peers = c.peers(ro, flags.Dir)
 
 	process := process.Daemon{Service: d.Service.Service, Role: ro.is, Foreign: ro.Foreign, Flags: flagDir.Key(),

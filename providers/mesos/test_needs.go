@@ -27,6 +27,7 @@ type tests struct {
 	needs []workload.Need // those that it meets come first
 	// registries are those whose credentials it tries.
 	registries []string
+	compared   bool // see occasion
 }
 
 // newTests adds the needs that the agent itself reports: the masters may not tell any.
@@ -125,6 +126,26 @@ func (t tests) inMesos() []testTask {
 	return round
 }
 
+// fetching returns a task for each user, which fetches the files of its apps from the host.
+func (t tests) fetching() (round []testTask) {
+	for _, n := range t.needs {
+		if n.Files == "" || !n.Met && !t.compared {
+			continue
+		}
+		at := slices.IndexFunc(round, func(x testTask) bool { return x.User == n.User })
+		if at < 0 {
+			at, round = len(round), append(round, testTask{Task: defaultTask})
+		}
+		round[at].User = n.User
+		for file := range strings.SplitSeq(n.Files, "\n") {
+			if uri := (scheduler.URI{Value: file}); !slices.Contains(round[at].Fetch, uri) {
+				round[at].Fetch = append(round[at].Fetch, uri)
+			}
+		}
+	}
+	return round[:min(len(round), mostTasks)]
+}
+
 // firstUserPort is the lowest port that needs no capability, by default. An app may have one that a test lacks.
 const firstUserPort = 1024
 
@@ -147,6 +168,9 @@ func (t tests) inDocker() (round []testTask) {
 		x.Docker, x.Image, x.Mode = true, needs[0].Image, "HOST"
 		if n.Met || n.Network == "" { // the agent may never have had a network of that name
 			x.Mode, x.Network = cmp.Or(n.Mode, "HOST"), n.Network
+		}
+		if x.Mode == "BRIDGE" { // a port needs Docker's chains, which a firewall may have flushed
+			x.Parameters = []scheduler.Parameter{{Key: "publish", Value: "127.0.0.1::9"}}
 		}
 		round = withTask(round, x)
 	}
@@ -217,15 +241,6 @@ func askRegistries(checks map[string]steps.Output, f plan.Facts, all bool) (ops 
 
 // deniesLogin matches what Docker says when a registry rejects its credentials. It has no status for that.
 var deniesLogin = lazy.Compile(`(?i)unauthorized|no basic auth credentials|authentication required|access denied`)
-
-// dockerRemedy continues the error of a task whose container got no published port.
-func dockerRemedy(host string, r scheduler.Result) string {
-	if !strings.Contains(r.Problem().Error(), "iptables failed") {
-		return ""
-	}
-	return "\nDocker has lost its firewall rules, for example to nft flush ruleset. Restart it: " +
-		"clusterform exec -rolling -limit=" + host + " -- systemctl restart docker"
-}
 
 // withTask adds a task to a round that has room, and none like it.
 func withTask(round []testTask, x testTask) []testTask {

@@ -131,3 +131,12 @@ func TestExcusesOfDockerTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestTaskOnTheBridgePublishesAPort(t *testing.T) {
+	for mode, want := range map[string]int{"BRIDGE": 1, "HOST": 0} {
+		round := tests{needs: []workload.Need{{Docker: true, Image: "web", Mode: mode, Met: true}}}.inDocker()
+		if got := round[0].Parameters; len(got) != want {
+			t.Errorf("%s: got the options %v", mode, got)
+		}
+	}
+}

@@ -79,6 +79,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node, on occasion) ag
 			could.Curl, could.Forwards, could.DockerFails = true, true, false
 		}
 		t := newTests(could, needs)
+		t.compared = on.compared
 		t.registries = changedLogins(could.Logins, g.Logins, slices.Contains(in.Changed, on.logins))
 		rounds, notes := c.testRounds(g, t)
 		ops = append(t.onHost(), askRegistries(c.registriesOf(g, n, in), in.Facts, on.compared)...)
@@ -93,7 +94,7 @@ func (c *deployment) agentTest(g *cluster.Group, n cluster.Node, on occasion) ag
 			}
 		}
 		flags, _ := c.CommandLine(&g.Daemons, n)
-		if trials := c.apps.Trials(in.Lanes, id, flags["hostname"]); len(trials) > 0 {
+		if trials := c.apps.Trials(in.Lanes, id, flags["hostname"], on.compared); len(trials) > 0 {
 			ops = slices.Concat(ops, c.window(n).Reopen(), trials)
 		}
 		return ops, providers.SortedSet(notes)
@@ -141,7 +142,11 @@ func (c *deployment) testRounds(g *cluster.Group, t tests) (rounds [][]testTask,
 			}
 		}
 	}
-	rounds = providers.Filter([][]testTask{plain, inDocker}, func(round []testTask) bool { return len(round) > 0 })
+	var fetching []testTask
+	if g.HasContainerizer("mesos") {
+		fetching = providers.Filter(t.fetching(), func(x testTask) bool { return x.User == "" || c.MayRunAs(x.User) })
+	}
+	rounds = providers.Filter([][]testTask{plain, inDocker, fetching}, func(round []testTask) bool { return len(round) > 0 })
 	if len(rounds) == 0 {
 		notes = append(notes, "no task tests the containerizer docker: the test takes the image of an app that this "+
 			"agent can run, and none serves. After the rollout, run clusterform verify -docker -image=IMAGE")
@@ -155,6 +160,9 @@ func (c *deployment) testOf(a CanaryAgent, round []testTask) steps.Tunnel {
 	what, checks, limits := "a test task on "+a.Host, "a test task ran", defaultLimits
 	if round[0].Docker {
 		what, checks = what+" in Docker", checks+" in Docker"
+	}
+	if round[0].Fetch != nil {
+		what, checks = what+" that fetches the files of apps", ""
 	}
 	if round[0].written {
 		limits = ownLimits
@@ -175,7 +183,7 @@ func (c *deployment) testOf(a CanaryAgent, round []testTask) steps.Tunnel {
 				case round[i].excuses(r):
 					say(plan.NotTested + err.Error())
 				default:
-					return fmt.Errorf("%s%w%s", round[i].circumstances(), err, dockerRemedy(a.Host, r))
+					return fmt.Errorf("%s%w", round[i].circumstances(), err)
 				}
 			}
 			return nil

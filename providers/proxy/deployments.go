@@ -14,16 +14,20 @@ import (
 
 // checkDeployments makes the deployments of routed apps wait until each host of the proxy can connect to their new
 // tasks. A platform checks a task from its own host, so it also calls one healthy that listens only on loopback.
+// Then their answers must be no worse than those of the old tasks.
 // The followers change first: with an old password, they wouldn't learn of the new tasks. So do the protections
 // of routes, which the new version may rely on.
 func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
-	routed := map[string][]int{} // indexes of ports, by ID of an app
+	routed, sites := map[string][]int{}, map[string][]string{} // indexes of ports, and sites, by ID of an app
 	for _, r := range declared {
 		if r.Implied {
 			continue
 		}
 		for _, b := range r.Backends {
 			routed[app.ClaimID(b)] = append(routed[app.ClaimID(b)], b.Index)
+			if site := siteOf(r); site != "" {
+				sites[app.ClaimID(b)] = append(sites[app.ClaimID(b)], site)
+			}
 		}
 	}
 	for _, res := range rs {
@@ -53,7 +57,12 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 		staleAccess{proxy: p, platform: a.Platform}.guard(res)
 		slices.Sort(ports)
 		for _, t := range p.tables {
-			s = s.Reached(awaitReached(t.Lane, a, slices.Compact(slices.Clone(ports))))
+			reached := awaitReached(t.Lane, a, slices.Compact(slices.Clone(ports)))
+			if !res.Ungated {
+				v := p.verdictOn(t.Lane, a, sites[a.ID()])
+				s, reached.Ops = s.Compared(v.before()), append(reached.Ops, v.after()...)
+			}
+			s = s.Reached(reached)
 			res.Watchers = append(res.Watchers, p.follower(t.Lane))
 		}
 		for _, r := range p.protections {
@@ -65,7 +74,7 @@ func (p *proxy) checkDeployments(declared table.Table, rs []*plan.Resource) {
 
 // awaitReached asks the follower on a host. One that is down, isn't installed yet, or is from an earlier release has no
 // status with a pid. That must not keep an app from being deployed.
-func awaitReached(host string, a app.Deployed, ports []string) plan.Operation {
+func awaitReached(host string, a app.Deployed, ports []string) steps.Delegate {
 	what := fmt.Sprintf("wait until the proxy on %s reaches %s", host, a.Name)
 	script := fmt.Sprintf("grep -qs '\"pid\":' %s || exit 0\nexec %s reach %s %s %s\n", table.StatusPath,
 		followerPath, steps.Quote(a.Platform), steps.Quote(a.Name), strings.Join(ports, " "))

@@ -100,6 +100,8 @@ type proxy struct {
 	numbering   []string // platforms that choose service ports
 	// hostNames are those of all app.Feed.
 	hostNames map[string][]string
+	// hostsByName has the declared hosts by all their names and addresses.
+	hostsByName map[string]string
 	// dns and directory are nil without a dns block.
 	dns       *nameServer
 	directory *directory
@@ -114,6 +116,12 @@ type proxy struct {
 
 func (b *Block) expand(in *providers.Instance, kinds []app.Kind) (providers.Expansion, diag.List) {
 	p := &proxy{addr: in.Addr, platforms: providers.SortedSet(b.Platforms.V.IDs)}
+	p.hostsByName = map[string]string{}
+	for name, h := range in.World.Hosts {
+		for _, other := range h.Names() {
+			p.hostsByName[other] = name
+		}
+	}
 	feeds, ds := p.follow(in, b, kinds)
 	from, more := daemon.Source(in, b.Source)
 	p.from, p.pkg = from, from.Package("haproxy", b.Version.Or(">= "+minimum.Proxy.From))

@@ -33,10 +33,16 @@ func (r besideHAProxy) Probes() []plan.Query {
 // probe prefers the port of the health check, where HAProxy never waits for an app.
 func (r besideHAProxy) probe() steps.TCP {
 	s := r.proxy.settings
-	if ip := net.ParseIP(s.Address); ip == nil || ip.IsUnspecified() {
-		s.Address = "127.0.0.1"
+	port := cmp.Or(s.HealthPort, s.Port, s.HTTPSPort)
+	return steps.Probe("http://" + net.JoinHostPort(r.proxy.localAddress(), strconv.Itoa(port)))
+}
+
+// localAddress is where its own host reaches the proxy.
+func (p *proxy) localAddress() string {
+	if ip := net.ParseIP(p.settings.Address); ip == nil || ip.IsUnspecified() {
+		return "127.0.0.1"
 	}
-	return steps.Probe("http://" + net.JoinHostPort(s.Address, strconv.Itoa(cmp.Or(s.HealthPort, s.Port, s.HTTPSPort))))
+	return p.settings.Address
 }
 
 // Stuck implements daemon.Watchdog. A follower writes its status at every heartbeat, whatever its platforms do.

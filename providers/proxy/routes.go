@@ -289,26 +289,26 @@ func (s routes) Status(in plan.Input) []plan.Report {
 		all = append(all, plan.Finding{Problem: "a changed route isn't in force: " + why,
 			Remedy: "Its previous back ends keep serving. Remove the cause, or undo the change: clusterform apply"})
 	}
-	return []plan.Report{{Kind: "proxy", Name: string(s.addr), Findings: all, Facts: []plan.ReportField{
+	return append([]plan.Report{{Kind: "proxy", Name: string(s.addr), Findings: all, Facts: []plan.ReportField{
 		{Name: "routes", Value: len(status.Routes), Text: providers.Count(len(status.Routes), "route")},
 		{Name: "servers", Value: servers, Text: providers.Count(servers, "server")},
 		{Name: "servers_up", Value: servers - down},
-	}}}
+	}}}, s.routeReports(status)...)
 }
 
 // Advertised implements reach.Advertiser.
 func (s routes) Advertised(in plan.Input) (servers []reach.Server) {
 	status, _ := statusIn(in.Facts)
-	connects := map[string]bool{}
+	connects, serves := map[string]bool{}, map[string]bool{}
 	for _, r := range status.Routes {
-		connects[r.Name] = r.Servers > r.Down
+		connects[r.Name], serves[r.Name] = r.Servers > r.Down, r.Recent.Serves()
 	}
 	ports := []int{s.settings.Port, s.settings.HTTPSPort}
 	for _, r := range s.list {
 		ports = append(ports, r.Listen)
-		if len(r.Hosts) > 0 && !strings.Contains(r.Hosts[0], "*") {
-			site, address := r.Hosts[0]+cmp.Or(r.Paths...), fmt.Sprint(":", s.settings.Port)
-			server := reach.Server{Address: address, What: "the route " + site, Site: site,
+		if site := siteOf(r); site != "" {
+			address := fmt.Sprint(":", s.settings.Port)
+			server := reach.Server{Address: address, What: "the route " + site, Site: site, InUse: serves[r.Name()],
 				Restricted: r.Login != nil || len(r.Allow) > 0 || r.Backends[0].Labels != nil}
 			if connects[r.Name()] {
 				for _, backend := range s.blocks[r.Name()].Resources {
@@ -325,6 +325,14 @@ func (s routes) Advertised(in plan.Input) (servers []reach.Server) {
 		}
 	}
 	return servers
+}
+
+// siteOf returns the reach.Server.Site of a route.
+func siteOf(r table.Route) string {
+	if len(r.Hosts) == 0 || strings.Contains(r.Hosts[0], "*") {
+		return ""
+	}
+	return r.Hosts[0] + cmp.Or(r.Paths...)
 }
 
 func (s routes) findings(status table.Status) (out []plan.Finding) {

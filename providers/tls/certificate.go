@@ -165,6 +165,7 @@ func (s Certificate) Diff(in plan.Input) plan.Change {
 		in.Owned = nil // its files were never written by clusterform
 	}
 	c := s.diff(in)
+	c.Broken = c.IsChange() && s.unusable(in.Facts) != ""
 	if len(c.Ops) > 0 || s.holds(in) {
 		if first := s.keepOriginals(in); first != nil {
 			c.Ops = append(first, c.Ops...)
@@ -224,6 +225,21 @@ func (s Certificate) diff(in plan.Input) plan.Change {
 	c := s.dropped(in.Owned, s.keep(have, outputs, above, known))
 	c.Notes = append(c.Notes, notes...)
 	return c
+}
+
+// unusable says why no daemon could start with the files on the host, "" if one could.
+func (s Certificate) unusable(f plan.Facts) string {
+	for _, o := range s.outputs(f) {
+		if o.fact.Kind == steps.Absent {
+			return o.path + " is missing"
+		} else if o.fact.Kind == steps.Regular && o.fact.Size == 0 {
+			return o.path + " is empty"
+		}
+	}
+	if have, _ := s.query().In(f); len(linux.Certificates(have.Content)) == 0 {
+		return s.Path + " contains no readable certificate"
+	}
+	return ""
 }
 
 // broken returns the reasons why the files on the host can't serve as they are.

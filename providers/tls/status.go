@@ -15,11 +15,14 @@ import (
 
 var _ plan.StatusReporter = Certificate{}
 
-func (s Certificate) StatusQueries() []plan.Query { return []plan.Query{s.query(), steps.Clock{}} }
+func (s Certificate) StatusQueries() []plan.Query { return s.Queries() }
 
 // Status reports how long the certificate is valid.
 func (s Certificate) Status(in plan.Input) []plan.Report {
 	have, _ := s.query().In(in.Facts)
+	if why := s.unusable(in.Facts); why != "" {
+		return linux.UnusableCertificate(s.Path, why)
+	}
 	chain, early, remedy := linux.Certificates(have.Content), s.RenewBefore, "Renew it: clusterform apply"
 	if above, _ := s.above(nil); s.CA != nil && len(chain) > 0 && s.capped(chain[0], above, true) {
 		early = max(early, linux.Renewal)

@@ -77,7 +77,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	}
 	role := voter{cfg: e.running(), own: srvr(me.client), spare: e.spare(me), dirs: dataDirs(e.dataDir, e.dataLogDir),
 		copies: e.copies(me, cfg.Key()), ensemble: e, host: host.Name, service: &d.Service.Service, scripted: !e.unit}
-	d.Service.Role = role
+	d.Service.Role, d.Service.Errors, d.Service.Data = role, e.daemon().Errors, e.data(host.Name)
 	d.Service = d.Service.With(e.store(string(in.Addr), me), in.World.Name)
 	d.Service.Peers = daemon.Peers{e.file: func(text string) string {
 		return withServers(text, string(e.zooCfgOf(me)))

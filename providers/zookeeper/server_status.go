@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/kit/reach"
+	"github.com/clusterform/clusterform/providers/kit/rolling"
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
@@ -72,7 +76,9 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	case "":
 		r.Facts[0].Text = "down"
 		h.Why = "it doesn't serve: " + lastSeen(have)
-		g.ensemble.daemon().Report(&r, in.Facts, h)
+		d := g.ensemble.daemon()
+		d.Damaged = g.ensemble.data(g.host).Remedy(in.Lanes)
+		d.Report(&r, in.Facts, h)
 	case Follower, Observer:
 		if why := g.ensemble.diverges(have.Answer, in.Lanes); why != "" {
 			r.Findings = append(r.Findings, plan.Finding{Problem: why, Symptom: plan.Advisory,
@@ -100,11 +106,25 @@ func (e *ensemble) daemon() linux.Daemon {
 		{Pattern: `Cannot write to (data|snap) directory|version-2.*Permission denied`,
 			Remedy: fmt.Sprintf("Give its data back to its user, on the host: sudo chown -R %s: %s\n"+
 				"Then start it: clusterform apply", cmp.Or(e.user, "zookeeper"), dirs)},
-		{Pattern: `CRC check failed|No (valid )?snapshots? found|Unable to load database|invalid magic number`,
-			Remedy: "Its data is damaged. If the other servers have a quorum, move its version-2 directories away, " +
-				"and it copies theirs. Otherwise: clusterform restore"},
+		{Pattern: `CRC check failed|No (valid )?snapshots? found|Unable to load database|invalid magic number|` +
+			`current epoch, \w+, is older than the last zxid`, Damaged: true},
+		{Pattern: `Too many connections from`, Remedy: "That client has more than max_client_connections of " + e.addr +
+			". Stop or mend it, or raise the limit"},
 		{Pattern: `OutOfMemoryError`, Remedy: "Raise heap of " + e.addr},
 	}}
+}
+
+// data is what a server can copy from a leader.
+func (e *ensemble) data(host string) *daemon.Data {
+	return &daemon.Data{Paths: e.dirs(), Member: fmt.Sprintf("%s.server[%q]", e.addr, host),
+		Then: "it copies that of the leader", Lacks: func(lanes map[string]plan.Facts) string {
+			others := providers.Filter(e.servers, func(s member) bool { return s.host != host && e.votes(lanes[s.host]) })
+			led := slices.ContainsFunc(others, func(s member) bool { return e.mode(lanes[s.host]) == Leader })
+			if !led || len(others) < rolling.Quorum(len(e.servers)) {
+				return "the other servers have no quorum"
+			}
+			return ""
+		}}
 }
 
 // lag is how many transactions a server is behind the leader. Both were asked at nearly the

@@ -210,7 +210,7 @@ func (e *ensemble) rejoined(s member) func(lanes map[string]plan.Facts) []plan.O
 		var others []member
 		w := steps.WaitFor{What: "the other ZooKeeper servers to serve", Timeout: e.start, Anyway: true}
 		for _, m := range e.servers {
-			if m.host != s.host && e.mode(lanes[m.host]).serves() {
+			if m.host != s.host && e.mode(lanes[m.host]).serves() && !e.awaitsMembers(m, s, lanes) {
 				others, w.Queries = append(others, m), append(w.Queries, srvr(m.client))
 			}
 		}
@@ -227,6 +227,16 @@ func (e *ensemble) rejoined(s member) func(lanes map[string]plan.Facts) []plan.O
 		}
 		return []plan.Operation{w}
 	}
+}
+
+// awaitsMembers reports whether a server's file lacks a declared one, while the changed server's lacked it too. It may
+// then only rejoin by its own restart.
+func (e *ensemble) awaitsMembers(m, changed member, lanes map[string]plan.Facts) bool {
+	lacksOne := func(host string) bool {
+		list := e.listIn(lanes[host])
+		return len(list) > 0 && slices.ContainsFunc(e.servers, func(s member) bool { return list[strconv.Itoa(s.id)] == "" })
+	}
+	return lacksOne(m.host) && lacksOne(changed.host)
 }
 
 func lastSeen(a steps.TCPFact) string {

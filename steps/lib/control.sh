@@ -125,7 +125,8 @@ cf_said() {
 cf_logs() {
   # With the flag quiet, Mesos writes the reason why it ends only to its log directory.
   if [ -e "$cf_root/etc/${1%.service}/quiet" ] || [ -e "$cf_root/etc/${1%.service}/?quiet" ]; then
-    find -L "$cf_root/var/log/mesos" -name 'mesos-*.ERROR' -mmin -2 -exec tail -n 3 {} + 2>/dev/null
+    find -L "$cf_root/var/log/mesos" -name 'mesos-*.ERROR' -mmin -2 -exec grep -h '^[EF][0-9]' {} + 2>/dev/null |
+      tail -n 3
   fi
   if [ -d "$cf_root/run/systemd/system" ]; then
     journalctl --sync 2>/dev/null

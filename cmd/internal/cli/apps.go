@@ -25,9 +25,11 @@ on its platform.`,
 
 func (a *app) appList() *cobra.Command {
 	var f hostFlags
-	c := &cobra.Command{Use: "list", Short: "Shows the health and the URLs of the apps",
-		Args:    argsBetween(0, 0, "no arguments"),
-		Long:    "Shows for every app its ready tasks, their age, recent failures and URLs,\nand why it is unhealthy.",
+	c := &cobra.Command{Use: "list", Short: "Shows the health, the size and the URLs of the apps",
+		Args: argsBetween(0, 0, "no arguments"),
+		Long: `Shows for every app its ready tasks, their age, recent failures and URLs, and why it
+is unhealthy. MEMORY and CPUS are what its tasks use, and what they reserve. The largest
+apps come first, and those that no block declares are included.`,
 		Example: "  clusterform app list\n  clusterform app list -json"}
 	f.register(c.Flags())
 	c.RunE = a.run(func(ctx context.Context, _ []string) int {
@@ -127,7 +129,9 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 		return a.with(ctx, f, a.dir, "apply", func(s *session) int {
 			o := plan.Options{Parallelism: f.parallelism, Force: force, Allow: consent.allow,
 				AllowUnreachable: consent.allowUnreachable}
-			return exitCode(s.Act(s.ctx, args[0], act, o, a.how(f, l)))
+			how := a.how(f, l)
+			how.Command = "app " + c.Name()
+			return exitCode(s.Act(s.ctx, args[0], act, o, how))
 		})
 	})
 	return c

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"os"
 	"os/user"
 	"slices"
@@ -44,6 +43,8 @@ type How struct {
 	Echo bool
 
 	operation string // see apply.Options
+	// Command is ledger.Record.Command.
+	Command string
 }
 
 // pass is what one pass leaves for the next one.
@@ -60,14 +61,27 @@ type pass struct {
 	again bool
 	// compares says that the previous plan couldn't compare some resources.
 	compares bool
+	// finished says that the turns of earlier runs were finished.
+	finished bool
 }
 
 // told reports whether the previous pass announced this plan.
 func (last *pass) told(p *planner.Plan) bool {
 	if last.images != nil {
-		return maps.Equal(last.changes, changes(p, nil))
+		return last.unannounced(p) == nil
 	}
 	return len(last.notes) > 0 && p.Follows(last.notes)
+}
+
+// unannounced returns the changes of a plan that the one before its images were built didn't have.
+func (last *pass) unannounced(p *planner.Plan) (keys []string) {
+	for key, action := range changes(p, nil) {
+		if was, shown := last.changes[key]; !shown || was != action {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 // Apply makes and carries out plans until the hosts are as declared: a single one, or one for each
@@ -78,6 +92,7 @@ func (s *Session) Apply(ctx context.Context, o plan.Options, how How) (ds diag.L
 	defer s.mu.Unlock()
 	for next := (&pass{saved: how.Saved, again: how.Approved && how.Saved == nil}); next != nil; {
 		next, ds = s.pass(ctx, o, how, next)
+		o.LaterPass = o.LaterPass || next != nil && (next.notes != nil || next.compares)
 		o.Renew = o.Renew && next != nil && next.notes == nil && !next.compares // one pass renews
 	}
 	return ds
@@ -93,6 +108,13 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	o.Events, o.Lacks = s.view.Event, commit.Lacks(ctx, "git", s.config.Dir)
 	p, ds := s.makePlan(ctx, s.config.Desired, o)
 	defer p.Release()
+	if last.saved == nil && !last.finished {
+		if did, ds := s.finishTurns(ctx, p, how); ds.HasErrors() {
+			return nil, ds
+		} else if last.finished = did; did {
+			return last, nil
+		}
+	}
 	ds = Ended(ctx, append(s.refuseOtherSecret(p, ds), s.lacking(ctx, p)...))
 	told := last.told(p)
 	switch {
@@ -105,7 +127,8 @@ func (s *Session) pass(ctx context.Context, o plan.Options, how How, last *pass)
 	case how.Saved != nil:
 		ds = append(ds, s.staleFile(how, "the changes that follow once its images are built"))
 	default:
-		s.view.Say(fmt.Sprintf("After building %s, the plan differs from the one shown before.", strings.Join(last.images, ", ")))
+		s.view.Say(fmt.Sprintf("After building %s, the plan differs from the one shown before, in %s.",
+			strings.Join(last.images, ", "), diag.Listed(last.unannounced(p), 5)))
 	}
 	s.show(p, ds, view.PlanOptions{Expand: how.Expand, Repeated: told && last.images != nil && !ds.HasErrors()})
 	if ds.HasErrors() {
@@ -176,6 +199,7 @@ func (s *Session) after(ctx context.Context, p *planner.Plan, how How) (next *pa
 		s.view.Say("The last rollout was undone. The configuration is unchanged, so the next plan shows its changes again.")
 	case o.Destroy, o.Rollback, p.Later() && p.Empty():
 	case !p.Later():
+		s.sayCrowded(ctx, p)
 		outs, ds := s.outputs(ctx, nil)
 		s.view.Outputs(outs)
 		s.view.Diagnostics(ds)
@@ -289,6 +313,7 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 		events = s.echo
 	}
 	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Head: head, Modified: modified, Operation: how.operation,
+		Command: how.Command,
 		Program: s.o.Program, Holder: by, Stop: stop, LockTimeout: how.LockTimeout,
 		Parallelism: p.Options.Parallelism, Events: events, ClockError: clockError(p.Read.Facts, p.Read.At)})
 	end()

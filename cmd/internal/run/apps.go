@@ -1,20 +1,27 @@
 package run
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/app/translate"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
-// Apps returns the reports of status about the declared apps whose platforms can be reached.
+// Apps returns the reports of status about the apps whose platforms can be reached, declared or not, with what their
+// tasks use. Those that reserve the most memory come first.
 func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -25,13 +32,35 @@ func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 		one.Via = nil // its lane is the first that answers
 		list, names[r.Addr] = append(list, &one), workload(r).Name()
 	}
-	found := s.diagnose(ctx, list, focus{})
-	for _, r := range found.reports {
-		if r.Kind == app.Apps && !r.Unknown {
-			out = append(out, view.App{Report: r, OnPlatform: names[r.Of]})
+	for _, r := range s.config.Desired.Reporters {
+		if _, finds := r.Spec.(bystanders); finds {
+			list = append(list, r)
 		}
 	}
+	meters := s.meters(func(string) bool { return true })
+	found := s.diagnose(ctx, slices.Concat(list, meters), focus{parts: true, earlier: s.sample(ctx, meters)})
+	for _, r := range found.reports {
+		if (r.Kind == app.Apps || r.Kind == app.KindUndeclared) && !r.Unknown {
+			out = append(out, view.App{Report: r, OnPlatform: cmp.Or(names[r.Of], r.Name)})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b view.App) int { return cmp.Compare(app.Reserved(b.Report), app.Reserved(a.Report)) })
+	maps.DeleteFunc(found.errs, func(lane string, _ error) bool { // the use of other hosts is only unknown
+		return !slices.ContainsFunc(list, func(r *plan.Resource) bool { return r.Lane == lane && names[r.Addr] != "" })
+	})
 	return out, Ended(ctx, HostProblems(found.errs))
+}
+
+// sayCrowded names the apps whose tasks share one host after a run that has moved tasks.
+func (s *Session) sayCrowded(ctx context.Context, p *planner.Plan) {
+	if !slices.ContainsFunc(p.Items, func(it *planner.Item) bool { return it.Group != "" && it.Change.Risk.Tasks > 0 }) {
+		return
+	}
+	for _, r := range s.diagnose(ctx, apps(s.config), focus{}).reports {
+		if note, crowded := r.Fact("crowded").Value.(string); crowded {
+			s.view.Say(fmt.Sprintf("%s: %s", r.Of, note))
+		}
+	}
 }
 
 // Export writes the apps and jobs with these addresses, or all, in the format of another tool.
@@ -46,8 +75,7 @@ func (s *Session) Export(to app.Target, addresses []string) (string, diag.List) 
 	})
 	for addr, placeholder := range s.pending {
 		if strings.Contains(text, placeholder) {
-			return "", Problem("Image isn't built", "The digest of %s is unknown. Build it first: clusterform image "+
-				"build", addr)
+			return "", unbuilt(addr)
 		}
 	}
 	switch {
@@ -87,6 +115,7 @@ func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, 
 // alone carries out a plan for one resource and another spec of it.
 func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o plan.Options, how How) diag.List {
 	one, desired := *r, *s.config.Desired
+	desired.Base = s.config.Desired
 	one.Spec, one.Needs, one.Triggers, one.Refuse = spec, nil, nil, nil
 	desired.Resources, desired.Groups, desired.Sequences = []*plan.Resource{&one}, nil, nil
 	o.Targets, o.Events = []string{string(r.Addr)}, s.view.Event
@@ -96,6 +125,11 @@ func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o
 		ds = Ended(ctx, diag.List{HostProblem(r.Lane, err)})
 		s.view.Diagnostics(ds)
 		return ds
+	}
+	if did, failed := s.finishTurns(ctx, p, how); failed.HasErrors() {
+		return failed
+	} else if did {
+		p, ds = s.makePlan(ctx, &desired, o)
 	}
 	ds = Ended(ctx, ds)
 	s.show(p, ds, view.PlanOptions{Expand: how.Expand})
@@ -161,6 +195,40 @@ func (s *Session) Exec(ctx context.Context, name string, which app.Which, comman
 		ds = Ended(ctx, Problem("Command can't run beside the task", "%s: %s", r.Addr, Sentence(err)))
 	}
 	return status, ds
+}
+
+// RunOnce runs a command in a new task of an app, and returns its exit status.
+func (s *Session) RunOnce(ctx context.Context, name string, command []string, out, errs io.Writer) (int, diag.List) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, ds := s.named(ctx, app.Apps, name)
+	if ds != nil {
+		return 0, ds
+	}
+	through, connects := s.lanes.Hosts.(connector)
+	if !connects {
+		return 0, noConnections
+	}
+	a := r.Spec.(app.Resource).App
+	for addr, placeholder := range s.pending {
+		if slices.Contains(a.Images(), placeholder) {
+			return 0, unbuilt(addr)
+		}
+	}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return through.Dial(ctx, r.Lane, network, address)
+	}
+	o, err := app.RunOnce(ctx, a, dial, func(waits string) { fmt.Fprintln(errs, "Waiting for", waits) }, command)
+	fmt.Fprint(out, o.Stdout)
+	fmt.Fprint(errs, o.Stderr)
+	if err != nil {
+		ds = Ended(ctx, Problem("Command can't run in a new task", "%s: %s", r.Addr, Sentence(err)))
+	}
+	return o.Status, ds
+}
+
+func unbuilt[A ~string](image A) diag.List {
+	return Problem("Image isn't built", "The digest of %s is unknown. Build it first: clusterform image build", image)
 }
 
 // hostOf returns the declared host with one of these names or addresses. Hosts that aren't

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/steps"
@@ -44,13 +45,16 @@ func (c connection) name() string {
 
 func (c connection) peers() []string { return append([]string{c.Host}, c.behind...) }
 
+// services are those of its apps; see plan.Finding.Lacks.
+func (c connection) services() []string {
+	return providers.Map(c.Apps, func(a plan.Addr) string { return string(a) })
+}
+
 func (c connection) query() plan.Query {
 	if c.Site == "" {
 		return steps.TCP{Address: c.Address, Timeout: connectTimeout}
 	}
-	host, path, _ := strings.Cut(c.Site, "/")
-	return steps.HTTP{Method: http.MethodHead, URL: "http://" + c.Address + "/" + path,
-		Headers: map[string]string{"Host": host}, Timeout: cmp.Or(c.timeout, connectTimeout)}
+	return c.Request(cmp.Or(c.timeout, connectTimeout))
 }
 
 // turnsAway reports whether a route limits its clients on purpose. Any route may limit their rate.
@@ -71,12 +75,21 @@ func (c connection) routeFindings(a steps.HTTPFact) (out []plan.Finding) {
 		return []plan.Finding{silence, silence}
 	}
 	if status >= http.StatusBadRequest && !c.turnsAway(status) {
-		out = append(out, plan.Finding{Problem: fmt.Sprint("it answers with status ", status), Symptom: plan.RouteDown})
+		f := plan.Finding{Problem: fmt.Sprint("it answers with status ", status), Symptom: plan.RouteDown}
+		if len(c.Apps) > 0 && !unanswered(status) {
+			f.Symptom, f.Lacks = plan.WrongAnswers, c.services()
+		}
+		out = append(out, f)
 	}
-	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
+	if unanswered(status) {
 		out = append(out, plan.Finding{Problem: "no task answers", Symptom: plan.RouteDown})
 	}
 	return out
+}
+
+// unanswered reports whether a status comes from a proxy that no task answers.
+func unanswered(status int) bool {
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
 }
 
 // findings judges the answer to its query.
@@ -193,8 +206,17 @@ func (c *clients) add(x connection) {
 	}
 }
 
+// erred is an error with which an app has answered. The proxy counts our requests with those of users, so it stands for
+// a while before we ask again.
+type erred struct {
+	answer steps.HTTPFact
+	at     time.Time
+}
+
+const errorStands = 7 * time.Second
+
 // try reports on the connections from and to some hosts.
-func (c *clients) try(read plan.Reader, hosts []string) (out []plan.Report) {
+func (c *clients) try(read plan.Reader, hosts []string, errors map[string]erred) (out []plan.Report) {
 	concerned := map[string]bool{}
 	for _, host := range hosts {
 		concerned[host] = true
@@ -204,12 +226,21 @@ func (c *clients) try(read plan.Reader, hosts []string) (out []plan.Report) {
 	})
 	asked := map[string][]plan.Query{}
 	for _, x := range list {
-		asked[x.from] = append(asked[x.from], x.query())
+		if time.Since(errors[x.query().Key()].at) > errorStands {
+			asked[x.from] = append(asked[x.from], x.query())
+		}
 	}
 	facts := read(asked)
 	for _, x := range list {
-		answer := facts[x.from][x.query().Key()]
+		key := x.query().Key()
+		answer, isNew := facts[x.from][key]
+		if time.Since(errors[key].at) <= errorStands && !isNew {
+			answer = errors[key].answer
+		}
 		a, isHTTP := answer.(steps.HTTPFact)
+		if isNew && len(x.Apps) > 0 && a.Status >= http.StatusInternalServerError && !unanswered(a.Status) {
+			errors[key] = erred{a, time.Now()}
+		}
 		refused := isHTTP && a.Status == 0 && !a.Late // the port has a report of its own
 		out = append(out, plan.Report{Of: x.of, Kind: "connection", Name: x.name(), Host: x.from, Peers: x.peers(),
 			Findings: x.findings(answer), Unknown: answer == nil || refused})

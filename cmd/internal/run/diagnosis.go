@@ -30,7 +30,11 @@ type diagnosis struct {
 }
 
 // bystanders is the spec of a reporter that finds the apps of a platform which no block declares.
-type bystanders interface{ Undeclared(plan.Facts) []app.App }
+type bystanders interface {
+	Undeclared(plan.Facts) []app.App
+	// Room says whether all apps would fit without the largest host. name returns the declared name of a host.
+	Room(f plan.Facts, name func(string) string) []plan.Report
+}
 
 // mostLogs limits the apps whose logs are read: each takes three requests.
 const mostLogs = 10
@@ -65,6 +69,7 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 		for _, a := range spec.Undeclared(in.Facts) {
 			out = append(out, app.DiagnoseUndeclared(a, in.Facts, d.observer(r.Lane, a)))
 		}
+		out = append(out, spec.Room(in.Facts, d.observer(r.Lane, nil).Host)...)
 	default:
 		if l := d.ledgers[r.Lane]; l != nil && r.NotAHost {
 			if entry, known := l.Owned[string(r.Addr)]; known {

@@ -28,12 +28,13 @@ type examiner struct {
 	findPrograms steps.Output
 	found        map[string][]string // by host
 	begun        bool
+	errors       map[string]erred // by key of a request
 }
 
 // examiner implements plan.Desired.Examiner.
 func (o *opened) examiner(pass *plan.Desired, foreign map[string][]plan.Claim) plan.Examiner {
 	e := &examiner{opened: o, reporters: o.reporters(pass), foreign: map[string][]uint16{},
-		programs: map[string]plan.Addr{}, found: map[string][]string{}}
+		programs: map[string]plan.Addr{}, found: map[string][]string{}, errors: map[string]erred{}}
 	for _, r := range e.reporters {
 		if a, isApp := r.Spec.(app.Resource); isApp {
 			for _, word := range a.HostPrograms() {
@@ -83,7 +84,7 @@ func (e *examiner) examine(read plan.Reader, hosts []string) (out []plan.Report)
 			out = append(out, e.programsOn(host, facts[host])...)
 		}
 	}
-	return append(out, clients.try(read, hosts)...)
+	return append(out, clients.try(read, hosts, e.errors)...)
 }
 
 func (e *examiner) queries(r *plan.Resource) []plan.Query {

@@ -142,7 +142,8 @@ func (l *daemonLog) fileLines(answer string, last bool) (list []view.LogLine, cu
 	if name := path.Base(l.at.File); name == "syslog" || name == "messages" {
 		list = slices.DeleteFunc(list, func(x view.LogLine) bool { return !strings.Contains(x.Text, " "+x.Daemon+"[") })
 	}
-	return list, cut
+	// Mesos has the flag quiet because this line has the logins of registries.
+	return slices.DeleteFunc(list, func(x view.LogLine) bool { return strings.Contains(x.Text, "] Flags at startup: ") }), cut
 }
 
 // withoutSecrets hides what looks like a secret. A log also has those that the configuration no longer declares.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clusterform/clusterform/plan"
 )
@@ -29,6 +28,9 @@ func lost(errs map[string]error) []plan.Report {
 			continue
 		} else if on != nil && on.Step != "" {
 			f = plan.Finding{Problem: failure(on.Step), Remedy: on.Reason}
+			if on.Step == "port" {
+				f.Remedy += "\nIf it is gone for good, declare another host in its place: clusterform apply -forget=" + name
+			}
 		}
 		out = append(out, plan.Report{Kind: "host", Name: name, Host: name, Findings: []plan.Finding{f}})
 	}
@@ -36,16 +38,10 @@ func lost(errs map[string]error) []plan.Report {
 }
 
 func failure(step string) string {
-	var passed []string
 	for _, w := range way {
-		if w.step != step {
-			passed = append(passed, w.step)
-			continue
-		}
-		if len(passed) == 0 {
+		if w.step == step {
 			return w.failed
 		}
-		return w.failed + " (already right: " + strings.Join(passed, ", ") + ")"
 	}
 	return "the connection through the " + step + " fails"
 }

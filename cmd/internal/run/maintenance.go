@@ -40,7 +40,7 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 		s.view.Diagnostics(ds)
 		return ds
 	}
-	o.Maintenance, o.Events = m.Operation, s.view.Event
+	o.Maintenance, o.Events, m.Strands = m.Operation, s.view.Event, o.Allows(plan.AllowKills)
 	if one {
 		by := Holder()
 		o.EvenIfDrained = m.Hosts
@@ -54,12 +54,20 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 func (s *Session) maintain(ctx context.Context, m Maintenance, o plan.Options, how How) diag.List {
 	declared := s.config.Desired
 	d, resumed := m.Desired(declared), false
-	for again := how.Approved; ; {
+	for again, finished := how.Approved, false; ; {
 		o.Limit = m.Hosts // also keeps the plan away from hosts that have left the configuration
 		p, ds := s.makePlan(ctx, d, o)
 		if m.Operation == maintenance.Undrain && !m.Reinstalled && p.Read.Reinstalled(m.Hosts[0]) {
 			m.Reinstalled = true
 			return s.maintain(ctx, m, o, how)
+		}
+		if !finished {
+			did, ds := s.finishTurns(ctx, p, how)
+			if finished = did; ds.HasErrors() {
+				return ds
+			} else if did {
+				continue
+			}
 		}
 		if part, begun := m.Begun(declared, p.Read.Facts); begun && !resumed && ctx.Err() == nil {
 			s.view.Say("An earlier run didn't finish on " + diag.Listed(part.Hosts, 10) +

@@ -2,20 +2,19 @@ package run
 
 import (
 	"fmt"
+	"maps"
 	"net"
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/steps"
 )
 
 // Only a request shows whether users are served. Status has nothing to compare with, so it asks on the proxy's own
-// host, where no firewall is in the way, and takes any answer of an app for a good one.
+// host, where no firewall is in the way. An app's own error counts only if it repeats, and nobody else gets good answers.
 
 // A host sends 16 requests at a time, so its routes take 10 seconds at most.
 const mostRoutes, routeTimeout = 32, 5 * time.Second
@@ -40,6 +39,7 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 		return
 	}
 	facts := read(asked)
+	repeat(routes, facts, read)
 	for r, list := range routes {
 		found := plan.Finding{Symptom: plan.RouteDown, Remedy: "Look at their apps: clusterform app list"}
 		var failing []string
@@ -48,12 +48,12 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 			switch {
 			case a.Late && a.Taken:
 				failing = append(failing, fmt.Sprintf("%s (no answer within %s)", c.Site, routeTimeout))
-			case a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout:
+			case unanswered(a.Status), c.onlyErrs(a) && !s.reportsErrors(r.Lane, c.Apps):
 				failing = append(failing, fmt.Sprintf("%s (status %d)", c.Site, a.Status))
 			default:
 				continue
 			}
-			found.Lacks = append(found.Lacks, providers.Map(c.Apps, func(a plan.Addr) string { return string(a) })...)
+			found.Lacks = append(found.Lacks, c.services()...)
 		}
 		own := reach.Proxy(r.Lane)
 		if slices.ContainsFunc(s.reports, func(x plan.Report) bool { return x.Service == own && !x.Serves }) {
@@ -64,4 +64,39 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 			s.reports[at].Findings = append(s.reports[at].Findings, found)
 		}
 	}
+}
+
+// onlyErrs reports whether an app has answered with an error, and its users don't show that it works.
+func (c connection) onlyErrs(a steps.HTTPFact) bool {
+	return reach.IsError(a.Status) && !unanswered(a.Status) && !c.InUse
+}
+
+// mostRepeats is how often a request is repeated. Some apps always fail a part of theirs.
+const mostRepeats = 5
+
+// repeat replaces such errors with later answers.
+func repeat(routes map[*plan.Resource][]connection, facts map[string]plan.Facts, read plan.Reader) {
+	for range mostRepeats {
+		asked := map[string][]plan.Query{}
+		for r, list := range routes {
+			for _, c := range list {
+				if a, _ := facts[r.Lane][c.query().Key()].(steps.HTTPFact); c.onlyErrs(a) {
+					asked[r.Lane] = append(asked[r.Lane], c.query())
+				}
+			}
+		}
+		if len(asked) == 0 {
+			return
+		}
+		for lane, more := range read(asked) {
+			maps.Copy(facts[lane], more)
+		}
+	}
+}
+
+// reportsErrors reports whether the proxy on a host has counted the errors of some apps.
+func (s *survey) reportsErrors(host string, apps []plan.Addr) bool {
+	return slices.ContainsFunc(s.reports, func(r plan.Report) bool {
+		return r.Kind == reach.Route && r.Host == host && slices.Contains(r.Findings[0].Lacks, string(apps[0]))
+	})
 }

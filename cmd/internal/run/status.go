@@ -14,6 +14,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
@@ -35,6 +36,7 @@ func (s *Session) Status(ctx context.Context, limit ...string) ([]plan.Report, d
 		got, _ := s.readings(ctx, within.lanes(asked))
 		return factsOf(got)
 	})
+	found.reports = append(found.reports, s.unfinishedPasses(ctx, found.ledgers)...)
 	elsewhere := func(r plan.Report) bool { return r.Host != "" && !selects(r.Host) }
 	return slices.DeleteFunc(explain(found.reports), elsewhere), Ended(ctx, nil)
 }
@@ -87,6 +89,7 @@ func (o *opened) diagnose(ctx context.Context, rs []*plan.Resource, within focus
 	s.use, s.parts = samplesOf(rs, facts, within.earlier), within.parts
 	all := slices.Concat(s.explained(rs, read), clocks(facts, began, took),
 		lastChange(ledgers, len(facts)), lost(s.errs))
+	all = slices.DeleteFunc(all, func(r plan.Report) bool { return r.Kind == reach.Route && r.Well() })
 	s.reports = withDrains(merge(withOpen(all)), ledgers)
 	return s
 }
@@ -229,6 +232,9 @@ func placed(r *plan.Resource, list []plan.Report, lost bool) []plan.Report {
 		if x.Name = cmp.Or(x.Name, x.Host); r.NotAHost {
 			x.Name = cmp.Or(x.Name, r.Lane)
 		}
+		for n := range x.Findings {
+			x.Findings[n].Remedy = strings.ReplaceAll(x.Findings[n].Remedy, linux.OwnHost, r.Lane)
+		}
 		if lost {
 			x.Facts, x.Findings, x.Notes, x.Wants, x.Unknown = nil, nil, nil, nil, true
 		}
@@ -278,6 +284,7 @@ func lastChange(ledgers map[string]*ledger.Ledger, asked int) []plan.Report {
 			continue
 		}
 		rolledBack := func(r ledger.Run) bool { return r.Run == l.Run && r.RolledBack() }
+		out = append(out, openTurns(name, l)...)
 		if l.Checks != nil {
 			out = append(out, pendingChecks(name, l.Checks))
 		} else if l.Unsettled && !slices.ContainsFunc(runs, rolledBack) {

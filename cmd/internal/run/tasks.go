@@ -37,7 +37,7 @@ func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds
 	defer s.mu.Unlock()
 	through, ok := s.lanes.Hosts.(connector)
 	if !ok {
-		return nil, Problem("No connections through hosts", "The hosts of this run forward no connections, and a scheduler needs one.")
+		return nil, noConnections
 	}
 	found, ds := s.recheck(ctx, t.Hosts)
 	for _, c := range mesos.Clusters(s.config.Desired) {
@@ -52,6 +52,9 @@ func (s *Session) Verify(ctx context.Context, t Tasks) (list []view.Verified, ds
 	}
 	return list, Ended(ctx, ds)
 }
+
+var noConnections = Problem("No connections through hosts",
+	"The hosts of this run forward no connections, and a scheduler needs one.")
 
 func (o *opened) verify(ctx context.Context, k *mesos.Canary, t Tasks,
 	through connector) (list []view.Verified, ds diag.List) {

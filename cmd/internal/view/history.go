@@ -46,13 +46,18 @@ func (r *PastRun) Add(host string, own *ledger.Record) {
 func (r *PastRun) object() map[string]any {
 	changes := []any{}
 	for _, c := range r.changes {
-		changes = append(changes, map[string]any{"address": c.Addr, "action": c.Action, "outcome": c.Outcome,
-			"hosts": r.on[c]})
+		change := map[string]any{"address": c.Addr, "action": c.Action, "outcome": c.Outcome, "hosts": r.on[c]}
+		if changes = append(changes, change); c.Gist != "" {
+			change["gist"] = c.Gist
+		}
 	}
 	o := map[string]any{"type": "run", "id": r.Run, "by": r.By, "started": r.Begun.UTC().Format(time.RFC3339),
 		"operation": cmp.Or(r.Operation, "unknown"), "outcome": cmp.Or(r.Outcome, "unknown"), "commit": r.Commit,
 		"modified": r.Modified, "hosts": r.hosts, "changes": changes, "more_changes": r.More, "adopted": r.Adopted,
 		"restored_hosts": append([]string{}, r.restored...), "removed_hosts": append([]string{}, r.Removed...)}
+	if r.Command != "" {
+		o["command"] = r.Command
+	}
 	if r.Program != "" {
 		o["clusterform"] = r.Program
 	}
@@ -63,7 +68,7 @@ func (r *PastRun) object() map[string]any {
 }
 
 func (r *PastRun) heading() string {
-	parts := []string{r.Begun.UTC().Format(time.RFC3339), r.By, r.Operation + " " + r.Outcome}
+	parts := []string{r.Begun.UTC().Format(time.RFC3339), r.By, cmp.Or(r.Command, r.Operation) + " " + r.Outcome}
 	if r.Operation == "" {
 		parts[2] = "no details recorded"
 	}
@@ -96,6 +101,9 @@ func (r *PastRun) details(most int) (lines []string) {
 		line := fmt.Sprintf("%-3s %s  on %s", c.Action.Symbol(), c.Addr, someOf(r.on[c], most))
 		if c.Outcome != ledger.Succeeded {
 			line += ": " + c.Outcome
+		}
+		if c.Gist != "" {
+			line += "  " + c.Gist
 		}
 		lines = append(lines, line)
 	}

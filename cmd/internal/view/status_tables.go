@@ -59,6 +59,10 @@ func (s *Stream) tables(list []plan.Report, o ReportOptions) string {
 		switch first := same[0]; {
 		case first.Kind == "last change":
 			footer = oneLine("Last change: "+joined(", ", first.Name, stateOf(first))) + "\n" + footer
+		case first.Kind == "room":
+			for _, r := range same {
+				footer += oneLine("Room: "+r.Fact("state").Text) + "\n"
+			}
 		case first.Kind == "access":
 			footer += oneLine("Open: "+first.Fact("open").Text) + "\n"
 		case first.Kind == "this machine", first.Kind == "cluster", first.Kind == "check": // they have only findings
@@ -224,7 +228,7 @@ func (s *Stream) tableOf(same []plan.Report, columns []column, all bool) string 
 	return s.grid(headers, rows)
 }
 
-// App is the report of a declared app.
+// App is the report of an app.
 type App struct {
 	plan.Report
 	OnPlatform string // its name there
@@ -241,13 +245,16 @@ func Apps(s *Stream, apps []App, asJSON bool) {
 			shown.Findings, shown.Unknown = nil, true
 		}
 		told[a.Fact("state").Value] = true
+		if a.Kind != "app" {
+			shown.Kind, shown.Name, shown.Notes = "app", a.Name+" (undeclared)", nil
+		}
 		reports = append(reports, shown)
 		list, _ := a.Fact("urls").Value.([]string)
 		for _, url := range list {
 			urls = append(urls, gridRow{cells: []string{a.Name, url}})
 		}
 		if asJSON {
-			o := map[string]any{"type": "app", "address": a.Of, "name": a.OnPlatform,
+			o := map[string]any{"type": a.Kind, "address": a.Of, "name": a.OnPlatform,
 				"findings": findingObjects(a.Findings)}
 			for _, f := range a.Facts {
 				o[f.Name] = f.Value
@@ -256,7 +263,8 @@ func Apps(s *Stream, apps []App, asJSON bool) {
 		}
 	}
 	if !asJSON && len(apps) > 0 {
-		s.Print(joined("\n", s.problems(reports, true), s.tableOf(reports, appColumns, true),
+		sized := slices.Insert(slices.Clone(appColumns), 1, column{"MEMORY (MB)", "memory_bytes"}, column{"CPUS", "cpus"})
+		s.Print(joined("\n", s.problems(reports, true), s.tableOf(reports, sized, true),
 			s.grid([]string{"APP", "URL"}, urls)))
 	}
 }

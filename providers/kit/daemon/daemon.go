@@ -44,6 +44,7 @@ type Daemon struct {
 func New(in *providers.Instance, host, prefix, group, service string) *Daemon {
 	d := &Daemon{Host: host, Group: group, Source: in.Range, in: in, prefix: prefix, resources: new([]*plan.Resource)}
 	d.Service.Name, d.Service.Enabled, d.Service.Running = service, linux.On(), linux.On()
+	d.Service.host = host
 	return d
 }
 

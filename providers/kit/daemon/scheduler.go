@@ -27,6 +27,8 @@ type Scheduler struct {
 	// which the scheduler has the Path.
 	Stored func(zooKeeper io.Reader, path string) ([]census.Workload, error)
 	Path   string
+	// Declared is set with Stored. It returns the routes that the labels of an app's block ask for.
+	Declared func(name string) census.Workload
 	// Owner tells from the id of a task on a worker its workload, with the task as Read would list it.
 	Owner func(task string) census.Workload
 }

@@ -25,6 +25,9 @@ type Service struct {
 	Scheduler *Scheduler `json:"-"`
 	Worker    *Worker    `json:"-"`
 	Peers     Peers      `json:"-"`
+	// Errors are those that its provider knows. Data may be nil.
+	Errors []linux.LoggedError `json:"-"`
+	Data   *Data               `json:"-"`
 	// Access is that of its block.
 	Access *Access `json:"-"`
 	// Watched: it is a part of a member whose Health tells if it hangs.
@@ -36,6 +39,7 @@ type Service struct {
 
 	// group is set by Roll: the resources of other blocks that trigger the service join it.
 	group string
+	host  string
 }
 
 // Role is what a daemon is to its cluster. It may also be a Comparer, a Returner and a Claimer.
@@ -167,6 +171,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 		in.Owned == nil && !unit.Running() && Starts(c.Ops) {
 		c.Finders = append(c.Finders, s.Access)
 	}
+	s.offerRepair(&c, in)
 	return c
 }
 

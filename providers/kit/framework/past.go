@@ -140,7 +140,11 @@ func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []pla
 func (f *Framework) refusePast(facts map[string]plan.Facts) *plan.Refusal {
 	for _, host := range slices.Sorted(maps.Keys(facts)) {
 		was := f.past(facts[host])
-		if !slices.Contains(f.Hosts(), host) || was == nil || f.beginsAnew(facts[host]) {
+		unit, _ := steps.Service{Name: f.Name}.In(facts[host])
+		_, hasPrincipal := was["mesos_authentication_principal"]
+		env, _ := pastFile(f.EnvironmentPath()).In(facts[host])
+		purged := !unit.Running() && !hasPrincipal && env.Kind == steps.Absent && !f.directory()
+		if !slices.Contains(f.Hosts(), host) || was == nil || purged || f.beginsAnew(facts[host]) {
 			continue
 		}
 		if p := was["mesos_authentication_principal"]; p != f.principal {

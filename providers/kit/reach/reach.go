@@ -6,9 +6,13 @@
 package reach
 
 import (
+	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -25,6 +29,41 @@ type Server struct {
 	Restricted bool
 	// Apps get the requests for the site. There are none while it can't connect to any task.
 	Apps []plan.Addr
+	// InUse says that its users get good answers now.
+	InUse bool
+}
+
+// Route is the Kind of the reports about what the users of a route get.
+const Route = "route"
+
+// Request returns our own request for the site. It changes nothing.
+func (s Server) Request(timeout time.Duration) steps.HTTP {
+	host, path, _ := strings.Cut(s.Site, "/")
+	return steps.HTTP{Method: http.MethodHead, URL: "http://" + s.Address + "/" + path,
+		Headers: map[string]string{"Host": host}, Timeout: timeout}
+}
+
+// Status sends that request, and returns the status of its answer; 0 for none.
+func (s Server) Status(ctx context.Context, via http.RoundTripper) int {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	q := s.Request(0)
+	request, err := http.NewRequestWithContext(ctx, q.Method, q.URL, nil)
+	if err != nil {
+		return 0
+	}
+	request.Host = q.Headers["Host"]
+	answer, err := via.RoundTrip(request)
+	if err != nil {
+		return 0
+	}
+	answer.Body.Close()
+	return answer.StatusCode
+}
+
+// IsError reports whether that request has failed. With 501, the app only doesn't know its method.
+func IsError(status int) bool {
+	return status >= http.StatusInternalServerError && status != http.StatusNotImplemented
 }
 
 // Advertiser is a plan.StatusReporter that tells clients where to connect. A server without a Host is on the

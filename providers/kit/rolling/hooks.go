@@ -17,7 +17,7 @@ import (
 type commands struct {
 	before, after providers.Attr[string]
 	timeout       time.Duration
-	// dir is where hosts note that a turn has begun.
+	// dir has the markers of plan.Marked.
 	dir string
 }
 
@@ -55,16 +55,19 @@ func (r Policy) Hooks(group string) plan.Hooks {
 	}
 }
 
-// turn is that of one host. Its marker exists from the start of a turn until one has succeeded, so that a later run
-// finishes a turn that failed or was killed.
+// turn is that of one host. It is open until after has run for a success.
 type turn struct {
 	commands
 	group, host string
 	marker      steps.File
 }
 
+func (t turn) addr(name string) plan.Addr {
+	return plan.Addr(fmt.Sprintf("%s.%s[%q]", t.group, name, t.host))
+}
+
 func (t turn) resource(name string, at diag.Range, spec plan.Spec) *plan.Resource {
-	return &plan.Resource{Addr: plan.Addr(fmt.Sprintf("%s.%s[%q]", t.group, name, t.host)), Lane: t.host, Source: at,
+	return &plan.Resource{Addr: t.addr(name), Lane: t.host, Source: at,
 		Within: "rollout", Group: t.group, Spec: spec, Words: plan.Words{Command: "rollout", Verb: "run " + name}}
 }
 
@@ -82,48 +85,54 @@ func running(name, script string, ops ...plan.Operation) plan.Change {
 		Deltas: []plan.Delta{{Field: name, After: script, Text: strings.Contains(script, "\n")}}}
 }
 
-func incidental(c steps.Command) steps.Command {
-	c.Incidental = true
-	return c
-}
-
 type beforeHook struct{ turn }
 
 func (h beforeHook) Diff(in plan.Input) plan.Change {
 	if len(in.Changed) == 0 {
 		return plan.NoChange()
 	}
-	var ops []plan.Operation
+	c := plan.Change{Action: plan.Wait}
+	if h.before.Set {
+		c = running("before", h.before.V, h.run("before", h.before.V))
+	}
 	if h.after.Set {
-		ops = append(ops, incidental(steps.Mark("note the start of the turn", h.marker.Path, h.group)))
+		c.Opens = &plan.Turn{By: h.addr("after"), Group: h.group}
 	}
-	if !h.before.Set {
-		return plan.Change{Action: plan.Wait, Ops: ops}
-	}
-	return running("before", h.before.V, append(ops, h.run("before", h.before.V))...)
+	return c
 }
 
 type afterHook struct{ turn }
 
-var _ plan.Finisher = afterHook{}
+var (
+	_ plan.Finisher = afterHook{}
+	_ plan.Marked   = afterHook{}
+)
+
+// IsMarked implements plan.Marked.
+func (h afterHook) IsMarked(f plan.Facts) bool {
+	marker, _ := h.marker.In(f)
+	return marker.Kind == steps.Regular
+}
 
 func (h afterHook) Diff(in plan.Input) plan.Change {
-	marker, _ := h.marker.In(in.Facts)
-	unfinished := marker.Kind == steps.Regular
-	if len(in.Changed) == 0 && !unfinished {
+	if len(in.Changed) == 0 && in.Facts[plan.TurnKey(h.group)] == nil {
 		return plan.NoChange()
 	}
-	c := running("after", h.after.V, h.Finish(ledger.Succeeded),
-		incidental(steps.Unmark("note the end of the turn", h.marker.Path)))
-	if len(in.Changed) == 0 {
+	c := running("after", h.after.V, h.Finish(plan.Turn{}, ledger.Succeeded)...)
+	if c.Closes = true; len(in.Changed) == 0 {
 		c.Why = []string{"an earlier run didn't finish the host's turn"}
+	}
+	if h.IsMarked(in.Facts) {
+		unmark := steps.Unmark("note the end of the turn", h.marker.Path)
+		unmark.Incidental = true
+		c.Ops = append(c.Ops, unmark)
 	}
 	return c
 }
 
 // Finish implements plan.Finisher.
-func (h afterHook) Finish(outcome string) plan.Operation {
+func (h afterHook) Finish(_ plan.Turn, outcome string) []plan.Operation {
 	c := h.run("after", h.after.V)
 	c.Env["CLUSTERFORM_OUTCOME"] = outcome
-	return c
+	return []plan.Operation{c}
 }

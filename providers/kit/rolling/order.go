@@ -5,53 +5,79 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/rollout"
 	"github.com/clusterform/clusterform/providers"
 )
 
-// Order decides in which batches members are changed. Members that don't serve come first, since
-// nobody misses them. Then come those that keep their tasks, so that tasks of others can move there
-// and stay. Members that are removed are next, or tasks of the remaining ones would move there and
-// have to move again. The others come last. The first members are the canaries. All batches have the
-// sizes asked for, within the number that may be unavailable. With an order by a label, a batch has
-// only one value of it, and among the members that stay, one value is completed before the next one
-// begins.
+// Order decides in which batches members are changed. Members that don't serve come first, since nobody misses them.
+// The others get turns, and rollout.Pace divides these.
 func (r Policy) Order(all []Server) [][]string {
 	room := r.room(all)
-	all = slices.DeleteFunc(slices.Clone(all), func(s Server) bool { return !s.Changing })
-	of := Sort(all)
-	n := len(of.Serving) + len(of.Leaving)
-	batch, canaries := 0, r.canary
+	of := Sort(providers.Filter(all, func(s Server) bool { return s.Changing }))
 	var b Batches
 	for _, rack := range r.racks(of.New) {
 		b.Together(rack)
 	}
-	inBatches := func(list []Server) {
-		for len(list) > 0 {
-			size := min(room, r.size(batch, n), len(list))
-			b.Together(list[:size])
-			list = list[size:]
+	var hosts []rollout.Host
+	room = min(room, r.AtMost(len(of.Serving)+len(of.Leaving)))
+	for turn, list := range r.turns(of) {
+		for _, s := range list {
+			hosts = append(hosts, rollout.Host{Lane: s.Lane, Turn: turn, Suspect: s.Suspect, Tasks: s.Tasks,
+				Loads: []rollout.Load{{Of: "members", Takes: 1, Room: room}}})
+		}
+	}
+	if r.canary > 0 || len(r.batches) > 0 || r.max.All() {
+		return append(b, r.sized(rollout.Sorted(hosts), of, room)...)
+	}
+	for _, batch := range new(rollout.Pace).Batches(hosts) {
+		b = append(b, rollout.Lanes(batch))
+	}
+	return b
+}
+
+// turns begins with the members on which a change has failed before. Then come those that keep their tasks, so that
+// tasks of others can move there and stay. Members that are removed are next, or tasks of the remaining ones would move
+// there and have to move again. With an order by a label, each of its values has a turn instead.
+func (r Policy) turns(of Roles) [][]Server {
+	if r.label != "" {
+		return slices.Concat(r.racks(of.Leaving), r.racks(of.Serving))
+	}
+	const suspects, keepers, leaving, others = 0, 1, 2, 3
+	turns := [][]Server{leaving: of.Leaving, others: nil}
+	moves := slices.ContainsFunc(slices.Concat(of.Serving, of.Leaving), func(s Server) bool { return s.Moves })
+	for _, s := range of.Serving {
+		turn := others
+		if s.Suspect {
+			turn = suspects
+		} else if moves && !s.Moves {
+			turn = keepers
+		}
+		turns[turn] = append(turns[turn], s)
+	}
+	return turns
+}
+
+// sized divides turns into the batches that the block asks for. The first members that stay are the canaries.
+func (r Policy) sized(hosts []rollout.Host, of Roles, room int) (batches [][]string) {
+	n, batch, canaries := len(hosts), 0, r.canary
+	for len(hosts) > 0 {
+		size := r.size(batch, n)
+		leaves := slices.ContainsFunc(of.Leaving, func(s Server) bool { return s.Lane == hosts[0].Lane })
+		if canaries > 0 && !leaves {
+			size = min(canaries, r.AtMost(n))
+		}
+		size = min(size, room, len(hosts))
+		for hosts[size-1].Turn != hosts[0].Turn {
+			size--
+		}
+		if canaries > 0 && !leaves {
+			canaries -= size
+		} else {
 			batch++
 		}
+		batches, hosts = append(batches, rollout.Lanes(hosts[:size])), hosts[size:]
 	}
-	stay := func(list []Server) {
-		for _, rack := range r.racks(list) {
-			first := min(canaries, len(rack))
-			b.AtMost(min(room, r.AtMost(n)), rack[:first])
-			canaries -= first
-			inBatches(rack[first:])
-		}
-	}
-	moving := of.Serving
-	if r.label == "" && slices.ContainsFunc(all, func(s Server) bool { return s.Moves }) {
-		moves := func(s Server) bool { return s.Moves }
-		stay(slices.DeleteFunc(slices.Clone(moving), moves))
-		moving = slices.DeleteFunc(slices.Clone(moving), func(s Server) bool { return !moves(s) })
-	}
-	for _, rack := range r.racks(of.Leaving) {
-		inBatches(rack)
-	}
-	stay(moving)
-	return b
+	return batches
 }
 
 // room is how many members may be disturbed in addition to those that are down and stay down.

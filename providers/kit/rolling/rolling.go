@@ -39,12 +39,16 @@ type Server struct {
 	Leaving  bool
 	// Moves: its change moves tasks to others.
 	Moves bool
+	// Tasks and Suspect are those of rollout.Host.
+	Tasks   int
+	Suspect bool
 }
 
 // Of copies what the plan knows of a member. The caller sets Leads, Data and Lost from the
 // member's facts.
 func Of(m plan.Member) Server {
-	return Server{Lane: m.Lane, Serving: m.Serving, Changing: m.Changing, Leaving: m.Leaving, Moves: m.Moves}
+	return Server{Lane: m.Lane, Serving: m.Serving, Changing: m.Changing, Leaving: m.Leaving, Moves: m.Moves,
+		Tasks: m.Tasks, Suspect: m.Suspect}
 }
 
 // Roles are the members of a group by their role in a rollout. Every member is in one list, in

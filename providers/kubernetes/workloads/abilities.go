@@ -12,6 +12,7 @@ var appsWithout = []app.Excuse{
 	app.Without[app.Comparer]("a move away from it names no drift"),
 	app.Without[app.Labeller]("proxies get the declared labels with the routes"),
 	app.Without[app.CheckLogger]("the output of probes isn't read"),
+	app.Without[app.Runner]("clusterform's scheduler is one for Mesos"),
 	app.Without[app.Replacer]("its scheduler spreads the tasks of a restart"),
 	app.Without[app.Source]("data is only copied from Marathon"),
 	app.Without[app.Preparer]("the image isn't tried on the node before a copy"),

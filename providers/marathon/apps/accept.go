@@ -64,6 +64,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	}
 	a := w.app()
 	a.restrict()
+	a.spec = s
 	a.agents, a.declared = agentsOf(in, s)
 	a.overlaps, a.listening = s.Overlap.V, w.listeningChecks()
 	for _, v := range s.Volumes {
@@ -75,7 +76,8 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 			a.portable = append(a.portable, dir)
 		}
 	}
-	if a.tested = s.TestInstance.V; a.tested && !canBeCopied(w.Def) {
+	a.tested, a.sites = s.TestInstance.Or(suitsTest(s, w.Def)), sitesOf(s)
+	if a.tested && !canBeCopied(w.Def) {
 		w.Diags = append(w.Diags, diag.Errorf(s.TestInstance.At, "App can't have a test instance",
 			"Pods, and apps with persistent or external volumes, can't have a test instance. Remove test_instance.")...)
 	}

@@ -190,11 +190,13 @@ type App struct {
 	portable []string
 	// tested: its block allows a test instance. overlaps: it asks for successors beside old tasks.
 	tested, overlaps bool
+	sites            map[int]string // see sitesOf
 	// unprivileged says that its user is the cluster's default, and tokenless that its next change adds an empty
 	// mesos.TokenVariable; see restrict.
 	unprivileged, tokenless bool
 	// listening has the checks that it gets with its next change, by their fields; see listeningChecks.
 	listening object
+	spec      *app.Spec // nil unless it is declared
 }
 
 var _ app.App = App{}

@@ -21,6 +21,11 @@ func (s serving) complete(scheduler *daemon.Scheduler) {
 	scheduler.Owner = ownerOfTask
 	scheduler.HasVolumes = true
 	scheduler.Stored = storedCensus
+	scheduler.Declared = func(id string) census.Workload {
+		shown := shownToProxies(s.seen.app(s.Platform, id).def)
+		l := labelledPorts{Labels: shown.Labels, PortDefinitions: make([]struct{}, len(shown.Ports))}
+		return census.Workload{Name: id, Traefik: accessByTraefik(l.Labels), Ports: l.access()}
+	}
 }
 
 func (s serving) census(f plan.Facts) ([]census.Workload, error) {

@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
 	"github.com/clusterform/clusterform/providers/mesos/sandbox"
+	"github.com/clusterform/clusterform/providers/mesos/workload"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -229,6 +231,7 @@ func (p Platform) reporters(in *providers.Instance) []*plan.Resource {
 var _ interface {
 	StatusQueries() []plan.Query
 	Undeclared(plan.Facts) []app.App
+	Room(plan.Facts, func(string) string) []plan.Report
 } = bystanders{}
 
 func (b bystanders) Queries() []plan.Query     { return b.App.Queries() }
@@ -236,7 +239,26 @@ func (bystanders) Claim() plan.Claim           { return plan.Claim{} }
 func (bystanders) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 func (b bystanders) StatusQueries() []plan.Query {
-	return append(app.Resource{App: b.App}.StatusQueries(), b.App.deployments())
+	return slices.Concat(app.Resource{App: b.App}.StatusQueries(), []plan.Query{b.App.deployments()},
+		serving{b.App.Platform}.Queries())
+}
+
+func (b bystanders) Room(f plan.Facts, name func(string) string) []plan.Report {
+	agents, _, unknown := b.App.registered(f)
+	apps, _, why := serving{b.App.Platform}.Apps(f)
+	if unknown != "" || why != "" || len(agents) < 2 || len(apps) == 0 {
+		return nil
+	}
+	largest, lack := workload.WithoutLargest(agents, apps)
+	host := name(largest.Hostname)
+	state := fmt.Sprintf("the apps of %s would fit without the largest agent, %s", b.App.Platform.Name, host)
+	if lack != nil {
+		state = fmt.Sprintf("without the largest agent, %s, %s would lack room for %s", host, b.App.Platform.Name,
+			diag.Listed(lack, 3))
+	}
+	return []plan.Report{{Kind: "room", Name: b.App.Platform.Name, Facts: []plan.ReportField{
+		app.TextField("state", state), {Name: "largest_agent", Value: host},
+		{Name: "lacking", Value: append([]string{}, lack...)}}}}
 }
 
 func (b bystanders) Undeclared(f plan.Facts) (out []app.App) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -181,13 +182,13 @@ func (a App) Spread(ask app.Ask) (r app.Replacement, _ error) {
 			"free resources", providers.Count(len(s.excess(now)), "task"), s.room(now))
 	}
 	r.Tasks, r.Left = providers.Map(s.excess(now), a.leaving), now.Instances-1
-	r.Notes = []string{"while a task starts, agents with their share get no new tasks of any app; " +
-		"if the run is cut off then, clusterform undrain returns them to service"}
+	r.Notes = []string{"while a task starts, agents with their share get no new tasks of any app"}
+	r.Agents = s.hosts()
 	watch := append(a.watched(), a.agents)
 	r.Ops = []plan.Operation{
 		steps.Call{What: "move tasks of " + a.id, Watch: watch, Next: s.move, Retry: launchPatience,
 			Timeout: a.timeout * time.Duration(len(r.Tasks))},
-		steps.Call{What: "return the agents to service", Watch: watch, Next: s.reactivate},
+		a.Reactivate(r.Agents),
 		a.call("spread "+a.id, s.verify)}
 	return r, nil
 }
@@ -212,7 +213,7 @@ func (s spread) move(f plan.Facts, t steps.Turn) steps.Move {
 	case len(excess) == 0:
 		return steps.Move{Done: true}
 	case state != "":
-		return steps.Move{State: state, Try: s.reactivate(f, t).Try}
+		return steps.Move{State: state, Try: s.reactivate(s.hosts(), f).Try}
 	}
 	closed := s.deactivated(f)
 	for _, g := range s.targets {
@@ -229,12 +230,27 @@ func (s shown) stopping() bool {
 	return slices.ContainsFunc(s.Tasks, func(t task) bool { return t.State == "TASK_KILLING" })
 }
 
-// reactivate leaves the agents alone that somebody has begun to drain.
-func (s spread) reactivate(f plan.Facts, _ steps.Turn) steps.Move {
-	closed := s.deactivated(f)
+// hosts returns those of the targets, by id.
+func (s spread) hosts() map[string]string {
+	all := map[string]string{}
 	for _, g := range s.targets {
-		if closed[g.ID] {
-			return steps.Move{State: g.Hostname + " is deactivated", Try: new(s.agentCall("REACTIVATE_AGENT", g.ID))}
+		all[g.ID] = s.Mesos.HostOf(g.Hostname)
+	}
+	return all
+}
+
+// Reactivate implements app.Replacer.
+func (a App) Reactivate(agents map[string]string) plan.Operation {
+	return steps.Call{What: "return the agents to service", Watch: []plan.Query{a.agents}, Incidental: true,
+		Next: func(f plan.Facts, _ steps.Turn) steps.Move { return a.reactivate(agents, f) }}
+}
+
+// reactivate leaves the agents alone that somebody has begun to drain.
+func (a App) reactivate(agents map[string]string, f plan.Facts) steps.Move {
+	closed := a.deactivated(f)
+	for _, id := range slices.Sorted(maps.Keys(agents)) {
+		if closed[id] {
+			return steps.Move{State: agents[id] + " is deactivated", Try: new(a.agentCall("REACTIVATE_AGENT", id))}
 		}
 	}
 	return steps.Move{Done: closed != nil, State: "the masters don't answer"}
@@ -253,8 +269,8 @@ func (s spread) verify(f plan.Facts, _ steps.Turn) steps.Move {
 }
 
 // deactivated returns the agents that get no offers and aren't being drained, by id; nil if that is unknown.
-func (s spread) deactivated(f plan.Facts) (closed map[string]bool) {
-	all := s.listedAgents(f)
+func (a App) deactivated(f plan.Facts) (closed map[string]bool) {
+	all := a.listedAgents(f)
 	if all != nil {
 		closed = map[string]bool{}
 	}
@@ -264,6 +280,6 @@ func (s spread) deactivated(f plan.Facts) (closed map[string]bool) {
 	return closed
 }
 
-func (s spread) agentCall(name, id string) steps.Ask {
-	return operator.Masters{API: s.agents.API}.AgentCall(name, id)
+func (a App) agentCall(name, id string) steps.Ask {
+	return operator.Masters{API: a.agents.API}.AgentCall(name, id)
 }

@@ -39,6 +39,9 @@ func (s serving) Apps(f plan.Facts) (list []workload.App, id, why string) {
 		return nil, "", problem(err)
 	}
 	for i, def := range defs.Apps {
+		if strings.HasSuffix(text(def["id"]), testSuffix) { // a killed run has left it, and nobody misses it
+			def["instances"], def["constraints"] = 0.0, nil
+		}
 		upgradeAnswer(def)
 		var own []workload.Task
 		var hosts []string
@@ -88,6 +91,7 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		Prefix:   taskPrefix(id),
 		Portable: s.seen.app(s.Platform, id).portable,
 		Room:     func(agents []agent) int { return shapeOf(def, workload.AnyRole).Room(agents, n).Tasks },
+		Takes:    shapeOf(def, workload.AnyRole).Amounts,
 		End:      App{Platform: s.Platform, id: id, def: def}.end,
 	}
 	out.Version, _ = def["version"].(string)
@@ -95,9 +99,10 @@ func (s serving) describe(def object, tasks []workload.Task, hosts []string) wor
 		out.Held = fmt.Sprintf(" It stays on %s with its data in %s. %s", diag.Listed(hosts, 5),
 			strings.Join(localData(def), ", "), sharedRemedy)
 	}
-	if declared := s.seen.app(s.Platform, id); declared.tested && canBeCopied(def) {
-		out.Try = func(hostname string) []steps.Call {
-			return declared.testInstance(def, hostname).calls(workload.PullFailed)
+	out.Tested = s.seen.app(s.Platform, id).tested && canBeCopied(def)
+	for _, x := range objects(def["fetch"]) {
+		if uri := text(x["uri"]); strings.HasPrefix(uri, "file://") || strings.HasPrefix(uri, "/") {
+			out.Files = append(out.Files, uri)
 		}
 	}
 	if def["upgradeStrategy"] != nil {

@@ -85,6 +85,12 @@ func (a App) Tasks(ask app.Ask, ended bool) (out []app.Instance, err error) {
 		return out, err
 	}
 	past, err := a.ended(ask, now)
+	// A new leader of Mesos forgets the tasks that have ended. Their agents don't, and Marathon keeps the last failure.
+	last := now.Failure
+	if last.TaskID != "" && !slices.ContainsFunc(past, func(t sandbox.Task) bool { return t.ID == last.TaskID }) {
+		out = append(out, app.Instance{ID: last.TaskID, Host: last.Host, Node: last.SlaveID, State: app.Failed,
+			Failure: last.Message, Outdated: now.isOld(last.Version), EndedAt: timeOf(last.Timestamp)})
+	}
 	for _, t := range past {
 		out = append(out, t.Instance)
 	}

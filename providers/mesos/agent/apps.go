@@ -37,7 +37,7 @@ func ChangeOf(m plan.Member, lanes map[string]plan.Facts) (x workload.Change, ch
 					x.Flags, x.Drains, x.ClosesAPI = running, a.Window != nil, false
 				}
 				if m.Maintained && m.Parked {
-					x.Flags = nil
+					x.Flags, x.Parked, x.Strands = nil, true, m.Strands
 				}
 			}
 		}

@@ -92,7 +92,8 @@ func TestFormsOfVolumes(t *testing.T) {
 // oneApp is a framework with one app, and without budgets.
 type oneApp struct{ app workload.App }
 
-func (oneApp) Queries() []plan.Query { return nil }
+func (oneApp) Try(workload.Trial) []plan.Operation { return nil }
+func (oneApp) Queries() []plan.Query               { return nil }
 func (o oneApp) Apps(plan.Facts) ([]workload.App, string, string) {
 	return []workload.App{o.app}, "F1", ""
 }

@@ -69,9 +69,6 @@ func (o *MastersView) Status(in plan.Input) []plan.Report {
 				Remedy: "When their work is done, return it to service: clusterform undrain " + host}
 			if v.Deactivated {
 				found.Problem += ", so it gets no tasks"
-				if v.Service() == "deactivated" {
-					found.Remedy += "\nThe same repairs an app restart -spread that was killed"
-				}
 				r.Findings = []plan.Finding{found}
 			} else { // the window may lie in the future
 				r.Notes = []plan.Finding{found}

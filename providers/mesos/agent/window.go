@@ -104,6 +104,20 @@ func (w Window) anew(id string, f plan.Facts) plan.Operation {
 	return w.set(marker{wayOut(was.way == "" || isDrain(was.way), Replacing, Vacating), id, was.machine})
 }
 
+// Anew returns the operations that come before an agent gives up its checkpoints.
+func (a State) Anew(f plan.Facts) []plan.Operation {
+	if a.Window == nil {
+		return nil
+	}
+	return []plan.Operation{a.Window.anew(idOf(a.Latest(), f), f)}
+}
+
+// Checkpoint is the file by which an agent keeps its id. latest is State.Latest.
+func Checkpoint(latest steps.File) steps.File { return steps.File{Path: latest.Path + "/slave.info"} }
+
+// NoCheckpoint describes a registered agent without that file.
+const NoCheckpoint = "it has lost its checkpoints (slave.info), so its next start ends its tasks and gives it a new id"
+
 // Announce opens the window of an agent that keeps its tasks. One that an earlier run took out of service stays
 // as it is.
 func (w Window) Announce(machine Machine, f plan.Facts) []plan.Operation {

@@ -3,6 +3,7 @@ package master
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
@@ -20,6 +21,8 @@ type State struct {
 	Metrics steps.HTTP
 	// Rebuild saves the contents of a registry that is given up; nil without the user's consent.
 	Rebuild *SoleRegistry
+	// AgentsMeetAt returns the values of the running agents' flag master. May be nil.
+	AgentsMeetAt func(lanes map[string]plan.Facts) []string
 	// failed: its change has failed, and the rollout counts it as down already.
 	failed bool
 }
@@ -52,9 +55,6 @@ func (m State) Refusal(d process.Daemon, now process.Running, f plan.Facts) stri
 	if _, has := now.Flags["credentials"]; name != "" && !has {
 		return fmt.Sprintf("%s runs without credentials, and %s would be switched on. Masters that require authentication would reject every agent and framework without a credential. Apply without %[2]s first: this gives masters and agents their credentials. Configure the frameworks, then switch it on.", d.Service.Name, name)
 	}
-	if was, is := meetingPoint(now.Flags["zk"]), meetingPoint(d.Want["zk"]); was != is && was != "" && is != "" {
-		return fmt.Sprintf("This would move the masters' election in ZooKeeper from %s to %s. Moved one by one, the masters would elect a leader in each place, and agents would lose theirs. Stop the services of all masters and agents by hand, then apply: all start together at the new path, and tasks keep running meanwhile.", was, is)
-	}
 	if m.Rebuild != nil || !m.Alone(now.Flags, f) {
 		return ""
 	}
@@ -78,7 +78,28 @@ func (m State) Weigh(d process.Daemon, c *plan.Change, now process.Running, in p
 		c.Refusal = plan.Unsafef("This master runs but doesn't answer (%s), so it is unknown whether it counts for the quorum. Find out why it doesn't answer, or stop it by hand: the change starts it again.", h.Last)
 		return
 	}
+	if why := m.movesElection(d, now, in.Lanes); why != "" && !d.Alone {
+		c.Refusal = plan.Unsafe(why)
+		return
+	}
 	m.rebuild(d, c, now, in.Facts)
+}
+
+// movesElection refuses another path in ZooKeeper, unless the master has strayed from the one that the agents use.
+func (m State) movesElection(d process.Daemon, now process.Running, lanes map[string]plan.Facts) string {
+	was, is := meetingPoint(now.Flags["zk"]), meetingPoint(d.Want["zk"])
+	if !now.Read || was == is || was == "" || is == "" {
+		return ""
+	}
+	if m.AgentsMeetAt != nil {
+		urls := m.AgentsMeetAt(lanes)
+		if len(urls) > 0 && !slices.ContainsFunc(urls, func(url string) bool { return meetingPoint(url) != is }) {
+			return ""
+		}
+	}
+	return fmt.Sprintf("This would move the masters' election in ZooKeeper from %s to %s. Moved one by one, the "+
+		"masters would elect a leader in each place, and agents would lose theirs. Stop the services of all masters "+
+		"and agents by hand, then apply: all start together at the new path, and tasks keep running meanwhile.", was, is)
 }
 
 func (m State) Return(past plan.Snapshot, was, declared map[string]string) (process.Role, string) {

@@ -23,6 +23,11 @@ const systemdForcesV1, systemdDropsV1 = 256, 258
 func (p *Preflight) cgroupVersions(sys steps.SystemFact, h hostFacts, up, proven bool) string {
 	knowsV2 := release.ControlGroups2.In(p.Version)
 	if sys.Cgroup2 != unified {
+		if _, fork := release.OfClusterD(p.Version); fork && knowsV2 && !up && sys.Cgroup2 == "" &&
+			len(h.Cgroups) > 0 && p.linuxLauncher() && !strings.Contains(p.Want["isolation"], "cgroups/") {
+			return "This host has cgroups v1, where an agent of ClusterD with the launcher linux aborts unless it " +
+				`has an isolator for cgroups. Add "cgroups/cpu" and "cgroups/mem" to isolators.`
+		}
 		if sys.Cgroup2 == "" || !knowsV2 || proven {
 			return ""
 		}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -63,10 +64,9 @@ type called struct {
 	job    *job
 	err    error
 	output *string // what the task printed, when that was asked for
-	// complaint is the same from the stderr of a task that has failed.
-	complaint string
-	agents    *message.Agents // the answer to a look
-	stream    *Stream         // the subscription that sent it
+	stderr string
+	agents *message.Agents // the answer to a look
+	stream *Stream         // the subscription that sent it
 }
 
 type runner struct {
@@ -181,7 +181,10 @@ func (r *runner) offers(ctx context.Context, list []Offer) {
 	for _, o := range list {
 		jobs := r.jobs[o.Agent.Value]
 		if jobs == nil && o.URL != nil {
-			jobs = r.jobs[net.JoinHostPort(o.URL.Address.IP, strconv.Itoa(o.URL.Address.Port))]
+			jobs = r.jobs[o.address()]
+		}
+		if r.spec.Among != nil && o.Unavailability == nil && r.spec.Among(o) {
+			jobs = r.order
 		}
 		if jobs == nil {
 			r.others++
@@ -200,6 +203,10 @@ func (r *runner) offers(ctx context.Context, list []Offer) {
 	}
 }
 
+func (o Offer) address() string {
+	return net.JoinHostPort(o.URL.Address.IP, strconv.Itoa(o.URL.Address.Port))
+}
+
 // launch starts the tasks that an offer has room for, and reports whether there are any.
 func (r *runner) launch(ctx context.Context, o Offer, waiting []*job) bool {
 	var tasks []TaskInfo
@@ -210,6 +217,11 @@ func (r *runner) launch(ctx context.Context, o Offer, waiting []*job) bool {
 		if lacks != "" {
 			j.last, filter.Refuse = tooLittle+lacks, 1
 			continue
+		}
+		if r.spec.Among != nil && o.URL != nil {
+			scheme, _, _ := strings.Cut(r.stream.server, ":") // an offer always says http
+			j.agent = Agent{Name: o.Hostname, URL: scheme + "://" + o.address()}
+			j.result.Agent = j.agent
 		}
 		j.agent.ID, j.result.Agent.ID = o.Agent.Value, o.Agent.Value
 		j.task = TaskPrefix + newID()
@@ -302,8 +314,8 @@ func again(j *job, s Status) bool {
 // carried out, so the loop asks for the state of the task.
 func (r *runner) called(c called) {
 	j := c.job
-	if c.complaint != "" {
-		j.result.Complaint = c.complaint
+	if c.stderr != "" {
+		j.result.Errors, j.result.Complaint = withoutRoutine(c.stderr), complaint(c.stderr)
 	}
 	switch {
 	case c.agents != nil:
@@ -349,7 +361,8 @@ func (r *runner) deadlines(ctx context.Context) {
 			j.since = time.Now()
 		}
 		what, limit := r.waits(j)
-		if j.phase == unoffered && time.Since(j.since) > min(lookFirst, limit/2) && time.Now().After(r.looks) {
+		waited := time.Since(j.since) > min(lookFirst, limit/2)
+		if j.phase == unoffered && r.spec.Among == nil && waited && time.Now().After(r.looks) {
 			r.looks = time.Now().Add(lookEvery)
 			r.look(ctx)
 		}

@@ -88,21 +88,44 @@ type TaskInfo struct {
 
 type (
 	Command struct {
-		Shell bool   `json:"shell"`
-		Value string `json:"value,omitempty"`
-		User  string `json:"user,omitempty"`
+		Shell       bool        `json:"shell"`
+		Value       string      `json:"value,omitempty"`
+		User        string      `json:"user,omitempty"`
+		URIs        []URI       `json:"uris,omitempty"`
+		Arguments   []string    `json:"arguments,omitempty"`
+		Environment Environment `json:"environment,omitzero"`
+	}
+	Environment struct {
+		Variables []Variable `json:"variables"`
+	}
+	Variable struct {
+		Name  string `json:"name"`
+		Value string `json:"value"`
+	}
+	Volume struct {
+		Path string `json:"container_path"`
+		Host string `json:"host_path"`
+		Mode string `json:"mode"`
+	}
+	URI struct {
+		Value      string `json:"value"`
+		Extract    bool   `json:"extract"`
+		Executable bool   `json:"executable,omitempty"`
+		File       string `json:"output_file,omitempty"`
 	}
 	Container struct {
 		Type     string            `json:"type"`
 		Docker   *DockerImage      `json:"docker,omitempty"`
 		Mesos    *MesosImage       `json:"mesos,omitempty"`
 		Networks []message.Network `json:"network_infos,omitempty"`
+		Volumes  []Volume          `json:"volumes,omitempty"`
 	}
 	DockerImage struct {
 		Image      string      `json:"image"`
 		Pull       bool        `json:"force_pull_image,omitempty"`
 		Network    string      `json:"network,omitempty"`
 		Parameters []Parameter `json:"parameters,omitempty"`
+		Privileged bool        `json:"privileged,omitempty"`
 	}
 	// Parameter is an option of docker run.
 	Parameter struct {
@@ -160,6 +183,12 @@ type Offer struct {
 			Port int    `json:"port"`
 		} `json:"address"`
 	} `json:"url"`
+	Attributes []struct {
+		Name   string                 `json:"name"`
+		Text   struct{ Value string } `json:"text"`
+		Scalar *message.Scalar        `json:"scalar"`
+	} `json:"attributes,omitempty"`
+	Domain json.RawMessage `json:"domain,omitempty"`
 	// Unavailability is set when maintenance of the agent is scheduled.
 	Unavailability json.RawMessage `json:"unavailability"`
 }

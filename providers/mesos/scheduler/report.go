@@ -132,9 +132,8 @@ func (r *runner) read(ctx context.Context, j *job) {
 		limited, cancel := context.WithTimeout(ctx, r.spec.Limits.Output)
 		defer cancel()
 		c := called{job: j}
-		if failed {
-			text, _ := output(limited, r.agentClient(), agent, framework, task, "stderr") // it may have no sandbox
-			c.complaint = complaint(text)
+		if failed || r.spec.Among != nil {
+			c.stderr, _ = output(limited, r.agentClient(), agent, framework, task, "stderr") // it may have no sandbox
 		}
 		if text, err := output(limited, r.agentClient(), agent, framework, task, "stdout"); err == nil {
 			c.output = &text
@@ -148,7 +147,13 @@ func (r *runner) read(ctx context.Context, j *job) {
 // routine matches the lines of stderr that executors write in any case: those of their log, and traces of the stack.
 // Docker's client adds a few more after its error.
 var routine = lazy.Compile(`^([IW]\d{4,8} |WARNING: Logging before|\*\*\* |PC: |\s+@ |\s*$)|` +
+	`^(NOTE: Set LIBPROCESS_|Marked '/' as rslave|Overwriting environment variable |Executing pre-exec command |` +
+	`Changing root to |Prepared mount )|` +
 	`waiting for container: context canceled|'docker run --help'|^ \(exit status \d+\)`)
+
+func withoutRoutine(stderr string) string {
+	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(stderr)), routine.MatchString), "")
+}
 
 // complaint returns the last line of a task's stderr that may say why it has failed.
 func complaint(stderr string) string {

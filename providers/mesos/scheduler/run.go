@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/mesos/message"
 	"github.com/clusterform/clusterform/providers/mesos/release"
@@ -38,6 +40,10 @@ type Spec struct {
 	// More are further tasks for each agent. They start together with Task if its offer has room.
 	More   []Task
 	Agents []Agent
+	// Among replaces Agents: Task runs once, on the first agent with an offer that Among accepts.
+	Among func(Offer) bool
+	// Alone first ends the frameworks of the same Name, with their tasks.
+	Alone bool
 	// AgentAuthorization is the header Authorization for reading files of agents, if they require
 	// it.
 	AgentAuthorization secret.Text
@@ -62,23 +68,33 @@ type Agent struct {
 	URL     string // http://10.0.0.21:5051; "" leaves the task's output unread
 }
 
+const anyAgent = "a suitable agent"
+
 // called is an agent's name in messages.
 func (a Agent) called() string { return cmp.Or(a.Name, a.ID, a.Address) }
 
 // Task is what runs on each agent.
 type Task struct {
+	Name string // "" is that of a test
+	// Command is a line for the shell. Args replace it: those of the image's entrypoint, or a program with its own.
 	Command string
+	Args    []string
+	Env     map[string]string
+	Volumes []Volume
 	// Image is a Docker image, "" for none. Docker runs it with the Docker
 	// containerizer, otherwise the Mesos one provides it.
-	Image  string
-	Docker bool
-	Pull   bool // even if Docker has the image
+	Image      string
+	Docker     bool
+	Pull       bool // even if Docker has the image
+	Privileged bool
+	Parameters []Parameter
 	// Mode is that of Docker's network; "" is HOST. Network is the name of one to join, "" for none.
 	Mode, Network string
 	CPUs          float64 // 0 is 0.1
 	Mem           float64 // MB; 0 is 32
 	Disk          float64 // MB; 0 asks for none
 	User          string  // "" is the framework's
+	Fetch         []URI
 }
 
 // Limits of the waits. Zero values are the defaults named.
@@ -155,6 +171,8 @@ type Result struct {
 	// OutputErr why that is not known.
 	Output    string
 	OutputErr error
+	// Errors is the standard error of a task that failed or ran Among the agents, without the lines of its executor.
+	Errors string
 	// Complaint is the line of a failed task's stderr that is most likely to say why.
 	Complaint string
 	// Withheld: the agent was connected and had room, but the masters didn't offer that to anybody.
@@ -165,6 +183,16 @@ type Result struct {
 
 // Passed reports whether the task ran and ended well.
 func (r Result) Passed() bool { return r.Err == nil && r.State == finished }
+
+var exited = lazy.Compile(`exited with status (\d+)`)
+
+// Status returns the exit status of the task's command. ok is false if that didn't run to its end.
+func (r Result) Status() (status int, ok bool) {
+	if m := exited.FindStringSubmatch(r.Message); m != nil && r.Err == nil && r.Started > 0 {
+		status, _ = strconv.Atoi(m[1])
+	}
+	return status, status > 0 || r.Passed()
+}
 
 // Problem says why the result didn't pass; nil when it did.
 func (r Result) Problem() error {
@@ -206,6 +234,9 @@ func (e *LeftBehind) Unwrap() error { return e.Err }
 // happens. The error is about the run as a whole: that no master took the
 // framework, that ctx ended, or that the framework is left behind.
 func Run(ctx context.Context, spec Spec) ([]Result, error) {
+	if spec.Among != nil {
+		spec.Agents = []Agent{{Name: anyAgent}}
+	}
 	if len(spec.Agents) == 0 {
 		return nil, nil
 	}
@@ -326,10 +357,7 @@ func (s Spec) framework(runs string) (message.Framework, error) {
 
 // clean ends the framework of an earlier run that was interrupted, with its tasks.
 func (r *runner) clean(ctx context.Context) error {
-	if r.spec.Store == nil {
-		return nil
-	}
-	id, err := r.spec.Store.Load(ctx)
+	id, err := r.earlier(ctx)
 	if err != nil || id == "" {
 		return err
 	}
@@ -338,7 +366,7 @@ func (r *runner) clean(ctx context.Context) error {
 	var refused *Refused
 	switch {
 	case errors.As(err, &refused) && refused.Removed():
-		err = r.spec.Store.Save(ctx, "")
+		err = r.save(ctx, "")
 	case err == nil:
 		err = r.teardown(ctx)
 	}
@@ -369,8 +397,8 @@ func (r *runner) connect(ctx context.Context) error {
 					r.stream = s
 					isNew := r.info.ID.Value == ""
 					r.info.ID = message.ID{Value: s.Framework}
-					if isNew && r.spec.Store != nil {
-						return r.spec.Store.Save(ctx, s.Framework)
+					if isNew {
+						return r.save(ctx, s.Framework)
 					}
 					return nil
 				}
@@ -415,10 +443,36 @@ func (r *runner) teardown(ctx context.Context) error {
 	if err != nil && !(errors.As(err, &refused) && refused.Removed()) {
 		return &LeftBehind{id.Value, failover, err}
 	}
-	if r.spec.Store != nil {
-		return r.spec.Store.Save(ctx, "")
+	return r.save(ctx, "")
+}
+
+func (r *runner) save(ctx context.Context, id string) error {
+	if r.spec.Store == nil {
+		return nil
 	}
-	return nil
+	return r.spec.Store.Save(ctx, id)
+}
+
+// earlier returns the id of the framework that an interrupted run has left, "" for none.
+func (r *runner) earlier(ctx context.Context) (id string, err error) {
+	switch {
+	case r.spec.Store != nil:
+		return r.spec.Store.Load(ctx)
+	case !r.spec.Alone:
+		return "", nil
+	}
+	var answer struct{ Frameworks []struct{ ID, Name string } }
+	for _, s := range r.spec.API.Servers {
+		if err = r.client.get(ctx, s.URL+"/state-summary", &answer); err == nil {
+			break
+		}
+	}
+	for _, f := range answer.Frameworks {
+		if f.Name == r.spec.Name {
+			id = f.ID
+		}
+	}
+	return id, err
 }
 
 // newID is part of the names of tasks: a task's id is never used twice.

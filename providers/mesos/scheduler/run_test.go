@@ -3,6 +3,7 @@ package scheduler
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -407,5 +408,33 @@ func TestComplaintOfDocker(t *testing.T) {
 	const cause = "docker: Error response from daemon: failed to initialize logging driver."
 	if got := complaint(cause + "\n" + `level=error msg="error waiting for container: context canceled"`); got != cause {
 		t.Error(got)
+	}
+}
+
+func TestOneTaskAmongAgents(t *testing.T) {
+	t.Parallel()
+	m := newMaster(t, well)
+	results, err := within(t, Spec{API: m.api(), Limits: Limits{Output: time.Millisecond},
+		Task:  Task{Args: []string{"migrate", "up"}, Env: map[string]string{"A": "b"}},
+		Among: func(o Offer) bool { return o.Agent.Value != "S0" && o.Attributes[0].Text.Value == "r1" }})
+	if status, ended := results[0].Status(); err != nil || status != 0 || !ended || results[0].Agent.ID != "S1" {
+		t.Fatalf("%v: %+v", err, results)
+	}
+	accepted := m.took("ACCEPT")
+	c := launches(accepted[0])[0].Command
+	if len(accepted) != 1 || c.Shell || c.Value != "migrate" || len(c.Arguments) != 2 ||
+		c.Environment.Variables[0] != (Variable{"A", "b"}) {
+		t.Errorf("%d launches, the first with %+v", len(accepted), c)
+	}
+}
+
+func TestStatusIsOnlyThatOfTheCommand(t *testing.T) {
+	for want, r := range map[string]Result{
+		"3 true":  {State: "TASK_FAILED", Started: time.Second, Message: "Container exited with status 3"},
+		"0 false": {State: "TASK_FAILED", Message: "Failed to fetch all URIs: exited with status 1"},
+	} {
+		if got := fmt.Sprintln(r.Status()); got != want+"\n" {
+			t.Errorf("%s: got %s", r.Message, got)
+		}
 	}
 }

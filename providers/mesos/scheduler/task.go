@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -66,18 +67,26 @@ func grace() *KillPolicy { return &KillPolicy{Span{int64(3 * time.Second)}} }
 
 // info is TaskInfo.
 func (t Task) info(id string, agent message.ID, resources []message.Resource) TaskInfo {
-	out := TaskInfo{Name: "clusterform canary", ID: message.ID{Value: id}, Agent: agent, Resources: resources,
-		KillPolicy: grace(), Command: &Command{Shell: true, Value: t.Command, User: t.User}}
+	out := TaskInfo{Name: cmp.Or(t.Name, "clusterform canary"), ID: message.ID{Value: id}, Agent: agent,
+		Resources: resources, KillPolicy: grace(),
+		Command: &Command{Shell: t.Args == nil, Value: t.Command, Arguments: t.Args, User: t.User, URIs: t.Fetch}}
+	if t.Args != nil && t.Image == "" {
+		out.Command.Value = t.Args[0]
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Env)) {
+		out.Command.Environment.Variables = append(out.Command.Environment.Variables, Variable{name, t.Env[name]})
+	}
 	switch {
 	case t.Image == "":
 	case t.Docker:
 		out.Container = &Container{Type: "DOCKER", Docker: &DockerImage{Image: t.Image, Pull: t.Pull,
-			Network: cmp.Or(t.Mode, "HOST")}}
-		if t.Mode == "BRIDGE" { // a port needs Docker's chains, which a firewall may have flushed
-			out.Container.Docker.Parameters = []Parameter{{"publish", "127.0.0.1::9"}}
-		}
+			Network: cmp.Or(t.Mode, "HOST"), Parameters: t.Parameters, Privileged: t.Privileged}}
 	default:
 		out.Container = &Container{Type: "MESOS", Mesos: &MesosImage{Image{Type: "DOCKER", Docker: ImageName{t.Image}}}}
+	}
+	if t.Volumes != nil {
+		out.Container = cmp.Or(out.Container, &Container{Type: "MESOS"})
+		out.Container.Volumes = t.Volumes
 	}
 	if t.Network != "" {
 		out.Container = cmp.Or(out.Container, &Container{Type: "MESOS"})

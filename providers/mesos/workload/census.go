@@ -172,6 +172,9 @@ func (n *census) readMasters(c *Cluster, f plan.Facts) []message.Registered {
 func (n *census) add(c *Cluster, a App) {
 	n.names[a.Name] = true
 	set, exempt := c.Budgets.TaskBudget(a.Name, a.Wanted)
+	c.mu.Lock()
+	exempt = exempt || c.givenUp[a.Name]
+	c.mu.Unlock()
 	if a.Budget = max(1, cmp.Or(set, a.Budget)); !exempt {
 		n.apps = append(n.apps, a)
 	} else {

@@ -187,6 +187,8 @@ func (m *model) answers() plan.Facts {
 
 func (m *model) Queries() []plan.Query { return nil }
 
+func (m *model) Try(Trial) []plan.Operation { return nil }
+
 func (m *model) Apps(f plan.Facts) ([]App, string, string) {
 	list, ok := f["apps"].([]App)
 	if !ok {

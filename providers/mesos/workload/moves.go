@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -92,6 +93,39 @@ func (s Shape) Spare(g Agent, enough int) int {
 	enough = s.Room([]Agent{g}, enough).Tasks
 	s.Role = AnyRole // masters list the use of all roles together
 	return s.Room(unused([]Agent{g}), enough).Tasks
+}
+
+// WithoutLargest returns the agent with the most memory, and the apps whose tasks on it would find no room on the
+// others. The largest tasks are placed first.
+func WithoutLargest(agents []Agent, apps []App) (largest Agent, lack []string) {
+	largest = slices.MaxFunc(agents, func(a, b Agent) int {
+		return cmp.Or(cmp.Compare(Amount(a, "mem", AnyRole), Amount(b, "mem", AnyRole)),
+			cmp.Compare(a.Used.Of("mem"), b.Used.Of("mem")), cmp.Compare(b.Hostname, a.Hostname))
+	})
+	others := providers.Filter(agents, func(g Agent) bool { return g.ID != largest.ID })
+	free := unused(others)
+	place := func(a App) bool {
+		at := slices.IndexFunc(free, func(g Agent) bool { return a.Room([]Agent{g}) > 0 })
+		if at < 0 {
+			return false
+		}
+		for name, n := range a.Takes {
+			free[at].Resources[name] = Amount(free[at], name, AnyRole) - n
+		}
+		return true
+	}
+	apps = providers.Filter(apps, func(a App) bool { return len(a.on(largest.ID)) > 0 })
+	slices.SortStableFunc(apps, func(a, b App) int { return cmp.Compare(b.Takes["mem"], a.Takes["mem"]) })
+	for _, a := range apps {
+		fits := a.Room(others) >= min(a.Wanted, len(a.Tasks))
+		for range a.on(largest.ID) {
+			fits = fits && place(a)
+		}
+		if !fits {
+			lack = append(lack, a.Name)
+		}
+	}
+	return largest, lack
 }
 
 // unused returns the agents that take tasks, with the resources that they have left.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/message"
-	"github.com/clusterform/clusterform/steps"
 )
 
 // Need is what a running task needs from its agent.
@@ -18,6 +17,8 @@ type Need struct {
 	// Mode is that of Docker's network, and Network the name of one that it joins.
 	Mode, Network string
 	ChecksHTTP    bool
+	// Files are App.Files, one in each line, unless the app itself is tested.
+	Files string
 	// Port is the highest one of the host that such a task has, 0 for none.
 	Port uint64
 	// Met: such a task runs on the agent in question.
@@ -64,6 +65,9 @@ func (n *census) findDemands() []demand {
 		if t.health() == Serving {
 			k := key{NeedOf(t.Container), owners[t.ID.Value]}
 			k.User, k.ChecksHTTP = cmp.Or(t.User, n.users[t.Framework.Value]), t.Check != nil && t.Check.Type == "HTTP"
+			if k.app != nil && !k.app.Tested {
+				k.Files = strings.Join(k.app.Files, "\n")
+			}
 			agents[k] = append(agents[k], t.Agent.Value)
 			ports[k] = max(ports[k], message.LastPort(t.Resources))
 		}
@@ -103,38 +107,4 @@ func (c *Cluster) Needs(lanes map[string]plan.Facts, agent string, alike func(id
 		}
 	}
 	return append(met, others...)
-}
-
-// Trials start a further instance of each healthy app that allows it, and that the agent with this id can run. Only the
-// first such agent of a run does that. hostname is the one that it gets, "" if it keeps its own.
-func (c *Cluster) Trials(lanes map[string]plan.Facts, agent, hostname string) (ops []plan.Operation) {
-	now := c.planned(lanes)
-	listed := now.agent(agent)
-	hostname = cmp.Or(hostname, listed.Hostname)
-	for _, a := range now.apps {
-		if a.Try == nil || a.Serving < max(1, a.Wanted) || a.Room([]Agent{listed}) == 0 {
-			continue
-		}
-		for _, call := range a.Try(hostname) {
-			next := call.Next
-			call.Next = func(f plan.Facts, turn steps.Turn) steps.Move {
-				if !c.isFirst(a.key(), hostname) {
-					return steps.Move{Done: true}
-				}
-				return next(f, turn)
-			}
-			ops = append(ops, call)
-		}
-	}
-	return ops
-}
-
-func (c *Cluster) isFirst(app appKey, hostname string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.triedOn == nil {
-		c.triedOn = map[appKey]string{}
-	}
-	c.triedOn[app] = cmp.Or(c.triedOn[app], hostname)
-	return c.triedOn[app] == hostname
 }

@@ -25,6 +25,8 @@ type Change struct {
 	Flags map[string]string
 	// Moves says that its tasks end, Drains that the masters drain it first.
 	Moves, Drains bool
+	// Parked says that it stays out of service until undrain, and Strands that apps without another agent may stay down.
+	Parked, Strands bool
 	// Same says that the agent itself stays as it is, OnlyDocker that its tasks outside Docker do.
 	Same, OnlyDocker bool
 	// ClosesAPI says that it will reject executors that call its operator API, and doesn't now.
@@ -65,7 +67,21 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 		}
 	}
 	shown := map[appKey]int{}
+	parks, _ := providers.First(changes, func(x Change) bool { return x.Parked })
+	givenUp := map[string]bool{}
+	for _, a := range now.exempt {
+		givenUp[a.Name] = true
+	}
 	for _, a := range now.apps {
+		room, why, lacks := lacksRoom(a)
+		if givenUp[a.Name] = lacks && parks.Strands; lacks && parks.Parked {
+			costs = append(costs, rollout.AppCost{App: a.App, Least: room, Why: Stranded})
+			if !parks.Strands {
+				refuse("App would be down until undrain", parked, a.Name, providers.Count(a.Serving, "serving task"),
+					why+a.Held, parks.Host, room)
+			}
+			continue
+		}
 		if cost, loses := now.cost(a, moving); loses {
 			costs, shown[a.key()] = append(costs, cost), cost.Serving-cost.Least
 			if a.Prefix == "" && len(now.silent) == 0 {
@@ -73,7 +89,7 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 					"clusterform doesn't know whether it starts them again, and waits for that.", a.Name)...)
 			}
 		}
-		if room, why, lacks := lacksRoom(a); lacks {
+		if lacks {
 			refuse("App would have nowhere to run", stranded, a.Name, providers.Count(a.Serving, "serving task"),
 				why+a.Held, room, a.Name, Setting)
 		}
@@ -89,7 +105,9 @@ func (c *Cluster) Outlook(lanes map[string]plan.Facts, changes []Change, budgete
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.shown = shown
+	if c.shown = shown; parks.Strands {
+		c.givenUp = givenUp
+	}
 	return costs, ds
 }
 
@@ -97,6 +115,12 @@ const stranded = "%s has %s.%s After this change, the agents have room for %d, j
 	"resources, host ports and volumes. Nothing was changed.\n\n" +
 	"Change or remove the app first (apply -target=app.NAME), or keep suitable agents. " +
 	"To give up its tasks, add %q = \"100%%\" to %s."
+
+// Stranded is why an app lacks tasks until undrain.
+const Stranded = "no other agent can run its tasks"
+
+const parked = "%s has %s.%s Without %s, the agents have room for %d. Nothing was changed.\n\n" +
+	"To do without these tasks until undrain, add -allow=" + plan.AllowKills + "."
 
 // ExecutorAdvice says how pods and authentication on agents work together.
 const ExecutorAdvice = "With http_readwrite, executors of pods need a token to start their containers. " +

@@ -7,7 +7,7 @@
 //
 // The package must not know the blocks of mesos, or any particular framework. Start reading at
 // Cluster; then census.go (what serves), steps.go (the waits), outlook.go (what a plan says), moves.go (which tasks
-// move, and how), needs.go (what tests must cover) and failures.go (tasks that fail on changed agents).
+// move, and how), needs.go and trials.go (what tests cover), and failures.go (tasks that fail on changed agents).
 package workload
 
 import (
@@ -34,6 +34,8 @@ type Platform interface {
 	Queries() []plan.Query
 	// Apps reads the answers. id is the framework's; why says why the answers are unusable.
 	Apps(plan.Facts) (apps []App, id, why string)
+	// Try returns operations that start the instances of a trial, and remove them again.
+	Try(Trial) []plan.Operation
 }
 
 // App is an app with its tasks. A Platform leaves Serving to this package.
@@ -45,14 +47,17 @@ type App struct {
 	// Room returns how many of the wanted tasks these agents could run if they ran nothing else.
 	// It is nil if that is unknown.
 	Room func([]Agent) int
+	// Takes has the Scalars of one task.
+	Takes map[string]float64
 	// End returns a request that ends one task, which the framework then replaces. May be nil.
 	End func(task string) steps.Ask
 	// Succeed is a request that starts a successor of the app's only task, and ends that task once the successor
 	// serves. It is nil if two of its tasks must not run at a time.
 	Succeed *steps.Ask
-	// Try returns the calls that start a further instance on the agent with a hostname, and remove it again. It is nil
-	// unless the app's block allows that.
-	Try func(hostname string) []steps.Call
+	// Tested says that a rollout may start a further instance of it; see Trial.
+	Tested bool
+	// Files are the URIs that its tasks fetch from their own host.
+	Files []string
 	// Runtime is the one that its tasks need, 0 if that is unknown.
 	Runtime Runtimes
 	// Version changes with the app's definition.
@@ -131,7 +136,9 @@ type Cluster struct {
 	// pass for one that was already unhealthy.
 	peaks map[peakKey]int
 	// shown has the most tasks that the plan lets an app lose at a time.
-	shown   map[appKey]int
+	shown map[appKey]int
+	// givenUp has the apps that the plan lets stay down; see Change.Strands.
+	givenUp map[string]bool
 	moves   moves
 	watched map[string]watched // by id of a changed agent
 	triedOn map[appKey]string  // hostnames; see Trials

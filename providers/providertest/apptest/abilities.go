@@ -39,6 +39,7 @@ var abilities = []ability{
 	{reflect.TypeFor[app.SelfRouted](), app.Apps, "routes without a proxy"},
 	{reflect.TypeFor[app.CheckLogger](), app.Apps, "the output of a failed health check"},
 	{reflect.TypeFor[app.Replacer](), app.Apps, "`app restart` with `-task` or `-spread`"},
+	{reflect.TypeFor[app.Runner](), app.Apps, "`pre_deploy`, and `app exec -new`"},
 	{reflect.TypeFor[app.Source](), app.Apps, "copies of its data to another platform"},
 	{reflect.TypeFor[app.Keeper](), app.Apps, "an app that stays with its data on one node"},
 	{reflect.TypeFor[app.Preparer](), app.Apps, "checks on the node before a copy"},

@@ -48,4 +48,9 @@ type RouteStatus struct {
 	Wanted  int    `json:"wanted"`
 	Servers int    `json:"servers"`
 	Down    int    `json:"down,omitempty"`
+	// Recent are the requests that its present tasks got last, and Usual the earlier ones.
+	Recent Counts `json:"recent,omitzero"`
+	Usual  Counts `json:"usual,omitzero"`
+	// Failing has the tasks whose last requests didn't all succeed, each list after the sum for its app.
+	Failing []Answers `json:"failing,omitempty"`
 }

@@ -73,6 +73,8 @@ type follower struct {
 	written     map[string]string // digests of its files, by path
 	refused     refusal
 	names       naming
+	tallies     map[string]*tally // by name of a route
+	counted     string            // the worker whose answers they have
 }
 
 // Run follows until the context ends.

@@ -245,6 +245,9 @@ func (f *follower) change(c haproxy.Config, workers []haproxy.Worker) error {
 			}
 		}
 	}
+	if err == nil {
+		f.countAnswers(c.Routes, workers[0].PID, have)
+	}
 	recent := time.Since(f.tableRead) < time.Duration(c.DrainTimeout)*time.Second
 	if !recent && !f.status.Drained {
 		return err

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clusterform/clusterform/providers/onhost/wire/table"
 )
 
 // Master is the path of the socket of HAProxy's master process (management.txt, 9.4).
@@ -94,6 +96,7 @@ type Server struct {
 	Weight, Connections int
 	Left, Down          bool
 	Since               int // seconds since Left or Down changed
+	table.Counts
 }
 
 // Servers returns the worker's servers by backend and name.
@@ -105,10 +108,11 @@ func (w Worker) Servers() (map[string]map[string]Server, error) {
 	}
 	// The first columns are the same in all versions, and contain no commas (management.txt, 9.1).
 	const backend, name, sessions, status, weight, lastChange = 0, 1, 4, 17, 18, 23
+	const unanswered, status2xx, status3xx, status4xx, status5xx = 14, 40, 41, 42, 43
 	out := map[string]map[string]Server{}
 	for lines.Scan() {
-		f := strings.SplitN(lines.Text(), ",", lastChange+2)
-		if len(f) <= lastChange {
+		f := strings.SplitN(lines.Text(), ",", status5xx+2)
+		if len(f) <= status5xx {
 			continue
 		}
 		number := func(column int) int { n, _ := strconv.Atoi(f[column]); return n }
@@ -116,9 +120,11 @@ func (w Worker) Servers() (map[string]map[string]Server, error) {
 			out[f[backend]] = map[string]Server{}
 		}
 		if f[name] != waiter {
+			c := table.Counts{Errors: number(unanswered) + number(status5xx), Rejected: number(status4xx)}
+			c.Requests = number(status2xx) + number(status3xx) + c.Errors + c.Rejected
 			out[f[backend]][f[name]] = Server{Weight: number(weight), Connections: number(sessions),
 				Left: strings.HasPrefix(f[status], "MAINT"), Down: strings.HasPrefix(f[status], "DOWN"),
-				Since: number(lastChange)}
+				Since: number(lastChange), Counts: c}
 		}
 	}
 	return out, nil
