@@ -101,14 +101,14 @@ func observe(w world.World, last snapshot) snapshot {
 			out[key{oddOf, h, service}] = oddSettingsOf(p, service)
 		}
 		for _, arg := range processes[mesosDaemon(h)].Args {
-			name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+			name, value, valued := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
 			if name == "attributes" { // there is only one
 				name, value, _ = strings.Cut("attributes/"+value, ":")
 			}
 			if name == "resources" {
 				value = set(strings.Split(value, ";"))
 			}
-			out[key{flagOf, h, name}] = cmp.Or(value, "true")
+			out[key{flagOf, h, name}] = cmp.Or(value, when(valued, "(empty)"), "true")
 		}
 	}
 	for platform := range world.Marathons {
@@ -117,7 +117,9 @@ func observe(w world.World, last snapshot) snapshot {
 			maps.Copy(out, last.where(func(k key) bool { return strings.HasPrefix(k.of, platform+"/") }))
 		}
 		for _, a := range apps {
-			out.addApp(w.Site(), platform+a.ID, a)
+			if !strings.HasSuffix(a.ID, testInstance) {
+				out.addApp(w.Site(), platform+a.ID, a)
+			}
 		}
 	}
 	proxy := w.Site().Addresses["m2"]
@@ -182,8 +184,11 @@ func (s snapshot) addApp(at world.Site, name string, a marathonApp) {
 // appName returns the name in an answer, or in the id of an app with or without its platform.
 func appName(text string) string {
 	id, _, _ := strings.Cut(text, " ")
-	return id[strings.LastIndexByte(id, '/')+1:]
+	return strings.TrimSuffix(id[strings.LastIndexByte(id, '/')+1:], testInstance)
 }
+
+// testInstance ends the name of an app's copy, which only a run that was cut short may leave.
+const testInstance = "-clusterform-test"
 
 type marathonApp struct {
 	ID                      string

@@ -54,7 +54,7 @@ func TestSecretCloses(t *testing.T) {
 			c.must(0, "status", `Open: app.web \(runs as root until it names a user\)$`)
 			c.hcl = strings.Replace(c.hcl, "  marathon {\n", "  marathon {\nuser = \"daemon\"\n", 1)
 			c.must(0, apply)
-			c.must(0, "status", `run [0-9a-f]+$`)
+			c.must(0, "status", `run [0-9a-f]+ Room: [^:]*$`)
 		}},
 		{"a rename rotates nothing", func(c *cluster) {
 			closed(c)

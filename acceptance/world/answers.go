@@ -56,6 +56,8 @@ func (s *mesos) askMaster(m *machine, u *url.URL, body string) steps.HTTPFact {
 			}
 		}
 		return document(object{"draining_machines": machines})
+	case "/roles":
+		return document(object{"roles": []object{}})
 	case "/weights":
 		return document([]object{})
 	case "/version":

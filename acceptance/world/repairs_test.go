@@ -77,6 +77,20 @@ func TestOpenTurns(t *testing.T) {
 			undo()
 			c.must(0, apply+" -lock-timeout=2m", "Turn can't be finished", "a1 of mesos.prod.agents")
 		}},
+		{"the next apply removes a test instance", func(c *cluster) {
+			c.more = app("api", "1", 1, "test_instance = true")
+			c.must(0, apply)
+			c.more += `file "motd" {
+				on      = host.a1
+				path    = "/etc/motd"
+				content = "hello"
+			}`
+			c.mustKillAt("the answers of the test instances")
+			c.wantAnswers("/api-clusterform-test", 1)
+			c.more = app("api", "1", 1, "")
+			c.must(0, apply+" -lock-timeout=2m")
+			c.wantAnswers("/api-clusterform-test", 0)
+		}},
 		{"a restart of daemons resumes", func(c *cluster) {
 			const restartAll = "reboot -auto-approve -daemon=mesos-agent -lock-timeout=2m"
 			c.cutAt(restartAll, os.Kill, "a2", "the tasks on a2 to end")
@@ -85,6 +99,16 @@ func TestOpenTurns(t *testing.T) {
 			c.wantChanged("a2 a3", before.pids, c.state().pids)
 		}},
 	})
+}
+
+func TestAppsNeedOnlyAServingGroup(t *testing.T) {
+	playAll(t, []scenario{{"an agent is down", func(c *cluster) {
+		c.least = nil
+		c.Systemctl("a3", "stop", "mesos-slave")
+		c.more = app("api", "1", 1, "")
+		c.must(0, apply+" -target=app.api", "1 added, 0 changed")
+		c.must(0, apply, "mesos.prod.agents a3 start")
+	}}})
 }
 
 func TestPreDeploy(t *testing.T) {

@@ -86,17 +86,21 @@ type draft struct {
 	awaits map[*Item][]string
 	former []*formerEntry // see inherited
 	hooks  []hookPair
-	only   map[string]bool // see makeOnce
+	scope
 }
 
 // Make reads every lane, compares, orders and proves. The plan is returned even
 // when there are errors, as far as it got, so that it can be shown; it may be
 // walked only when there are none.
 func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options) (*Plan, diag.List) {
-	p, ds := makeOnce(ctx, d, lanes, o, nil)
+	p, ds := makeOnce(ctx, d, lanes, o, scope{})
+	if members := p.untargetedRepairs(); members != nil {
+		p.Release()
+		p, ds = makeOnce(ctx, d, lanes, o, scope{without: members})
+	}
 	if members := p.repairsBeforeRefusal(); members != nil {
 		p.Release()
-		first, fds := makeOnce(ctx, d, lanes, o, members)
+		first, fds := makeOnce(ctx, d, lanes, o, scope{only: members})
 		if !fds.HasErrors() && !first.Empty() {
 			return first.Plan, fds
 		}
@@ -105,10 +109,11 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 	return p.Plan, ds
 }
 
-// makeOnce plans only the members in only, by plan.MemberKey, unless that is nil.
-func makeOnce(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options,
-	only map[string]bool) (*draft, diag.List) {
-	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}, only: only}
+// scope narrows a plan to some members, or leaves some out. Both are by plan.MemberKey, and may be nil.
+type scope struct{ only, without map[string]bool }
+
+func makeOnce(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options, s scope) (*draft, diag.List) {
+	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}, scope: s}
 	p.Plan = &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
 		waits: map[string]bool{}}
@@ -173,7 +178,7 @@ func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List
 		p.forgets = len(p.Read.Forgotten) > 0
 		kept, pds = p.pass(ctx, kept)
 		kept, ds = p.Read.Unpaused(kept), append(ds, pds...)
-		kept = p.onlyRepairs(kept)
+		kept = p.onlyRepairs(p.withoutRepairs(kept))
 		p.findHooks(kept)
 	}
 

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/depend"
 	"github.com/clusterform/clusterform/plan/planfile"
 )
 
@@ -146,6 +148,41 @@ func (p *draft) repairsBeforeRefusal() map[string]bool {
 		members[member] = true
 	}
 	return members
+}
+
+// untargetedRepairs returns the members that are down, if the targets don't name them and only need their groups.
+func (p *draft) untargetedRepairs() (members map[string]bool) {
+	if len(p.Options.Targets) == 0 || len(p.item) == 0 {
+		return nil
+	}
+	down, serving := p.downMembers()
+	for _, it := range p.item {
+		member := plan.MemberKey(it.Group, it.Lane)
+		named := slices.ContainsFunc(p.Options.Targets, func(t string) bool {
+			return strings.HasPrefix(t, "!") || depend.Covers(t, it.Addr)
+		})
+		if g := p.Rules(it.Group); down[member] == nil && it.Group != "" && it.Disturbs() {
+			return nil // a rollout needs them
+		} else if named || g == nil || 2*serving[g.Name] <= g.Size {
+			delete(down, member)
+		}
+	}
+	for member := range down {
+		if members == nil {
+			members = map[string]bool{}
+		}
+		members[member] = true
+	}
+	return members
+}
+
+func (p *draft) withoutRepairs(kept []*plan.Resource) []*plan.Resource {
+	if p.without == nil {
+		return kept
+	}
+	return slices.DeleteFunc(slices.Clone(kept), func(r *plan.Resource) bool {
+		return p.without[plan.MemberKey(r.Group, r.Lane)]
+	})
 }
 
 // onlyRepairs makes the plan a pass for the members in only.

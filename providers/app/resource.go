@@ -177,14 +177,26 @@ func (r Resource) Digest() string { return r.App.Declared() }
 func (r Resource) Diff(in plan.Input) plan.Change {
 	if r.gone {
 		s := stateOf(r.App, in)
-		return s.locate(r.removal(in, s))
+		return s.locate(s.tidy(r.removal(in, s)))
 	}
 	s := r.State(in)
 	c := r.withData(r.decide(in, s), in, s)
 	if r.Written != nil {
 		c = r.Written.mover.NoteAgents(r, c, in)
 	}
-	return s.locate(r.withTransition(c, in, s))
+	return s.locate(s.tidy(r.withTransition(c, in, s)))
+}
+
+// tidy adds State.Tidy to a change.
+func (s State) tidy(c plan.Change) plan.Change {
+	if s.Tidy == nil || c.Refusal != nil || c.Action == plan.Forget {
+		return c
+	}
+	if c.Action == plan.None {
+		c.Action = plan.Update
+	}
+	c.Ops, c.Why = slices.Insert(c.Ops, 0, s.Tidy), append(c.Why, "a killed run has left its test instance")
+	return c
 }
 
 // locate adds the ids of the platform and of the app to a change.

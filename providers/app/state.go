@@ -4,6 +4,8 @@ import "github.com/clusterform/clusterform/plan"
 
 // State is what a platform reports of a workload. A job has no versions and no deployments.
 type State struct {
+	// Tidy removes the test instance that a killed run has left; nil without one.
+	Tidy plan.Operation
 	// Asked says that the platform was asked. Unread says why its answer is unusable, "" if it
 	// is usable.
 	Asked  bool

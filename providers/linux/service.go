@@ -138,7 +138,7 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	switch {
 	case isnt(s.Running):
 		s.stop(have, in, &c)
-	case is(s.Running) && !have.Running():
+	case is(s.Running) && s.Down(in.Facts):
 		s.start(have, in, &c)
 	case have.Running():
 		if s.react(have, in, &c); c.Refusal != nil {
@@ -161,7 +161,9 @@ func (s Service) Diff(in plan.Input) plan.Change {
 			c.Action = plan.Create
 		}
 	}
-	if have.Running() && have.Restarts > 0 && is(s.Running) && !s.Exits {
+	clock, timed := steps.Clock{}.In(in.Facts)
+	recovered := timed && clock.Now.Sub(have.StartedAt) > recently
+	if !s.Down(in.Facts) && have.Restarts > 0 && is(s.Running) && !s.Exits && !recovered {
 		times := "once"
 		if have.Restarts > 1 {
 			times = fmt.Sprintf("%d times", have.Restarts)
@@ -244,6 +246,9 @@ func (s Service) start(have steps.ServiceFact, in plan.Input, c *plan.Change) {
 	before := "false"
 	if have.Active != "" && have.Active != "inactive" {
 		before = have.Active
+	}
+	if s.Crashes(in.Facts) != "" { // a plan must not depend on the moment at which it looks
+		before = "activating"
 	}
 	c.Deltas = append(c.Deltas, plan.Delta{Field: "running", Before: before, After: "true",
 		Drift: in.Made() && in.Owned.Data["running"] != ""})

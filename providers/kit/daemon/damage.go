@@ -61,7 +61,7 @@ func (s Service) Remedy(log string, lanes map[string]plan.Facts) string {
 func (s Service) offerRepair(c *plan.Change, in plan.Input) {
 	unit, _ := steps.Service{Name: s.Name}.In(in.Facts)
 	if s.Data == nil || in.Owned == nil || in.Rollback || s.Restored || !Starts(c.Ops) || c.Refusal != nil ||
-		!unit.Loaded || unit.Running() || unit.Active == "inactive" {
+		!unit.Loaded || !s.Down(in.Facts) || unit.Active == "inactive" {
 		return
 	}
 	q := steps.Logs(s.Name)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -109,7 +110,7 @@ func (p Ports) Check(in plan.Input) []plan.Report {
 		r := plan.Report{Kind: "connection", Name: "to " + s.String(), Peers: []string{s.Host}}
 		if problem, remedy := s.why(f, serves(q, in.Lanes)); problem != "" {
 			r.Findings = []plan.Finding{{Problem: problem, Remedy: remedy}}
-			if !f.Refused {
+			if !f.Refused && !endedAtOnce(f) {
 				r.Findings[0].Symptom = plan.Unreachable
 			}
 		}
@@ -132,12 +133,21 @@ func (s Server) why(f steps.TCPFact, served bool) (problem, remedy string) {
 	switch {
 	case f.Open, f.Refused && !served && s.Host != "":
 		return "", ""
+	case endedAtOnce(f):
+		return "the server ends the connection at once", "This host may hold more connections than the server allows " +
+			"one client. Stop the program that has them: clusterform exec -limit=" + linux.OwnHost + " -- ss -tnp dst " +
+			s.Address
 	case f.Refused && !served:
 		return "nothing listens on this port", "Start the server, or correct its address in the configuration. " + test
 	case f.Refused:
 		return "refused, although others can connect", "A firewall rejects these hosts: allow the port in the firewall of the server (sudo nft list ruleset). " + test
 	}
 	return f.Error, "Check the address, and allow the port in the firewalls between these hosts. " + test
+}
+
+// endedAtOnce reports whether the server has reset a connection before sshd saw it open.
+func endedAtOnce(f steps.TCPFact) bool {
+	return !f.Open && (strings.Contains(f.Error, "Broken pipe") || strings.Contains(f.Error, "reset by peer"))
 }
 
 // serves says that somebody could connect.

@@ -225,6 +225,9 @@ func (a App) Compare(in plan.Input) app.State {
 		return out
 	}
 	out.Owner = s.owner()
+	if in.Owned != nil && a.overview(in.Facts, a.all()).apps[a.id+testSuffix] != nil {
+		out.Tidy = a.discardCopy()
+	}
 	out.Persistent = hasPersistent(s.def)
 	if a.left {
 		out.DeletedVolumes = persistentNames(s.def)

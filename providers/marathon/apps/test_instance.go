@@ -112,6 +112,13 @@ func (s serving) Try(asked workload.Trial) []plan.Operation {
 		steps.Call{What: "remove the test instances", Watch: watch, Next: t.discard}}
 }
 
+// discardCopy removes the app's test instance.
+func (a App) discardCopy() plan.Operation {
+	t := &trial{Platform: a.Platform, Names: func() []string { return []string{a.id} }}
+	return steps.Call{What: "remove the test instance of " + a.id, Watch: []plan.Query{a.each()}, Next: t.discard,
+		Incidental: true}
+}
+
 func (t *trial) app(id string) App { return App{Platform: t.Platform, id: id} }
 
 func (t *trial) reset(f plan.Facts, turn steps.Turn) steps.Move {

@@ -214,6 +214,7 @@ func (s FlagDir) file(in plan.Input, c *plan.Change, field, p string, want setti
 		c.Why = append(c.Why, p+" was removed from the host since the last apply")
 	}
 	d.Drift = in.Made() && slices.Contains(strings.Fields(in.Owned.Data["marks"]), mark(field, want))
+	c.Broken = have.Kind == steps.Regular && have.Size == 0 && (c.Broken || len(c.Deltas) == 0)
 	c.Deltas = append(c.Deltas, d)
 	c.Ops = append(c.Ops, steps.WriteFile{Path: p, Content: []byte(content), Mode: want.Mode(), Owner: "root", Group: "root", Backup: have.Kind == steps.Regular})
 }
