@@ -184,8 +184,8 @@ type Change struct {
 	Repairs bool
 	// Gist is for the history: the values that tell most of an update. It is short, and has no secret.
 	Gist string
-	// Broken: what it replaces is of no use, such as an empty key. If that is drift in a member, the change comes before
-	// all restarts, and nothing undoes it.
+	// Broken: what it replaces is of no use, such as an empty key. If that is drift in a member, the change comes
+	// before all restarts, and nothing undoes it.
 	Broken bool
 	// Instead is a better change, which the plan takes if its effects have their consent. May be nil.
 	Instead *Change

@@ -23,8 +23,8 @@ func (w *walker) noteTurn(n int, out plan.Outcome) {
 	}
 }
 
-// finishTurns ends the turns that were cut short, after the restores of their members. An aborted run leaves that to the
-// next one.
+// finishTurns ends the turns that were cut short, after the restores of their members. An aborted run leaves that to
+// the next one.
 func (w *walker) finishTurns(ctx context.Context) {
 	if len(w.restores) > 0 || ctx.Err() != nil {
 		return

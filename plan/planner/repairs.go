@@ -54,7 +54,8 @@ func (p *draft) mendsFirst() {
 	for _, n := range mends { // in the order of their declaration
 		earlier, lane := before.Reach(n), p.item[n].Lane
 		needed := p.nodes(func(m int, it *Item) bool {
-			return earlier[m] && m != n && it.Change.IsChange() && (it.Group == "" || it.Lane == lane && !it.IsProcess())
+			own := it.Group == "" || it.Lane == lane && !it.IsProcess()
+			return earlier[m] && m != n && it.Change.IsChange() && own
 		})
 		if slices.ContainsFunc(needed, func(m int) bool { return !p.item[m].early }) {
 			continue
@@ -127,8 +128,8 @@ func (p *draft) freeFromDownMembers() {
 	}
 }
 
-// repairsBeforeRefusal returns the members that are down, if the plan refuses to disturb others. They may be the reason:
-// an agent can't be drained while its framework is away.
+// repairsBeforeRefusal returns the members that are down, if the plan refuses to disturb others. They may be the
+// reason: an agent can't be drained while its framework is away.
 func (p *draft) repairsBeforeRefusal() map[string]bool {
 	if o := p.Options; o.Rollback || o.Destroy || o.Maintenance != "" || p.Later() || len(p.item) == 0 {
 		return nil
@@ -197,7 +198,8 @@ func (p *draft) onlyRepairs(kept []*plan.Resource) []*plan.Resource {
 		block := r.Addr.Instance()
 		if !slices.ContainsFunc(p.Passes, func(n planfile.PassNote) bool { return n.Block == block }) {
 			p.Passes = append(p.Passes, planfile.PassNote{Block: block, Source: r.Source, Passes: []planfile.PassText{
-				{Title: "repairs", Why: "Other members can't change safely while these are down."}, {Title: asDeclared}}})
+				{Title: "repairs", Why: "Other members can't change safely while these are down."},
+				{Title: asDeclared}}})
 		}
 	}
 	return kept

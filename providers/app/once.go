@@ -1,10 +1,12 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -66,16 +68,15 @@ func (s *Spec) preDeploy(a App) plan.Operation {
 	}
 	o := OneOff{s.PreDeploy.V, true, s.Timeout.Or(providers.Duration{Duration: Deadline}).Duration}
 	return steps.Tunnel{What: "the pre_deploy command of " + a.Name(), Timeout: 3 * o.Timeout,
-		Hint: "Nothing was deployed. The next apply runs the command again.",
 		Do: func(ctx context.Context, dial steps.Dial, say func(string)) error {
 			out, err := a.(Runner).RunOnce(ctx, dial, say, o)
-			if err == nil && out.Status != 0 {
-				err = fmt.Errorf("it exited with status %d on %s", out.Status, out.Host)
+			if err == nil && out.Status == 0 {
+				return nil
 			}
-			if lines := lastLinesOf([]byte(out.Stdout)) + lastLinesOf([]byte(out.Stderr)); err != nil && lines != "" {
-				return fmt.Errorf("%w. Its last lines:\n%s", err, lines)
-			}
-			return err
+			err = cmp.Or(err, fmt.Errorf("it exited with status %d on %s", out.Status, out.Host))
+			lines := cmp.Or(lastLinesOf([]byte(out.Stdout))+lastLinesOf([]byte(out.Stderr)), "  (none)")
+			return fmt.Errorf("pre_deploy has failed: %w. Nothing was deployed. Its last lines:\n%s", err,
+				strings.TrimRight(lines, "\n"))
 		}}
 }
 

@@ -152,7 +152,8 @@ type Resource struct {
 	managed
 	ports []declaredPort
 	moving
-	// reached follow a deployment of new tasks, and fail unless these serve the proxies' users. compared come before it.
+	// reached follow a deployment of new tasks, and fail unless these serve the proxies' users. compared come
+	// before it.
 	compared, reached []plan.Operation
 	// preDeploy is nil for an app without that command, and for its earlier versions.
 	preDeploy plan.Operation

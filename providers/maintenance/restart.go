@@ -31,7 +31,8 @@ func (r Request) restarting(d *plan.Desired) (list []*plan.Resource) {
 		case isTarget(res):
 			service, _ := daemon.ServiceOf(res)
 			trigger := &plan.Resource{Addr: plan.Addr(fmt.Sprintf("maintenance.restart[%q]", res.Lane)), Lane: res.Lane,
-				Within: Restart, Group: res.Group, OtherGroups: res.OtherGroups, Spec: restart{res, service, &host{job: j}},
+				Within: Restart, Group: res.Group, OtherGroups: res.OtherGroups,
+				Spec:  restart{res, service, &host{job: j}},
 				Words: plan.Words{Command: Restart}}
 			triggered := *res
 			triggered.Triggers, triggered.RecordedTriggers = []string{trigger.Key()}, nil

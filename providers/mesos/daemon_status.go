@@ -60,7 +60,8 @@ func (c *deployment) watched(ro role, p process.Daemon) watch {
 		return c.agentHealth(agentMember{g, ro.node, ro.connection}, lanes)
 	}
 	return watch{data: ro.d.Service.Data, differs: func(f plan.Facts) []plan.Delta { return p.Compare(f).Differs },
-		lostLogs: c.lostLogs, log: master.State{WorkDir: c.Masters.WorkDir}.Log(), health: health, barred: barred, host: p.Host, of: ro.Of, name: ro.node.Host.Name,
+		lostLogs: c.lostLogs, log: master.State{WorkDir: c.Masters.WorkDir}.Log(),
+		health: health, barred: barred, host: p.Host, of: ro.Of, name: ro.node.Host.Name,
 		agent: ro.connection, engine: ro.engine, whitelist: c.whitelist(),
 		view: c.view, cluster: string(c.in.Addr), ensemble: c.block.ZooKeeper.V.ID,
 		version: c.VersionOf(ro.node), marker: agent.MarkerOf(c.in.World.Name), ports: c.ports(ro.Daemons, ro.node)}
@@ -150,7 +151,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		if h.Metrics != nil {
 			r.Facts = []plan.ReportField{{Name: "tasks", Value: h.Tasks(), Text: strconv.Itoa(h.Tasks())}}
 		}
-		if info, asked := agent.Checkpoint(g.watch.agent.Latest).In(in.Facts); asked && well && info.Kind == steps.Absent {
+		info, asked := agent.Checkpoint(g.watch.agent.Latest).In(in.Facts)
+		if asked && well && info.Kind == steps.Absent {
 			r.Findings = append(r.Findings, plan.Finding{Problem: agent.NoCheckpoint,
 				Remedy: "Move its tasks, and let it register anew: clusterform reboot -limit=" + g.watch.name})
 		}
@@ -163,7 +165,8 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		r.Findings[0].Symptom = plan.Advisory // the report of the cluster stops a run
 	}
 	if len(r.Findings) > 0 && g.watch.lostLogs(in.Lanes) {
-		r.Findings[0].Remedy = "No master has a registry. On a new cluster: clusterform apply. Otherwise: clusterform restore"
+		r.Findings[0].Remedy = "No master has a registry. On a new cluster: clusterform apply. " +
+			"Otherwise: clusterform restore"
 	} else if len(r.Findings) > 0 && len(g.watch.differs(in.Facts)) > 0 {
 		r.Findings[0].Remedy = "It runs with other flags than the declared ones. Give it these: clusterform apply"
 	}
@@ -210,6 +213,7 @@ func (c *deployment) masterData(n cluster.Node, state master.State) *daemon.Data
 
 // agentData is the link to the checkpoints of an agent's tasks. Its persistent volumes are recorded elsewhere.
 func (c *deployment) agentData(n cluster.Node, state agent.State) *daemon.Data {
-	return &daemon.Data{Paths: []string{state.Latest().Path}, Member: fmt.Sprintf("%s.agent[%q]", c.in.Addr, n.Host.Name),
-		Then: "it registers as a new agent, whose former tasks end", First: state.Anew}
+	return &daemon.Data{Paths: []string{state.Latest().Path},
+		Member: fmt.Sprintf("%s.agent[%q]", c.in.Addr, n.Host.Name),
+		Then:   "it registers as a new agent, whose former tasks end", First: state.Anew}
 }

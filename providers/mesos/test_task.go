@@ -146,7 +146,8 @@ func (c *deployment) testRounds(g *cluster.Group, t tests) (rounds [][]testTask,
 	if g.HasContainerizer("mesos") {
 		fetching = providers.Filter(t.fetching(), func(x testTask) bool { return x.User == "" || c.MayRunAs(x.User) })
 	}
-	rounds = providers.Filter([][]testTask{plain, inDocker, fetching}, func(round []testTask) bool { return len(round) > 0 })
+	rounds = providers.Filter([][]testTask{plain, inDocker, fetching},
+		func(round []testTask) bool { return len(round) > 0 })
 	if len(rounds) == 0 {
 		notes = append(notes, "no task tests the containerizer docker: the test takes the image of an app that this "+
 			"agent can run, and none serves. After the rollout, run clusterform verify -docker -image=IMAGE")

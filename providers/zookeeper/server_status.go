@@ -118,7 +118,9 @@ func (e *ensemble) daemon() linux.Daemon {
 func (e *ensemble) data(host string) *daemon.Data {
 	return &daemon.Data{Paths: e.dirs(), Member: fmt.Sprintf("%s.server[%q]", e.addr, host),
 		Then: "it copies that of the leader", Lacks: func(lanes map[string]plan.Facts) string {
-			others := providers.Filter(e.servers, func(s member) bool { return s.host != host && e.votes(lanes[s.host]) })
+			others := providers.Filter(e.servers, func(s member) bool {
+				return s.host != host && e.votes(lanes[s.host])
+			})
 			led := slices.ContainsFunc(others, func(s member) bool { return e.mode(lanes[s.host]) == Leader })
 			if !led || len(others) < rolling.Quorum(len(e.servers)) {
 				return "the other servers have no quorum"

@@ -234,7 +234,8 @@ func (e *ensemble) rejoined(s member) func(lanes map[string]plan.Facts) []plan.O
 func (e *ensemble) awaitsMembers(m, changed member, lanes map[string]plan.Facts) bool {
 	lacksOne := func(host string) bool {
 		list := e.listIn(lanes[host])
-		return len(list) > 0 && slices.ContainsFunc(e.servers, func(s member) bool { return list[strconv.Itoa(s.id)] == "" })
+		unlisted := func(s member) bool { return list[strconv.Itoa(s.id)] == "" }
+		return len(list) > 0 && slices.ContainsFunc(e.servers, unlisted)
 	}
 	return lacksOne(m.host) && lacksOne(changed.host)
 }

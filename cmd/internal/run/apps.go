@@ -44,7 +44,9 @@ func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 			out = append(out, view.App{Report: r, OnPlatform: cmp.Or(names[r.Of], r.Name)})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b view.App) int { return cmp.Compare(app.Reserved(b.Report), app.Reserved(a.Report)) })
+	slices.SortStableFunc(out, func(a, b view.App) int {
+		return cmp.Compare(app.Reserved(b.Report), app.Reserved(a.Report))
+	})
 	maps.DeleteFunc(found.errs, func(lane string, _ error) bool { // the use of other hosts is only unknown
 		return !slices.ContainsFunc(list, func(r *plan.Resource) bool { return r.Lane == lane && names[r.Addr] != "" })
 	})
@@ -53,7 +55,8 @@ func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 
 // sayCrowded names the apps whose tasks share one host after a run that has moved tasks.
 func (s *Session) sayCrowded(ctx context.Context, p *planner.Plan) {
-	if !slices.ContainsFunc(p.Items, func(it *planner.Item) bool { return it.Group != "" && it.Change.Risk.Tasks > 0 }) {
+	moves := func(it *planner.Item) bool { return it.Group != "" && it.Change.Risk.Tasks > 0 }
+	if !slices.ContainsFunc(p.Items, moves) {
 		return
 	}
 	for _, r := range s.diagnose(ctx, apps(s.config), focus{}).reports {

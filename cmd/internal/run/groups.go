@@ -27,7 +27,8 @@ func withRivals(list []plan.Report) []plan.Report {
 		hosts := providers.Map(all, func(i int) string { return list[i].Host })
 		for _, i := range all {
 			list[i].Findings = []plan.Finding{{Problem: diag.Listed(hosts, 5) + " each claim to lead",
-				Remedy: "If that lasts, they don't use the same election. Give them the declared one: clusterform apply"}}
+				Remedy: "If that lasts, they don't use the same election. " +
+					"Give them the declared one: clusterform apply"}}
 		}
 	}
 	return list

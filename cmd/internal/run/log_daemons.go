@@ -143,7 +143,8 @@ func (l *daemonLog) fileLines(answer string, last bool) (list []view.LogLine, cu
 		list = slices.DeleteFunc(list, func(x view.LogLine) bool { return !strings.Contains(x.Text, " "+x.Daemon+"[") })
 	}
 	// Mesos has the flag quiet because this line has the logins of registries.
-	return slices.DeleteFunc(list, func(x view.LogLine) bool { return strings.Contains(x.Text, "] Flags at startup: ") }), cut
+	hasFlags := func(x view.LogLine) bool { return strings.Contains(x.Text, "] Flags at startup: ") }
+	return slices.DeleteFunc(list, hasFlags), cut
 }
 
 // withoutSecrets hides what looks like a secret. A log also has those that the configuration no longer declares.

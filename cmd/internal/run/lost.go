@@ -29,7 +29,8 @@ func lost(errs map[string]error) []plan.Report {
 		} else if on != nil && on.Step != "" {
 			f = plan.Finding{Problem: failure(on.Step), Remedy: on.Reason}
 			if on.Step == "port" {
-				f.Remedy += "\nIf it is gone for good, declare another host in its place: clusterform apply -forget=" + name
+				f.Remedy += "\nIf it is gone for good, declare another host in its place: " +
+					"clusterform apply -forget=" + name
 			}
 		}
 		out = append(out, plan.Report{Kind: "host", Name: name, Host: name, Findings: []plan.Finding{f}})

@@ -14,7 +14,8 @@ import (
 )
 
 // Only a request shows whether users are served. Status has nothing to compare with, so it asks on the proxy's own
-// host, where no firewall is in the way. An app's own error counts only if it repeats, and nobody else gets good answers.
+// host, where no firewall is in the way. An app's own error counts only if it repeats, and nobody else gets good
+// answers.
 
 // A host sends 16 requests at a time, so its routes take 10 seconds at most.
 const mostRoutes, routeTimeout = 32, 5 * time.Second

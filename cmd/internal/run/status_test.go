@@ -52,7 +52,8 @@ func TestHostsThatCannotBeRead(t *testing.T) {
 		"a": &plan.UnreachableError{Reason: "Set sudo_password.", Step: "sudo"}, "b": &plan.UnreachableError{Reason: "No such name.", Step: "name"},
 		"c": &plan.UnreachableError{Reason: "Jump.", Step: "jump host"}, "d": errors.New("it hangs"),
 	}))
-	const want = "host a: sudo fails; host b: its name can't be resolved; host c: the connection through the jump host fails; host d: It hangs."
+	const want = "host a: sudo fails; host b: its name can't be resolved; " +
+		"host c: the connection through the jump host fails; host d: It hangs."
 	if got != want {
 		t.Errorf("%s", got)
 	}

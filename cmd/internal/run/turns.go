@@ -41,8 +41,9 @@ func (s *Session) finishTurns(ctx context.Context, of *planner.Plan, how How) (d
 func openTurns(host string, l *ledger.Ledger) (out []plan.Report) {
 	for _, t := range l.Turns {
 		out = append(out, plan.Report{Kind: "host", Name: host, Host: host, Findings: []plan.Finding{{
-			Problem: "a run took " + t.Subject(host) + " out of service, and hasn't finished", OutOfService: t.Group != "",
-			Remedy: "If no run is at work (clusterform lock status), finish it: clusterform apply"}}})
+			Problem:      "a run took " + t.Subject(host) + " out of service, and hasn't finished",
+			OutOfService: t.Group != "",
+			Remedy:       "If no run is at work (clusterform lock status), finish it: clusterform apply"}}})
 	}
 	return out
 }

@@ -67,11 +67,11 @@ func (s *Stream) tables(list []plan.Report, o ReportOptions) string {
 			footer += oneLine("Open: "+first.Fact("open").Text) + "\n"
 		case first.Kind == "this machine", first.Kind == "cluster", first.Kind == "check": // they have only findings
 		case partColumns[first.Kind] != nil:
-			tables = append(tables, s.tableOf(same, partColumns[first.Kind], all))
+			tables = append(tables, s.tableOf(urgentFirst(same), partColumns[first.Kind], all))
 		case columns[first.Kind] == nil:
 			components = append(components, componentRows(same, all)...)
 		default:
-			tables = append(tables, s.tableOf(same, columns[first.Kind], all))
+			tables = append(tables, s.tableOf(urgentFirst(same), columns[first.Kind], all))
 			if first.Fact("target").Name == "" && first.Kind != "undeclared app" && !o.One {
 				components = append(components, tallyRow(same, "", freeInAll(same)))
 			}
@@ -208,7 +208,7 @@ func (s *Stream) tableOf(same []plan.Report, columns []column, all bool) string 
 	}
 	spread := slices.ContainsFunc(same, func(r plan.Report) bool { return r.Host != same[0].Host })
 	var rows []gridRow
-	for i, r := range urgentFirst(same) {
+	for i, r := range same {
 		if !all && len(same) > mostRows && (i == mostRows || i >= fewRows && styleOf(r) == "") {
 			return s.grid(headers, rows) + omitted(len(same)-i)
 		}
@@ -263,7 +263,8 @@ func Apps(s *Stream, apps []App, asJSON bool) {
 		}
 	}
 	if !asJSON && len(apps) > 0 {
-		sized := slices.Insert(slices.Clone(appColumns), 1, column{"MEMORY (MB)", "memory_bytes"}, column{"CPUS", "cpus"})
+		sized := slices.Insert(slices.Clone(appColumns), 1,
+			column{"MEMORY (MB)", "memory_bytes"}, column{"CPUS", "cpus"})
 		s.Print(joined("\n", s.problems(reports, true), s.tableOf(reports, sized, true),
 			s.grid([]string{"APP", "URL"}, urls)))
 	}

@@ -79,7 +79,8 @@ func (s Service) offerRepair(c *plan.Change, in plan.Input) {
 		return
 	}
 	repair := *c
-	repair.Ops, repair.Notes, repair.Fixed = []plan.Operation{steps.ServiceDo{Name: s.Name, Verb: steps.Stop}}, nil, true
+	repair.Notes, repair.Fixed = nil, true
+	repair.Ops = []plan.Operation{steps.ServiceDo{Name: s.Name, Verb: steps.Stop}}
 	if s.Data.First != nil {
 		repair.Ops = append(repair.Ops, s.Data.First(in.Facts)...)
 	}

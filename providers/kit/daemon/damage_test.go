@@ -24,7 +24,8 @@ func TestOnlyDamagedDataWithACopyElsewhereIsSetAside(t *testing.T) {
 		s.offerRepair(&start, plan.Input{Owned: &plan.Claim{}, Facts: plan.Facts{
 			steps.Service{Name: "db"}.Key(): steps.ServiceFact{Loaded: true, Active: "failed"},
 			steps.Logs("db").Key():          steps.OutputFact{Stdout: []byte(c.log)}}})
-		if offer := start.Instead; (offer != nil) != c.offered || !strings.Contains(strings.Join(start.Notes, ""), c.note) {
+		notes := strings.Join(start.Notes, "")
+		if offer := start.Instead; (offer != nil) != c.offered || !strings.Contains(notes, c.note) {
 			t.Errorf("%s: got %+v", c.name, start)
 		} else if c.offered && offer.Effects[0].Needs != plan.AllowDataLoss {
 			t.Errorf("%s: the effects are %v", c.name, offer.Effects)

@@ -135,8 +135,8 @@ func (s Server) why(f steps.TCPFact, served bool) (problem, remedy string) {
 		return "", ""
 	case endedAtOnce(f):
 		return "the server ends the connection at once", "This host may hold more connections than the server allows " +
-			"one client. Stop the program that has them: clusterform exec -limit=" + linux.OwnHost + " -- ss -tnp dst " +
-			s.Address
+			"one client. Stop the program that has them: clusterform exec -limit=" + linux.OwnHost +
+			" -- ss -tnp dst " + s.Address
 	case f.Refused && !served:
 		return "nothing listens on this port", "Start the server, or correct its address in the configuration. " + test
 	case f.Refused:

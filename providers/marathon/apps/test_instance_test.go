@@ -16,7 +16,8 @@ func TestTestInstance(t *testing.T) {
 	if describedApps(t, `{"id":"/web"}`, "")[0].Tested {
 		t.Error("an app is copied although no block allows that")
 	}
-	def := testCopy(object{"id": "/web", "cmd": "serve", "instances": 3.0, "labels": object{"HAPROXY_GROUP": "external"},
+	def := testCopy(object{"id": "/web", "cmd": "serve", "instances": 3.0,
+		"labels":          object{"HAPROXY_GROUP": "external"},
 		"portDefinitions": []any{object{"port": 10001.0, "labels": object{"VIP_0": "web:80"}}}}, "a1")
 	const want = `{"cmd":"serve","constraints":[["hostname","CLUSTER","a1"]],"id":"/web-clusterform-test",` +
 		`"instances":1,"portDefinitions":[{"port":0}]}`

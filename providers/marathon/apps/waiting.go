@@ -46,7 +46,8 @@ type decline struct {
 
 func lacking(attribute, resource string) decline {
 	asks := func(def object) string { return "a task needs " + offers.Amount(resource, takes(def, resource)) }
-	return decline{"without enough free " + attribute, asks, "Add agents, or lower instances or", attribute}
+	return decline{"without enough free " + attribute, asks,
+		"See which apps have it (clusterform app list), add agents, or lower instances or", attribute}
 }
 
 func field(name string) func(object) string {

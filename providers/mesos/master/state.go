@@ -99,7 +99,8 @@ func (m State) movesElection(d process.Daemon, now process.Running, lanes map[st
 	}
 	return fmt.Sprintf("This would move the masters' election in ZooKeeper from %s to %s. Moved one by one, the "+
 		"masters would elect a leader in each place, and agents would lose theirs. Stop the services of all masters "+
-		"and agents by hand, then apply: all start together at the new path, and tasks keep running meanwhile.", was, is)
+		"and agents by hand, then apply: all start together at the new path, and tasks keep running meanwhile.",
+		was, is)
 }
 
 func (m State) Return(past plan.Snapshot, was, declared map[string]string) (process.Role, string) {

@@ -25,7 +25,8 @@ type Change struct {
 	Flags map[string]string
 	// Moves says that its tasks end, Drains that the masters drain it first.
 	Moves, Drains bool
-	// Parked says that it stays out of service until undrain, and Strands that apps without another agent may stay down.
+	// Parked says that it stays out of service until undrain, and Strands that apps without another agent may stay
+	// down.
 	Parked, Strands bool
 	// Same says that the agent itself stays as it is, OnlyDocker that its tasks outside Docker do.
 	Same, OnlyDocker bool
