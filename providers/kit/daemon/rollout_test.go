@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/apply"
@@ -337,6 +338,7 @@ func TestServiceThatCrashesAfterItsCheck(t *testing.T) {
 	f.has("80 one")
 
 	f.crashes("b", 3)
+	f.hosts["b"].Now = f.hosts["b"].Now.Add(time.Minute)
 	_, ds = planner.Make(t.Context(), f.declare("80", "one"), f.hosts, plan.Options{})
 	if len(ds) != 1 || !strings.Contains(ds[0].Detail, "b (the service web keeps crashing") {
 		t.Errorf("the next plan says %v", ds)
