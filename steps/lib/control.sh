@@ -100,7 +100,7 @@ cf_said() {
   }
   /(^|: )Usage: / { fatal = n > from + 2 ? n - 2 : from + 1; usage = n; skip = 1 }
   /If recovery failed due to|To remedy this do as follows/ { skip = 1 }
-  skip { next }
+  skip || /:ZOO_INFO@/ { next }
   { l[++n] = $0; head[n] = own; tail[n] = glog ? 3 : 1 }
   /[Ss]chedul(ed|ing) restart/ { crashed = 1 }
   /^Start(ed|ing) / && !crashed { from = n; fatal = usage = 0 }

@@ -266,6 +266,11 @@ func (s *Session) Drift(ctx context.Context, o plan.Options, expand bool) (found
 	o.Events, o.Allow = s.view.Event, plan.Dangers() // nothing is carried out
 	p, ds := s.makePlan(ctx, s.config.Desired, o)
 	ds = Ended(ctx, ds)
+	for i, d := range ds {
+		if d.Kind == diag.Refused && len(p.Items) > 0 { // the repair would be refused; the drift is known all the same
+			ds[i].Severity = diag.Warning
+		}
+	}
 	drift, intended := overview.Drift(p)
 	if len(p.Items) > 0 || !ds.HasErrors() {
 		s.view.Plan(drift, view.PlanOptions{Expand: expand, Drift: true})

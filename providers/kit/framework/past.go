@@ -152,7 +152,7 @@ func (f *Framework) refusePast(facts map[string]plan.Facts) *plan.Refusal {
 		}
 		if f.Former != nil {
 			if why := f.Former(was); why != "" {
-				return plan.Impossible(why)
+				return plan.Unsafe(why)
 			}
 		}
 	}
