@@ -63,7 +63,8 @@ func TestAcceptanceStrayServer(t *testing.T) {
 
 	suite.On(t, s, "z3", "systemctl stop zookeeper")
 	suite.Until(t, s, "z2", "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep 'not currently serving' <&3")
-	suite.Want(t, suite.Must(t, d, 7, "plan").Stderr, "the others have no quorum")
+	suite.Want(t, suite.Must(t, d, 7, "plan", "-limit=z1").Stderr, "the others have no quorum")
+	suite.Want(t, suite.Must(t, d, 0, "plan").Stdout, "z3 +start", "now: repairs", "1 to change")
 	suite.Must(t, d, 0, "apply", "-auto-approve", "-limit=z2,z3")
 
 	// The other change must wait until z1 counts again.
