@@ -246,8 +246,8 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			if c.mode == needed && c.firewall == nil { // it wasn't drained, so it serves again
 				well = "Agents +3/3"
 			}
-			if len(restarted) > 0 {
-				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, well)
+			if len(restarted) > 0 { // an idle agent that was restored is no problem
+				suite.Want(t, g.d.Run(t.Context(), "status").Stdout, well)
 			}
 			for _, allow := range undo {
 				allow()

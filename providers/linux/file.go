@@ -358,6 +358,16 @@ func (s File) parentOps(f plan.Facts, isNew bool) ([]plan.Operation, string) {
 // since the host was read, with a mode of its own.
 func makeParents(dir string) plan.Operation { return steps.MakeDir{Path: dir} }
 
+// RemoveParents removes the directories that were made for some files, as far as they are empty.
+func RemoveParents(files ...string) (ops []plan.Operation) {
+	for _, dir := range slices.Backward(providers.SortedSet(providers.Map(files, path.Dir))) {
+		if !systemDirs[dir] {
+			ops = append(ops, steps.Remove{Path: dir, OnlyEmpty: true})
+		}
+	}
+	return ops
+}
+
 // removeFile restores the original if one was kept. Otherwise it removes the file, and the
 // directory that was made for it once that is empty.
 func removeFile(c plan.Orphan) plan.Spec {
@@ -372,7 +382,7 @@ func removeFile(c plan.Orphan) plan.Spec {
 	}
 	var empty []plan.Operation
 	if c.Data["parents"] == "true" && !c.Adopted && !systemDirs[dir] {
-		empty = []plan.Operation{steps.Remove{Path: dir, OnlyEmpty: true}}
+		empty = RemoveParents(c.ID)
 		r.Asks = append(r.Asks, steps.Listing{Path: dir})
 	}
 	r.Decide = func(f plan.Facts) plan.Change {

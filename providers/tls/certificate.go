@@ -114,6 +114,9 @@ func (s Certificate) Claim() plan.Claim {
 		Declared: plan.Declared{Places: s.paths()[1:], Owner: s.Owner, Group: s.Group}}
 	c.Data = map[string]string{"key": s.KeyPath, "chain": s.Chain, "authorities": s.Authorities,
 		"originals": s.Originals}
+	if s.Parents {
+		c.Data["parents"] = "true"
+	}
 	if s.Keystore != nil {
 		c.Data["keystore"], c.Data[s.Keystore.made()] = s.Keystore.Path, "true"
 	}

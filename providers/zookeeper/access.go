@@ -28,7 +28,6 @@ const (
 	bindAddress = "clientPortAddress"
 	// accessDir isn't in confDir, which belongs to the package.
 	accessDir = "/etc/clusterform-zookeeper"
-	peersDir  = accessDir + "/peers"
 	// storePassword protects nothing: the mode of the file does. It stays, so that zoo.cfg and the keystore fit each
 	// other in every pass.
 	storePassword = "zookeeper"
@@ -52,8 +51,8 @@ func (e *ensemble) close(key *providers.Key) {
 	if len(e.servers) > 1 && own[sslQuorum]+own["quorum.auth.enableSasl"] == "" && len(quorumTLS(own)) == 0 {
 		e.peersCA = tls.Derived(key, "ZooKeeper CA")
 		maps.Copy(e.extra, map[string]string{sslQuorum: "true",
-			"ssl.quorum.keyStore.location": peersDir + "/server.jks", "ssl.quorum.keyStore.password": storePassword,
-			"ssl.quorum.trustStore.location": peersDir + "/ca.pem"})
+			"ssl.quorum.keyStore.location": accessDir + "/server.jks", "ssl.quorum.keyStore.password": storePassword,
+			"ssl.quorum.trustStore.location": accessDir + "/ca.pem"})
 	}
 	e.secret = e.secret || keys().hides(e.extra)
 }
@@ -74,8 +73,8 @@ func (e *ensemble) addCertificate(d *daemon.Daemon, me member) {
 		return
 	}
 	c := e.peersCA.Issued(me.host).For(me.address, me.resolved).
-		WithKeystore(peersDir+"/server.jks", secret.New(storePassword))
-	c.Path, c.KeyPath, c.Authorities = peersDir+"/cert.pem", peersDir+"/key.pem", peersDir+"/ca.pem"
+		WithKeystore(accessDir+"/server.jks", secret.New(storePassword))
+	c.Path, c.KeyPath, c.Authorities = accessDir+"/cert.pem", accessDir+"/key.pem", accessDir+"/ca.pem"
 	c.Owner, c.Group, c.Parents = e.user, e.ownerGroup(), true
 	r := d.Add("certificate", c, d.Needs...)
 	r.Words.Explain = c.ExplainAs("peers.")

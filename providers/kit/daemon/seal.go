@@ -56,7 +56,10 @@ func (s Seal) Foreign(f plan.Facts) bool {
 }
 
 func (s Seal) Queries() []plan.Query { return []plan.Query{s.file(), steps.Service{Name: s.Service}} }
-func (s Seal) Claim() plan.Claim     { return plan.Claim{Kind: "file", ID: s.Path} }
+
+func (s Seal) Claim() plan.Claim {
+	return plan.Claim{Kind: "file", ID: s.Path, Data: map[string]string{"parents": "true"}}
+}
 
 // MarshalJSON returns the declaration.
 func (s Seal) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, `"%s"`, s.check()), nil }
