@@ -242,12 +242,13 @@ func TestAcceptanceUselessMembers(t *testing.T) {
 			if len(restarted) > 1 {
 				t.Errorf("the change has reached %d agents", len(restarted))
 			}
-			well := "Agents +2/3"
-			if c.mode == needed && c.firewall == nil { // it wasn't drained, so it serves again
-				well = "Agents +3/3"
-			}
-			if len(restarted) > 0 { // an idle agent that was restored is no problem
-				suite.Want(t, g.d.Run(t.Context(), "status").Stdout, well)
+			switch {
+			case len(restarted) == 0:
+			case c.mode == needed && c.firewall == nil:
+				// It wasn't drained, so it serves again. The exit code depends on whether it had tasks.
+				suite.Want(t, g.d.Run(t.Context(), "status").Stdout, "Agents +3/3")
+			default:
+				suite.Want(t, suite.Must(t, g.d, 2, "status").Stdout, "Agents +2/3")
 			}
 			for _, allow := range undo {
 				allow()

@@ -358,64 +358,6 @@ func (s File) parentOps(f plan.Facts, isNew bool) ([]plan.Operation, string) {
 // since the host was read, with a mode of its own.
 func makeParents(dir string) plan.Operation { return steps.MakeDir{Path: dir} }
 
-// RemoveParents removes the directories that were made for some files, as far as they are empty.
-func RemoveParents(files ...string) (ops []plan.Operation) {
-	for _, dir := range slices.Backward(providers.SortedSet(providers.Map(files, path.Dir))) {
-		if !systemDirs[dir] {
-			ops = append(ops, steps.Remove{Path: dir, OnlyEmpty: true})
-		}
-	}
-	return ops
-}
-
-// removeFile restores the original if one was kept. Otherwise it removes the file, and the
-// directory that was made for it once that is empty.
-func removeFile(c plan.Orphan) plan.Spec {
-	file, dir, original := steps.File{Path: c.ID, Digest: true}, path.Dir(c.ID), steps.File{Digest: true}
-	r := providers.Removal{Asks: []plan.Query{file}}
-	if before(c.Claim) && c.Data["original"] != "" {
-		original.Path = c.Data["original"]
-		r.Asks = append(r.Asks, original)
-	}
-	if c.Leaving.Moved && !wasSecret(c) {
-		r.Asks = append(r.Asks, formerText(c))
-	}
-	var empty []plan.Operation
-	if c.Data["parents"] == "true" && !c.Adopted && !systemDirs[dir] {
-		empty = RemoveParents(c.ID)
-		r.Asks = append(r.Asks, steps.Listing{Path: dir})
-	}
-	r.Decide = func(f plan.Facts) plan.Change {
-		have, _ := file.In(f)
-		was, _ := original.In(f)
-		switch {
-		case original.Path != "" && was.Kind != steps.Absent && have.Kind != steps.Dir:
-			if alike(have, was) {
-				return plan.NoChange()
-			}
-			return plan.Change{
-				Why:     []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is restored"},
-				Ops:     []plan.Operation{steps.Copy{From: original.Path, To: c.ID, Backup: true}},
-				Finders: []plan.EffectFinder{stillDeclared{path: c.ID}},
-			}
-		case have.Kind == steps.Absent:
-			if in, _ := (steps.Listing{Path: dir}).In(f); !in.Exists || len(in.Entries) > 0 {
-				return plan.NoChange()
-			}
-			// A later removal of the same run may have emptied the directory. That mustn't fail
-			// the verification of this one.
-			return plan.Change{Action: plan.Forget, Why: []string{"it is gone, and its directory is empty"}, Ops: empty}
-		case before(c.Claim):
-			return providers.Stays("it existed before clusterform")
-		case have.Kind == steps.Dir:
-			return providers.Stays("now there is a directory at this path")
-		}
-		return plan.Change{Ops: append([]plan.Operation{steps.Remove{Path: c.ID, Backup: true}}, empty...),
-			Finders: []plan.EffectFinder{stillDeclared{path: c.ID}}}
-	}
-	return r
-}
-
 // alike reports whether two files or links differ in nothing but their times.
 func alike(a, b steps.FileFact) bool {
 	return a.Kind == b.Kind && a.Digest == b.Digest && a.Target == b.Target && a.Mode == b.Mode && a.Owner == b.Owner && a.Group == b.Group

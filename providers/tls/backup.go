@@ -2,7 +2,6 @@ package tls
 
 import (
 	"path"
-	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -64,15 +63,8 @@ func removeCertificate(c plan.Orphan) plan.Spec {
 	if originals != "" {
 		r.Asks = append(r.Asks, steps.File{Path: originals}, steps.File{Path: complete(originals)})
 	}
-	var parents []plan.Operation
-	var listings []steps.Listing
-	if c.Data["parents"] == "true" {
-		parents = linux.RemoveParents(paths...)
-	}
-	for _, op := range parents {
-		listings = append(listings, steps.Listing{Path: op.(steps.Remove).Path})
-		r.Asks = append(r.Asks, listings[len(listings)-1])
-	}
+	parents := linux.ParentsOf(c.Claim, paths...)
+	r.Asks = append(r.Asks, parents.Queries()...)
 	r.Decide = func(f plan.Facts) plan.Change {
 		kind := func(p string) steps.Kind { have, _ := steps.File{Path: p}.In(f); return have.Kind }
 		if c.Adopted || c.Existed && (originals == "" || kind(complete(originals)) == steps.Absent) {
@@ -91,13 +83,10 @@ func removeCertificate(c plan.Orphan) plan.Spec {
 				out.Effects = append(out.Effects, certificateIsDeleted.On(p, "", ""))
 			}
 		}
-		isEmpty := func(dir steps.Listing) bool { in, _ := dir.In(f); return in.Exists && len(in.Entries) == 0 }
-		if len(out.Ops) > 0 {
-			out.Ops = append(out.Ops, parents...)
-		} else if originals == "" && slices.ContainsFunc(listings, isEmpty) {
-			why := []string{"it is gone, and its directory is empty"}
-			return plan.Change{Action: plan.Forget, Why: why, Ops: parents}
+		if len(out.Ops) == 0 && originals == "" {
+			return parents.Leftover(f)
 		}
+		out.Ops = append(out.Ops, parents.Remove()...)
 		if originals != "" {
 			// The marker goes first: copies without it are ignored.
 			out.Ops = append(out.Ops, steps.Remove{Path: complete(originals)}, steps.Remove{Path: originals, Recursive: true})

@@ -33,7 +33,7 @@ var stores = []struct{ prefix, reload string }{
 func (e *ensemble) readStores(in *providers.Instance, d *daemon.Daemon) (given []tls.GivenStore) {
 	for _, s := range stores {
 		path := e.extra[s.prefix+".location"]
-		if path == "" || strings.HasPrefix(path, accessDir) {
+		if path == "" || strings.HasPrefix(path, accessDir+"/") {
 			continue
 		}
 		block, keys := linux.Writer(in, d.Host, path)
