@@ -84,20 +84,34 @@ func (r *rig) must(err error) {
 	}
 }
 
-// ports counts the ports that freePort has tried.
+// ports counts the ports that listen has tried.
 var ports atomic.Int32
 
-// freePort returns one below those that the kernel hands out, so that no task or client takes it first.
-func (r *rig) freePort() int {
+// listen takes a port below those that the kernel hands out, so that no client or other test gets it, also later.
+func (r *rig) listen() net.Listener {
 	for range 1000 {
 		port := 12000 + (os.Getpid()*500+int(ports.Add(1)))%20000
 		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-			l.Close()
-			return port
+			return l
 		}
 	}
 	r.Fatal("no port is free")
-	return 0
+	return nil
+}
+
+// stopListening frees the port of l at once. Closing isn't enough for that: a program that another test starts has a
+// copy of the socket for a moment.
+func stopListening(l net.Listener) {
+	if socket, err := l.(*net.TCPListener).SyscallConn(); err == nil {
+		socket.Control(func(fd uintptr) { syscall.Shutdown(int(fd), syscall.SHUT_RD) })
+	}
+}
+
+func (r *rig) freePort() int {
+	l := r.listen()
+	defer l.Close()
+	stopListening(l)
+	return l.Addr().(*net.TCPAddr).Port
 }
 
 // put writes a text, or anything else as JSON, and returns its digest.
@@ -279,22 +293,16 @@ func (r *rig) task(name string) *task {
 		}
 		io.WriteString(w, name)
 	}))
-	// No other test gets this port after the task's end.
-	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", r.freePort()))
-	r.must(err)
 	t.Listener.Close()
-	t.Listener = listener
+	t.Listener = r.listen()
 	t.Start()
 	r.Cleanup(t.Close)
 	return t
 }
 
-// Close ends the task, whose port then refuses connections. Closing the socket isn't enough for that: a program that
-// another test starts has a copy of it for a moment.
+// Close ends the task, whose port then refuses connections.
 func (t *task) Close() {
-	if socket, err := t.Listener.(*net.TCPListener).SyscallConn(); err == nil {
-		socket.Control(func(fd uintptr) { syscall.Shutdown(int(fd), syscall.SHUT_RD) })
-	}
+	stopListening(t.Listener)
 	t.Server.Close()
 }
 
