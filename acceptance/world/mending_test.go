@@ -103,8 +103,7 @@ func hooksAroundTurns(c *cluster) {
 		order = append(order, line)
 	}
 	undo := c.edit(restart...)
-	c.must(0, apply, `\+ before note before`, `\+ after note after`,
-		"run before, move 3 tasks, restart, test, run after")
+	c.must(0, apply, `2days\s+Order`, "run before, move 3 tasks, restart, test, run after")
 	c.must(0, apply+" -rollback")
 	undo()
 	const turns = "a1 before, a1 after, a2 before, a2 after, a3 before, a3 after"

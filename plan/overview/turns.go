@@ -50,6 +50,11 @@ func (x *shownItem) stays() bool {
 
 func (x *shownItem) returns() bool { return x.Return && x.Change.IsChange() }
 
+// isStep reports whether it is a step of a command or of a turn, and no edit.
+func (x *shownItem) isStep() bool {
+	return x.Words.Command != "" || x.Words.Generated && x.Words.Verb != ""
+}
+
 // noticed reports whether it does more than wait, or write files that nothing reads yet.
 func (a *actor) noticed() bool {
 	return a.stage != nil || slices.ContainsFunc(a.items, func(x *shownItem) bool {
@@ -57,7 +62,7 @@ func (a *actor) noticed() bool {
 			return false
 		}
 		return x.Change.Risk.Level > plan.Safe && (a.lane != "" || !x.Removal || x.IsProcess()) ||
-			x.Words.Name != "" || a.lane != "" && (x.IsProcess() || x.joins() || x.Words.Command != "")
+			x.Words.Name != "" || a.lane != "" && (x.IsProcess() || x.joins() || x.isStep())
 	})
 }
 
@@ -267,7 +272,7 @@ func (a *actor) verbs() (list []string, tasks map[string]int) {
 			tasks[verb] = max(tasks[verb], risk.Tasks)
 			say(verb)
 		}
-		if x.returns() && x.Words.Command == "" {
+		if x.returns() && !x.isStep() {
 			say("return to service")
 		}
 		switch {

@@ -191,19 +191,13 @@ func (sim *simulation) ended(c *State, lane string, gs *GroupStep) {
 	}
 }
 
-// beginnings describes the groups of a timeline as they are at its start.
+// beginnings describes all groups as they are at the start of a timeline, unless that concerns none of them.
 func beginnings(groups []*Group, steps []Step) []Start {
-	in := map[string]bool{}
-	for _, t := range steps {
-		for _, g := range t.Groups {
-			in[g.Group] = true
-		}
+	if !slices.ContainsFunc(steps, func(t Step) bool { return len(t.Groups) > 0 }) {
+		return nil
 	}
 	var out []Start
 	for _, g := range groups {
-		if !in[g.Name] {
-			continue
-		}
 		start := Start{Group: g.Name, Apps: g.Apps}
 		for _, m := range g.Members {
 			start.Members = append(start.Members, m.Lane)

@@ -115,7 +115,7 @@ func (g *pager) step(t rollout.Step, s rollout.GroupStep) pageStep {
 	case s.Serving == 0 && len(s.Down) == 0:
 		text = append(text, g.idleText(s.Group))
 	case len(s.Down) == 0:
-		text = append(text, "none goes down")
+		text = append(text, "still serving")
 	case len(s.Down) == len(s.Working):
 		text = append(text, "down")
 	default:

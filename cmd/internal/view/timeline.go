@@ -183,8 +183,15 @@ func (s *Stream) picture(b *strings.Builder, p *planfile.Outline) {
 		return
 	}
 	steps := slices.DeleteFunc(slices.Clone(p.Timeline), func(t rollout.Step) bool { return len(t.Groups) == 0 })
+	rolled := map[string]bool{}
+	for _, t := range steps {
+		for _, g := range t.Groups {
+			rolled[g.Group] = true
+		}
+	}
+	groups := slices.DeleteFunc(slices.Clone(p.Groups), func(g rollout.Start) bool { return !rolled[g.Group] })
 	name := len("step")
-	for _, g := range p.Groups {
+	for _, g := range groups {
 		for _, m := range g.Members {
 			name = max(name, min(40, runewidth.StringWidth(m)))
 		}
@@ -204,7 +211,7 @@ func (s *Stream) picture(b *strings.Builder, p *planfile.Outline) {
 			b.WriteString("\n")
 		}
 		b.WriteString(s.paint(dim, "    "+pad("step", name)+"  "+head.String()+fmt.Sprintf("  (%d to %d)", steps[from].N, steps[to-1].N)) + "\n")
-		for _, g := range p.Groups {
+		for _, g := range groups {
 			b.WriteString("  " + g.Group + "\n")
 			lines := memberLines(g, steps)
 			for i, m := range g.Members {

@@ -68,7 +68,7 @@ func (t turn) addr(name string) plan.Addr {
 
 func (t turn) resource(name string, at diag.Range, spec plan.Spec) *plan.Resource {
 	return &plan.Resource{Addr: t.addr(name), Lane: t.host, Source: at,
-		Within: "rollout", Group: t.group, Spec: spec, Words: plan.Words{Command: "rollout", Verb: "run " + name}}
+		Within: "rollout", Group: t.group, Spec: spec, Words: plan.Words{Generated: true, Verb: "run " + name}}
 }
 
 func (t turn) Queries() []plan.Query { return []plan.Query{t.marker} }
