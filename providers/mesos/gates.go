@@ -115,7 +115,13 @@ func (c *deployment) agentGate(n cluster.Node, g *cluster.Group, w *agent.Window
 		wait.What = "the leading master to count the agent on " + n.Host.Name
 		wait.Hint = fmt.Sprintf("The agent must reach the masters on port %d, and they must reach it at %s and "+
 			"accept its credential and certificate.", c.Masters.Nodes[0].Port, net.JoinHostPort(n.Reached(g.Flags)))
-		return []plan.Operation{wait}
+		if c.view == nil || connection.ID(in.Facts, nil) == "" {
+			return []plan.Operation{wait}
+		}
+		each, _ := c.pings()
+		pinged := connection.Pinged(in, c.leaderNow(in.Lanes), each, c.pingWindow())
+		pinged.What, pinged.Hint = "the masters' next ping of the agent on "+n.Host.Name, wait.Hint
+		return []plan.Operation{wait, pinged}
 	}
 	return gate{own: own, now: now, after: after, wait: steps.WaitFor{
 		What:    "mesos-agent on " + n.Host.Name + " to recover, and to find the leading master",
@@ -227,14 +233,20 @@ func (c *deployment) askOne(nodes []cluster.Node) func(lane string) []plan.Query
 // pingWindow is how long masters wait for an agent that does not answer them. After it
 // its tasks are given up (Mesos docs/high-availability.md).
 func (c *deployment) pingWindow() time.Duration {
-	each, most := 15*time.Second, 5
+	each, most := c.pings()
+	return each * time.Duration(most)
+}
+
+// pings returns the time between two pings of an agent, and how many of them it may miss.
+func (c *deployment) pings() (each time.Duration, most int) {
+	each, most = 15*time.Second, 5
 	for _, of := range []string{"agent", "slave"} {
 		each = c.Masters.Duration(of+"_ping_timeout", each)
 		if n, err := strconv.Atoi(c.Masters.Flags["max_"+of+"_ping_timeouts"].Value); err == nil {
 			most = n
 		}
 	}
-	return each * time.Duration(most)
+	return each, most
 }
 
 // inTime is how long an agent with tasks may take to register after a change. An agent that takes

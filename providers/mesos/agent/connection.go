@@ -39,7 +39,6 @@ const registration = 30 * time.Second
 func (c Connection) Renewed(in plan.Input, masters operator.Masters, backoff time.Duration) steps.WaitFor {
 	id := idOf(c.Latest, in.Facts)
 	before := c.Masters.Agent(in.Lanes, id)
-	was, _ := c.Service.In(in.Facts)
 	wait := steps.WaitFor{Queries: c.Queries(), Timeout: registration + backoff, Logs: c.Service.Name}
 	agents := AskAgents(masters, id)
 	asks := c.Masters != nil && id != ""
@@ -47,10 +46,9 @@ func (c Connection) Renewed(in plan.Input, masters operator.Masters, backoff tim
 		wait.Queries = append(wait.Queries, agents)
 	}
 	wait.Until = func(f plan.Facts) (bool, string) {
-		unit, _ := c.Service.In(f)
 		switch now := idOf(c.Latest, f); {
-		case unit.MainPID != 0 && unit.MainPID == was.MainPID && unit.StartedAt.Equal(was.StartedAt):
-			return true, "" // it wasn't restarted
+		case !c.restarted(in.Facts, f):
+			return true, ""
 		case now == "":
 			return false, "no master has given it an id"
 		case now != id || !asks: // only the leader's answer gives an agent a new id
@@ -69,4 +67,40 @@ func (c Connection) Renewed(in plan.Input, masters operator.Masters, backoff tim
 		return true, ""
 	}
 	return wait
+}
+
+// Pinged follows Renewed. A registration doesn't reset the leader's count of missed pings, so it may still give up an
+// agent that has just returned; only the next ping resets it (SlaveObserver in src/master/master.cpp). Pinged waits
+// for that one if the agent may have been away for most of the window. each is the time between two pings.
+func (c Connection) Pinged(in plan.Input, masters operator.Masters, each, window time.Duration) steps.WaitFor {
+	id := idOf(c.Latest, in.Facts)
+	agents, boot := AskAgents(masters, id), bootOf(in.Facts)
+	return steps.WaitFor{Queries: append(c.Queries(), steps.Clock{}, steps.Boot, agents), Logs: c.Service.Name,
+		Timeout: window + each + registration, // an agent that was given up registers again after the window
+		Until: func(f plan.Facts) (bool, string) {
+			all, why := ReadAgents(f, agents)
+			v := viewOf(all, id)
+			if why != "" || idOf(c.Latest, f) != id || !c.restarted(in.Facts, f) {
+				return true, ""
+			} else if v.Absent() != "" {
+				return false, v.Absent()
+			}
+			unit, _ := c.Service.In(f)
+			clock, _ := steps.Clock{}.In(f)
+			since := time.Unix(int64(v.Since), 0)
+			late := boot != "" && boot != bootOf(f) || since.Sub(unit.StartedAt) > window-2*each
+			back := clock.Now.Sub(since) // it is negative if the clocks differ, and then tells nothing
+			return !late || back < -time.Second || back > each+time.Second, "it has only just registered"
+		}}
+}
+
+func (c Connection) restarted(before, now plan.Facts) bool {
+	was, _ := c.Service.In(before)
+	unit, _ := c.Service.In(now)
+	return unit.MainPID == 0 || unit.MainPID != was.MainPID || !unit.StartedAt.Equal(was.StartedAt)
+}
+
+func bootOf(f plan.Facts) string {
+	id, _ := steps.BootOf(f)
+	return id
 }

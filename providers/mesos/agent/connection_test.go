@@ -3,6 +3,7 @@ package agent
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/operator"
@@ -46,6 +47,37 @@ func TestConnectionIsRenewed(t *testing.T) {
 		f[AskAgents(masters, "S1").Key()] = x.answer
 		if ok, last := wait.Until(f); ok != (x.lacks == "") || !strings.Contains(last, x.lacks) {
 			t.Errorf("%s: %v %q", x.name, ok, last)
+		}
+	}
+}
+
+// The masters may still give up an agent that returns late, until it has answered a ping.
+func TestLateAgentAwaitsAPing(t *testing.T) {
+	masters := operator.Masters{}
+	c := Connection{Latest: steps.File{Path: "/w/latest"}, Service: steps.Service{Name: "mesos-slave"}}
+	host := func(boot string, started, now int64, agents string) plan.Facts {
+		return plan.Facts{c.Service.Key(): steps.ServiceFact{StartedAt: time.Unix(started, 0)},
+			c.Latest.Key():                 steps.FileFact{Kind: steps.Symlink, Target: "/w/S1"},
+			steps.Boot.Key():               steps.OutputFact{Stdout: []byte(boot)},
+			steps.Clock{}.Key():            steps.ClockFact{Now: time.Unix(now, 0)},
+			AskAgents(masters, "S1").Key(): steps.HTTPFact{Status: 200, Body: []byte(`{"slaves":[` + agents + `]}`)}}
+	}
+	const back = `{"id":"S1","active":true,"registered_time":1,"reregistered_time":1000}`
+	wait := c.Pinged(plan.Input{Facts: host("first", 1, 900, back)}, masters, 15*time.Second, 75*time.Second)
+	for name, x := range map[string]struct {
+		facts plan.Facts
+		want  bool
+	}{
+		"a quick restart":          {host("first", 998, 1001, back), true},
+		"a slow recovery":          {host("first", 935, 1001, back), false},
+		"a slow recovery, pinged":  {host("first", 935, 1017, back), true},
+		"a reboot":                 {host("second", 998, 1001, back), false},
+		"a reboot, pinged":         {host("second", 998, 1017, back), true},
+		"given up meanwhile":       {host("second", 998, 1017, ""), false},
+		"the leader's clock leads": {host("first", 398, 401, back), true},
+	} {
+		if ok, last := wait.Until(x.facts); ok != x.want {
+			t.Errorf("%s: %v %q", name, ok, last)
 		}
 	}
 }
