@@ -165,6 +165,10 @@ func TestRoom(t *testing.T) {
 			c.must(0, apply)
 			c.must(0, "app list", `/hog \(undeclared\) 1/1 \d+/128 .* web 3/3 \d+/96 .* api 1/1 \d+/32 `)
 			c.must(0, "status", `without the largest agent, a\d, marathon.main would lack room for /web`)
+			c.must(1, "app restart -auto-approve /hog", "declares no app")
+			c.must(0, "app scale -auto-approve /hog 0", `instances 1 -> 0`)
+			c.must(0, apply, "Nothing to do")
+			c.must(0, "app list", `/hog \(undeclared\) 0/0`)
 		}},
 		{"a drain strands an app only with consent", func(c *cluster) {
 			c.must(7, "drain a2 -reason=disk -auto-approve", "/web has three serving tasks", "-allow=kills")

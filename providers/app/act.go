@@ -14,6 +14,9 @@ func (r Resource) Restarted() plan.Spec { return restart{variant{r}} }
 // Scaled is a resource whose plan changes the number of tasks and nothing else.
 func (r Resource) Scaled(instances int) plan.Spec { return scale{variant{r}, instances} }
 
+// ScaledUndeclared is Scaled for an app that no block declares.
+func ScaledUndeclared(a App, instances int) plan.Spec { return scaleUndeclared{a, instances} }
+
 // Earlier returns a resource whose plan rolls the app back to its previous version.
 func (r Resource) Earlier(ask Ask) (plan.Spec, error) {
 	var err error
@@ -134,6 +137,32 @@ func (r scale) Diff(in plan.Input) plan.Change {
 
 func (r scale) Return(past plan.Snapshot) plan.Spec {
 	return r.Resource.afterFailure(r.State(past.Failure.Input), past.Failure)
+}
+
+// scaleUndeclared claims nothing, and leaves no record: the app stays somebody else's concern.
+type scaleUndeclared struct {
+	app       App
+	instances int
+}
+
+func (r scaleUndeclared) Queries() []plan.Query { return r.app.Queries() }
+func (scaleUndeclared) Claim() plan.Claim       { return plan.Claim{Shared: true} }
+
+func (r scaleUndeclared) Diff(in plan.Input) plan.Change {
+	s := stateOf(r.app, in)
+	if c, ok := (Resource{App: r.app}).there(s); !ok {
+		return c
+	} else if s.Instances == r.instances {
+		return plan.NoChange()
+	}
+	s.Replaces, s.Wanted = false, r.instances
+	c := plan.Change{Action: plan.Update, Ops: incidental(r.app.Apply(Deploy, s)),
+		Deltas: []plan.Delta{{Field: "instances", Before: fmt.Sprint(s.Instances), After: fmt.Sprint(s.Wanted)}},
+		Notes:  []string{"no block declares it, so only app scale can undo this"}}
+	if s.Running > s.Wanted {
+		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running - s.Wanted}, true
+	}
+	return c
 }
 
 // there reports whether the app can be acted on; if not, the change says why.

@@ -98,14 +98,21 @@ plan and asks first.`,
 func (a *app) appScale() *cobra.Command {
 	c := &cobra.Command{Use: "scale NAME INSTANCES", Short: "Changes the number of tasks of an app", Args: argsBetween(2, 2, "the name of an app and a number"),
 		Long: `Starts or stops tasks until the app has INSTANCES of them. If the block of the app sets
-instances, the next apply returns to that number. Shows a plan and asks first.`,
-		Example: `  clusterform app scale web 5`}
+instances, the next apply returns to that number. An app that no block declares stays
+undeclared. Shows a plan and asks first.`,
+		Example: `  clusterform app scale web 5
+  clusterform app scale /batch/import 0    an id from app list`}
 	return a.acting(c, func(args []string) (run.Act, diag.List) {
 		n, err := strconv.Atoi(args[1])
 		if err != nil || n < 0 {
 			return nil, problem("Invalid number of instances", "%q isn't a whole number of 0 or more.", args[1])
 		}
-		return func(r apps.Resource, _ apps.Ask) (plan.Spec, error) { return r.Scaled(n), nil }, nil
+		return func(r apps.Resource, _ apps.Ask) (plan.Spec, error) {
+			if r.Written == nil {
+				return apps.ScaledUndeclared(r.App, n), nil
+			}
+			return r.Scaled(n), nil
+		}, nil
 	})
 }
 
@@ -130,7 +137,7 @@ func (a *app) acting(c *cobra.Command, of func(args []string) (run.Act, diag.Lis
 			o := plan.Options{Parallelism: f.parallelism, Force: force, Allow: consent.allow,
 				AllowUnreachable: consent.allowUnreachable}
 			how := a.how(f, l)
-			how.Command = "app " + c.Name()
+			how.Command, how.Undeclared = "app "+c.Name(), c.Name() == "scale"
 			return exitCode(s.Act(s.ctx, args[0], act, o, how))
 		})
 	})

@@ -37,6 +37,8 @@ type How struct {
 	Through     bool
 	LockTimeout time.Duration
 	Expand      bool
+	// Undeclared lets Act find an app that no block declares.
+	Undeclared bool
 	// DryRun only shows the plan, for the commands that plan can't stand in for.
 	DryRun bool
 	// Echo shows the output of the command that a rolling exec runs.

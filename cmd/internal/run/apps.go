@@ -101,6 +101,12 @@ func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, ds := s.named(ctx, app.Apps, name)
+	if ds != nil && how.Undeclared {
+		if found := s.undeclaredApp(ctx, name); found != nil {
+			r, ds = found, nil
+			r.Addr = plan.Addr(fmt.Sprintf("app[%q]", r.Addr))
+		}
+	}
 	var spec plan.Spec
 	if ds == nil {
 		var err error

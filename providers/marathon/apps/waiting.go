@@ -135,7 +135,7 @@ func (a App) obstacle(o app.Observer, f plan.Facts, now shown) app.Reason {
 		why.Advice = "Add disk to the agents, or declare the app under a new name with a smaller"
 		why.Attribute = "volume"
 	}
-	why.Text, why.Advice = "waiting: "+why.Text, cmp.Or(why.Advice, "Add agents, or end other tasks")
+	why.Text, why.Advice = "waiting: "+why.Text, cmp.Or(why.Advice, "Add agents, or scale down other apps")
 	return why
 }
 
