@@ -29,6 +29,7 @@ type config struct {
 	apps                                            map[string]app
 	jobs                                            map[string]job
 
+	hooks   bool   // commands note each turn of an agent
 	proxy   bool   // m1 runs the proxy "edge"
 	names   bool   // it has a name server
 	adopted string // the file that adopt wrote, "" for a new cluster
@@ -192,7 +193,7 @@ mesos "prod" {
   }
 
   rollout {
-    drain_timeout = "2m"
+    drain_timeout = "2m"HOOKS
   }
 }
 
@@ -337,6 +338,7 @@ func (c config) hcl(s world.Site) string {
 	cluster := strings.NewReplacer("AGENTS", strings.Join(members, ", "), "ZOOKEEPER", strconv.Itoa(60+c.zookeeper),
 		"MESOS", s.Mesos, "MASTER", strconv.Itoa(50+c.master), "RACK", fmt.Sprint("r", c.rack),
 		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag,
+		"HOOKS", when(c.hooks, fmt.Sprintf("\nbefore = %q\nafter = %q", world.Note+"note before", world.Note+"note after")),
 		"LIMIT", s.Timeout(c.badFlag == world.BrokenFlag).String(),
 		"BANNER", strconv.Itoa(c.banner), "FILES", s.Archives[c.files], "ROUTES", strings.Join(routes, ", "),
 	).Replace(clusterHCL)

@@ -256,6 +256,7 @@ func TestKnownHistories(t *testing.T) {
 		"apply move 0, apply move 1, kill move 40, apply broken-app 1, apply platform 0, kill move 260, rollback 0",
 		"apply timeout 0, mend 0, mend 1, mend 2, mend 3, rollback 0",
 		"kill-mend 440, interrupt-mend 348, apply rack 0, kill-mend 451, interrupt-mend 551",
+		"kill-hooks 300, interrupt-hooks 520, rollback 0",
 		"damage timeout 1, damage broken-agents 0, damage version 2",
 		"adopt 0, mend 0, mend 3, mend 1, apply banner 0",
 		"adopt 0, apply proxy 0, adopted-app 1, adopted-app 0, apply proxy 0, rollback 0",

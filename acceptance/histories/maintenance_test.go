@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 // settle applies the configuration if a rollback or a hand edit has left differences, with which a
@@ -73,6 +75,21 @@ func (t *trial) mend(n int, at cut) {
 		o.maintained = touched
 		t.finishes(o, cut{})
 	}
+}
+
+// cutTurn cuts a rollout with commands around its turns short. After another change, no host is owed its second one.
+func (t *trial) cutTurn(n int, at cut) {
+	t.settle()
+	t.edit(func(c *config) { c.hooks = true })
+	t.change(changeNamed("rack"), n, at)
+	t.change(changeNamed("timeout"), n, cut{})
+	for _, host := range t.declared.agents {
+		files, _ := t.w.Inspect(host, world.Turns)
+		if !strings.HasSuffix(files[world.Turns], "after succeeded\n") {
+			panic(violation{"each turn is finished", fmt.Sprintf("%s noted %q", host, files[world.Turns])})
+		}
+	}
+	t.edit(func(c *config) { c.hooks = false })
 }
 
 // finishes judges a run that must succeed unless it is cut short, and reports whether it has.

@@ -184,6 +184,8 @@ var actions = []action{
 	{"mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n, cut{}) }},
 	{"kill-mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n, cutAt(os.Kill, n)) }},
 	{"interrupt-mend", 1, nil, func(t *trial, _ change, n int) { t.mend(n, cutAt(os.Interrupt, n)) }},
+	{"kill-hooks", 1, nil, func(t *trial, _ change, n int) { t.cutTurn(n, cutAt(os.Kill, n)) }},
+	{"interrupt-hooks", 1, nil, func(t *trial, _ change, n int) { t.cutTurn(n, cutAt(os.Interrupt, n)) }},
 	{"damage", 1, runnable, func(t *trial, c change, n int) { t.damage(n); t.change(c, n, cut{}) }},
 	{"drain", 1, nil, func(t *trial, _ change, n int) { t.drain(n) }},
 	{"backup", 1, nil, func(t *trial, _ change, n int) { t.backUp(killedIfOdd(n)) }},

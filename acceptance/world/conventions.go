@@ -22,6 +22,8 @@ const (
 	Greedy = "/run/greedy"
 	// Turns gets a line from each command "note WORD", with the outcome if there is one. "test ! -e PATH" works too.
 	Turns = "/var/log/turns"
+	// Note defines that command, for scripts that also run on real hosts.
+	Note = "note() { echo $1 $CLUSTERFORM_OUTCOME >>" + Turns + "; }; "
 	// With this file, a host in memory has none of the programs of the apps.
 	MissingPrograms = "/etc/missing-programs"
 )

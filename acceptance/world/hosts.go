@@ -176,7 +176,7 @@ func (m *machine) script(c steps.Command) {
 				return path.Dir(p) == word(loop[1]) && n.Kind == steps.Regular && !kept
 			})
 		}
-	} else if text, notes := strings.CutPrefix(c.Script, "note "); notes {
+	} else if text, notes := strings.CutPrefix(strings.TrimPrefix(c.Script, Note), "note "); notes {
 		m.put(Turns, regular(m.Files[Turns].Content+strings.TrimSpace(text+" "+c.Env["CLUSTERFORM_OUTCOME"])+"\n"))
 		if m.w.noted != nil {
 			m.w.noted(m.name + " " + text)
