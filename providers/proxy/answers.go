@@ -187,8 +187,8 @@ func (v *verdict) byOwnRequests(f plan.Facts, _ steps.Turn) steps.Move {
 		answer, _ := v.requests[site].In(f)
 		was, now := v.statuses[site], answer.Status
 		fails := reach.IsError(now) && !reach.IsError(was)
-		isGone := now == http.StatusNotFound && was < http.StatusBadRequest && len(rejected) > 0
-		if was > 0 && !v.failed && (fails || isGone) {
+		rejects := now >= http.StatusBadRequest && was < http.StatusBadRequest && len(rejected) > 0
+		if was > 0 && !v.failed && (fails || rejects) {
 			return steps.Move{State: fmt.Sprintf("%s answers with status %d; before, it was %d", site, now, was)}
 		}
 	}

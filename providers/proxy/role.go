@@ -70,18 +70,20 @@ func (r besideHAProxy) Weigh(c *plan.Change, in plan.Input) {
 // checkRound is how long HAProxy takes after a reload to check each server, and to mark it as down.
 const checkRound = 32 * time.Second
 
-// awaitFirstChecks lets the user's own health checks take effect before the run judges the host.
+// awaitFirstChecks lets the user's own health checks take effect before the run judges the host. It ends as soon as
+// there is something to judge.
 func awaitFirstChecks(before table.Status) steps.WaitFor {
 	return steps.WaitFor{What: "HAProxy to check its servers", Queries: []plan.Query{statusFile},
 		Timeout: checkRound, Anyway: true, Until: func(f plan.Facts) (bool, string) {
 			now, _ := statusIn(f)
-			return serversDown(now) > serversDown(before), "none has failed so far"
+			return failures(now) > failures(before), "none has failed so far"
 		}}
 }
 
-func serversDown(s table.Status) (n int) {
+// failures counts the servers that are down, and those whose clients get unusually many errors.
+func failures(s table.Status) (n int) {
 	for _, r := range s.Routes {
-		n += r.Down
+		n += r.Down + len(providers.Filter(r.Failing, func(a table.Answers) bool { return a.Worse(r.Usual) }))
 	}
 	return n
 }
