@@ -96,30 +96,48 @@ func (e *Engine) Strays() steps.Output {
 		Timeout: answersWithin / 3}
 }
 
-// Chains asks whether the engine has lost the chain to which it adds published ports. Its status is 1 then.
-func (e *Engine) Chains() steps.Output {
+// Network asks what the engine has lost of the network that it sets up when it starts. The status is a key of
+// networkLosses.
+func (e *Engine) Network() steps.Output {
 	if e.External || e.keys["iptables"] == false || e.keys["firewall-backend"] != nil || e.args != nil {
 		return steps.Output{Script: "true"}
 	}
+	forwards := `[ "$(cat /proc/sys/net/ipv4/ip_forward)" != 0 ] || exit 3`
+	if e.keys["ip-forward"] == false {
+		forwards = ":"
+	}
 	return steps.Output{Script: `[ -e /sys/class/net/docker0 ] && iptables -w -t nat -S >/dev/null 2>&1 || exit 0
 pidof dockerd >/dev/null || exit 0
-{ iptables -w -t nat -S; iptables-legacy -w -t nat -S; } 2>/dev/null | grep -q '^-N DOCKER$'`}
+{ iptables -w -t nat -S; iptables-legacy -w -t nat -S; } 2>/dev/null | grep -q '^-N DOCKER$' || exit 1
+` + forwards + `
+[ $(($(cat /sys/class/net/docker0/flags) & 1)) = 1 ] || exit 4`}
 }
 
-// LostRules is the remedy for an engine without its chains.
-const LostRules = "Docker has lost its firewall rules, for example to nft flush ruleset. Restart it: " +
-	"clusterform reboot -daemon=docker -limit=" + linux.OwnHost
+const restartIt = "Restart it: clusterform reboot -daemon=docker -limit=" + linux.OwnHost
 
-// Unchained has the finding for an answer to Chains. e may be nil.
-func (e *Engine) Unchained(f plan.Facts) []plan.Finding {
+// LostRules is the remedy for an engine without its chains.
+const LostRules = "Docker has lost its firewall rules, for example to nft flush ruleset. " + restartIt
+
+var networkLosses = map[int]plan.Finding{
+	1: {Problem: "its containers can't reach other hosts, and new ones get no ports", Remedy: LostRules},
+	3: {Problem: "its containers are cut off from other hosts, because net.ipv4.ip_forward is 0",
+		Remedy: "Docker sets it when it starts. " + restartIt},
+	4: {Problem: "its containers are cut off, because the bridge docker0 is down",
+		Remedy: "Docker brings it up when it starts. " + restartIt},
+}
+
+// NetworkLoss has the finding for an answer to Network. e may be nil.
+func (e *Engine) NetworkLoss(f plan.Facts) []plan.Finding {
 	if e == nil {
 		return nil
 	}
-	if answer, _ := e.Chains().In(f); answer.Status != 1 || answer.Late {
+	answer, _ := e.Network().In(f)
+	loss, found := networkLosses[answer.Status]
+	if !found || answer.Late {
 		return nil
 	}
-	return []plan.Finding{{Problem: "its containers can't reach other hosts, and new ones get no ports",
-		Remedy: LostRules, Symptom: plan.Unreachable}}
+	loss.Symptom = plan.Unreachable
+	return []plan.Finding{loss}
 }
 
 // StopStrays stops these containers.

@@ -99,7 +99,7 @@ func (g gate) StatusQueries() []plan.Query {
 		return append(append(qs, g.watch.version, g.watch.log), g.watch.whitelist.queries()...)
 	}
 	if e := g.watch.engine; e != nil {
-		qs = append(qs, e.Strays(), e.Chains())
+		qs = append(qs, e.Strays(), e.Network())
 	}
 	return append(qs, g.watch.marker, g.watch.agent.Latest, agent.Checkpoint(g.watch.agent.Latest))
 }
@@ -156,7 +156,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 			r.Findings = append(r.Findings, plan.Finding{Problem: agent.NoCheckpoint,
 				Remedy: "Move its tasks, and let it register anew: clusterform reboot -limit=" + g.watch.name})
 		}
-		r.Findings = slices.Concat(r.Findings, strays(g.watch.engine, in.Facts), g.watch.engine.Unchained(in.Facts))
+		r.Findings = slices.Concat(r.Findings, strays(g.watch.engine, in.Facts), g.watch.engine.NetworkLoss(in.Facts))
 		return []plan.Report{r}
 	}
 	r.Leads, r.Serves = h.Leads(), h.Leads() && h.HasRegistry()
