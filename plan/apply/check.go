@@ -198,7 +198,8 @@ func (w *walker) checkRestored(ctx context.Context, r *restore) {
 	}, func(harms []harm) {
 		w.judged(ctx, c.hosts, harms)
 		for _, h := range harms[:min(len(harms), mostHarms)] {
-			w.account(r.diag, "After that, "+r.Lane+" is still worse than before: "+h.text+".")
+			h.text += "."
+			w.account(r.diag, "After that, "+r.Lane+" is still worse than before: "+h.withRemedy().text)
 		}
 	})
 }

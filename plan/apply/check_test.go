@@ -54,7 +54,7 @@ func (w *examined) plan(t *testing.T) *planner.Plan {
 			for _, lane := range lanes {
 				r := Report{Kind: "agent", Name: lane, Host: lane}
 				if w.ill(lane, facts[lane]) {
-					r.Findings = []Finding{{Problem: "it is ill at " + time.Now().String()}}
+					r.Findings = []Finding{{Problem: "it is ill at " + time.Now().String(), Remedy: "Mend it"}}
 				}
 				out = append(out, r)
 			}
@@ -326,8 +326,11 @@ func TestHarmThatOutlastsTheRestoreIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newExamined(t, 3)
 		w.ill = func(lane string, _ Facts) bool { return w.Lanes[lane].Started["kernel"] > 1 }
-		if ds := w.apply(t); !strings.Contains(ds.Error(), "m1 is still worse than before: agent m1") {
-			t.Error(ds)
+		for _, want := range []string{"m1 is still worse than before: agent m1", "and fail now:"} {
+			_, rest, _ := strings.Cut(w.apply(t).Error(), want)
+			if !strings.Contains(rest, "Mend it") {
+				t.Errorf("no remedy follows %q: %s", want, rest)
+			}
 		}
 	})
 }

@@ -65,6 +65,15 @@ type harm struct {
 	hosts   []string
 	text    string
 	symptom plan.Symptom
+	// remedy is that of status. It is told when undoing the change is no longer the way out.
+	remedy string
+}
+
+func (h harm) withRemedy() harm {
+	if h.remedy != "" {
+		h.text += "\n  " + strings.ReplaceAll(h.remedy, "\n", "\n  ")
+	}
+	return h
 }
 
 // comparison finds what has become worse on some hosts. It runs beside the walker, so it shares nothing with it.
@@ -127,7 +136,7 @@ func (c comparison) worse(read plan.Reader) (harms []harm) {
 			continue // one address has several names
 		}
 		told[r.Host+f.Problem] = true
-		harms = append(harms, harm{nameOf(r), len(old), hosts, describe(r, f), f.Symptom})
+		harms = append(harms, harm{nameOf(r), len(old), hosts, describe(r, f), f.Symptom, f.Remedy})
 	}
 	return harms
 }

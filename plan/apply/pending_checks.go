@@ -165,6 +165,9 @@ func (w *walker) rechecked(ctx context.Context, r *planner.Recheck, harms []harm
 		return
 	}
 	w.skip(w.s.Abandon(r.Barrier), ill[0])
+	for i, h := range harms {
+		harms[i] = h.withRemedy()
+	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "These checks passed before the run %s changed %s, and fail now:\n%s",
 		w.books[ill[0]].earlierChecks.Run, diag.Listed(ill, 10), listed(harms))

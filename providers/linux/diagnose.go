@@ -170,12 +170,13 @@ var (
 
 // LastLogged returns the last line of a log that matches a regular expression, without its time; "" for none. If the
 // expression has a group named quote, it returns only that.
+// A match of the group "skip" doesn't count.
 func LastLogged(log []string, pattern string) string {
 	re := regexp.MustCompile(pattern)
 	for _, line := range slices.Backward(log) {
 		line = strings.TrimSpace(line)
 		match := re.FindStringSubmatch(line)
-		if match == nil {
+		if at := re.SubexpIndex("skip"); match == nil || at > 0 && match[at] != "" {
 			continue
 		}
 		if at := re.SubexpIndex("quote"); at > 0 {

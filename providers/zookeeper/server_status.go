@@ -104,8 +104,8 @@ func (e *ensemble) daemon() linux.Daemon {
 	dirs := shellescape.QuoteCommand(versionDirs(e.dataDir, e.dataLogDir))
 	return linux.Daemon{Unit: e.service, Start: e.start, Needs: []string{e.addr}, Errors: []linux.LoggedError{
 		{Pattern: `Cannot write to (data|snap) directory|version-2.*Permission denied`,
-			Remedy: fmt.Sprintf("Give its data back to its user, on the host: sudo chown -R %s: %s\n"+
-				"Then start it: clusterform apply", cmp.Or(e.user, "zookeeper"), dirs)},
+			Remedy: fmt.Sprintf("Give its data back to its user: clusterform exec -limit=%s -- chown -R %s: %s\n"+
+				"Then start it: clusterform apply", linux.OwnHost, cmp.Or(e.user, "zookeeper"), dirs)},
 		{Pattern: `CRC check failed|No (valid )?snapshots? found|Unable to load database|invalid magic number|` +
 			`current epoch, \w+, is older than the last zxid`, Damaged: true},
 		{Pattern: `Too many connections from`, Remedy: "That client has more than max_client_connections of " + e.addr +

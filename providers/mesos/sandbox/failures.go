@@ -80,4 +80,5 @@ func Explain(text, prefix string) app.Reason {
 }
 
 // ownLine matches the lines of stderr that don't begin like the executor's own notices, such as "I0102 15:04:05".
-const ownLine = `^([^IW]|.\D)`
+// One of those has a second line.
+const ownLine = `^(?P<skip>NOTE: Set LIBPROCESS_)|^([^IW]|.\D)`
