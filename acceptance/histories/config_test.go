@@ -338,7 +338,7 @@ func (c config) hcl(s world.Site) string {
 	cluster := strings.NewReplacer("AGENTS", strings.Join(members, ", "), "ZOOKEEPER", strconv.Itoa(60+c.zookeeper),
 		"MESOS", s.Mesos, "MASTER", strconv.Itoa(50+c.master), "RACK", fmt.Sprint("r", c.rack),
 		"TIMEOUT", fmt.Sprint(5+c.timeout, "mins"), "BROKEN", flag,
-		"HOOKS", when(c.hooks, fmt.Sprintf("\nbefore = %q\nafter = %q", world.Note+"note before", world.Note+"note after")),
+		"HOOKS", when(c.hooks, fmt.Sprintf("\nbefore = \"%[1]snote before\"\nafter = \"%[1]snote after\"", world.Note)),
 		"LIMIT", s.Timeout(c.badFlag == world.BrokenFlag).String(),
 		"BANNER", strconv.Itoa(c.banner), "FILES", s.Archives[c.files], "ROUTES", strings.Join(routes, ", "),
 	).Replace(clusterHCL)

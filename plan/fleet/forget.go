@@ -11,8 +11,8 @@ import (
 // user says with -forget that they must no longer be contacted. What is on them stays as it is;
 // clusterform cleans up what other hosts know about them.
 
-// forget checks the hosts of Options.Forget. It rejects hosts that are still declared. A host that no ledger knows is no
-// error, because the repetition of a failed run names it.
+// forget checks the hosts of Options.Forget. It rejects hosts that are still declared. A host that no ledger knows is
+// no error, because the repetition of a failed run names it.
 func (r *State) forget(d *plan.Desired, o plan.Options) diag.List {
 	var ds diag.List
 	for _, name := range o.Forget {
