@@ -211,6 +211,8 @@ func (c *clients) add(x connection) {
 type erred struct {
 	answer steps.HTTPFact
 	at     time.Time
+	// served says that the app has answered otherwise before. Only then is an error worth repeating the request.
+	served bool
 }
 
 const errorStands = 7 * time.Second
@@ -231,6 +233,7 @@ func (c *clients) try(read plan.Reader, hosts []string, errors map[string]erred)
 		}
 	}
 	facts := read(asked)
+	repeat(providers.Filter(list, func(x connection) bool { return errors[x.query().Key()].served }), facts, read)
 	for _, x := range list {
 		key := x.query().Key()
 		answer, isNew := facts[x.from][key]
@@ -238,8 +241,12 @@ func (c *clients) try(read plan.Reader, hosts []string, errors map[string]erred)
 			answer = errors[key].answer
 		}
 		a, isHTTP := answer.(steps.HTTPFact)
-		if isNew && len(x.Apps) > 0 && a.Status >= http.StatusInternalServerError && !unanswered(a.Status) {
-			errors[key] = erred{a, time.Now()}
+		switch {
+		case !isNew || len(x.Apps) == 0:
+		case a.Status >= http.StatusInternalServerError && !unanswered(a.Status):
+			errors[key] = erred{a, time.Now(), errors[key].served}
+		case a.Status > 0 && a.Status < http.StatusInternalServerError:
+			errors[key] = erred{served: true}
 		}
 		refused := isHTTP && a.Status == 0 && !a.Late // the port has a report of its own
 		out = append(out, plan.Report{Of: x.of, Kind: "connection", Name: x.name(), Host: x.from, Peers: x.peers(),

@@ -37,3 +37,28 @@ func TestSilentRouteIsAFaultIfItHasTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnErrorThatRepeatsIsAFinding(t *testing.T) {
+	for name, x := range map[string]struct {
+		statuses []int
+		found    int
+	}{
+		"some requests fail": {[]int{200, 500, 500, 200}, 0},
+		"all fail now":       {[]int{200, 500, 500, 500, 500, 500, 500}, 1},
+		"all failed before":  {[]int{500}, 1},
+	} {
+		route := connection{Host: "m1", Site: "web", Apps: []plan.Addr{"app.web"}, from: "a1"}
+		read := func(asked map[string][]plan.Query) map[string]plan.Facts {
+			facts := plan.Facts{}
+			for _, q := range asked["a1"] {
+				facts[q.Key()], x.statuses = steps.HTTPFact{Status: x.statuses[0]}, x.statuses[1:]
+			}
+			return map[string]plan.Facts{"a1": facts}
+		}
+		c, errors := &clients{list: []connection{route}}, map[string]erred{}
+		c.try(read, []string{"m1"}, errors)
+		if got := c.try(read, []string{"m1"}, errors)[0].Findings; len(got) != x.found || len(x.statuses) > 0 {
+			t.Errorf("%s: %v, and it didn't ask for %v", name, got, x.statuses)
+		}
+	}
+}

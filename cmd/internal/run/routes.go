@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/reach"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -31,7 +32,7 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 		for _, server := range proxy.Advertised(plan.Input{Facts: s.facts[r.Lane], Lanes: s.facts}) {
 			if server.Site != "" && len(server.Apps) > 0 && len(routes[r]) < mostRoutes {
 				server.Address = net.JoinHostPort(o.config.Hosts[r.Lane].Address, server.Address[1:])
-				c := connection{Server: server, timeout: routeTimeout}
+				c := connection{Server: server, from: r.Lane, timeout: routeTimeout}
 				routes[r], asked[r.Lane] = append(routes[r], c), append(asked[r.Lane], c.query())
 			}
 		}
@@ -40,7 +41,9 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 		return
 	}
 	facts := read(asked)
-	repeat(routes, facts, read)
+	for _, list := range routes {
+		repeat(providers.Filter(list, func(c connection) bool { return !c.InUse }), facts, read)
+	}
 	for r, list := range routes {
 		found := plan.Finding{Symptom: plan.RouteDown, Remedy: "Look at their apps: clusterform app list"}
 		var failing []string
@@ -49,7 +52,7 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 			switch {
 			case a.Late && a.Taken:
 				failing = append(failing, fmt.Sprintf("%s (no answer within %s)", c.Site, routeTimeout))
-			case unanswered(a.Status), c.onlyErrs(a) && !s.reportsErrors(r.Lane, c.Apps):
+			case unanswered(a.Status), errs(a) && !c.InUse && !s.reportsErrors(r.Lane, c.Apps):
 				failing = append(failing, fmt.Sprintf("%s (status %d)", c.Site, a.Status))
 			default:
 				continue
@@ -67,23 +70,19 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 	}
 }
 
-// onlyErrs reports whether an app has answered with an error, and its users don't show that it works.
-func (c connection) onlyErrs(a steps.HTTPFact) bool {
-	return reach.IsError(a.Status) && !unanswered(a.Status) && !c.InUse
-}
+// errs reports whether an app has answered with an error.
+func errs(a steps.HTTPFact) bool { return reach.IsError(a.Status) && !unanswered(a.Status) }
 
 // mostRepeats is how often a request is repeated. Some apps always fail a part of theirs.
 const mostRepeats = 5
 
 // repeat replaces such errors with later answers.
-func repeat(routes map[*plan.Resource][]connection, facts map[string]plan.Facts, read plan.Reader) {
+func repeat(list []connection, facts map[string]plan.Facts, read plan.Reader) {
 	for range mostRepeats {
 		asked := map[string][]plan.Query{}
-		for r, list := range routes {
-			for _, c := range list {
-				if a, _ := facts[r.Lane][c.query().Key()].(steps.HTTPFact); c.onlyErrs(a) {
-					asked[r.Lane] = append(asked[r.Lane], c.query())
-				}
+		for _, c := range list {
+			if a, _ := facts[c.from][c.query().Key()].(steps.HTTPFact); errs(a) {
+				asked[c.from] = append(asked[c.from], c.query())
 			}
 		}
 		if len(asked) == 0 {
