@@ -22,9 +22,10 @@ func TestForgottenHost(t *testing.T) {
 	if _, ds := planner.Make(ctx, d, w, Options{}); !ds.HasErrors() || !strings.Contains(ds.Error(), "nothing answers") {
 		t.Errorf("without being forgotten: %v", ds)
 	}
-	for _, name := range []string{"a", "c"} {
-		if _, ds := planner.Make(ctx, d, w, Options{Forget: []string{"b", name}}); !ds.HasErrors() {
-			t.Errorf("%s can be forgotten", name)
+	// A declared host can't be forgotten, and a mistyped name leaves the lost host in the way.
+	for _, names := range [][]string{{"b", "a"}, {"c"}} {
+		if _, ds := planner.Make(ctx, d, w, Options{Forget: names}); !ds.HasErrors() {
+			t.Errorf("%v can be forgotten", names)
 		}
 	}
 	asked := 0
@@ -41,6 +42,9 @@ func TestForgottenHost(t *testing.T) {
 		t.Errorf("asked %d times: %v %v", asked, w.Lanes["a"].Values, w.Lanes["b"].Values)
 	}
 	d.Gone = nil
+	if _, ds := planner.Make(ctx, d, w, Options{Forget: []string{"b"}}); ds.HasErrors() {
+		t.Errorf("the command can't be repeated: %v", ds)
+	}
 	if p := MustMake(t, d, w, Options{}); !p.NothingToDo() && p.Empty() {
 		t.Error("it is still remembered")
 	}
