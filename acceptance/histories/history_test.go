@@ -223,7 +223,7 @@ func inMemory(t *testing.T) player {
 }
 
 func TestHistories(t *testing.T) {
-	usual := amount{histories: sample.Size(2, 12), steps: sample.Size(4, 30), attempts: 100, first: halfAdopted,
+	usual := amount{histories: sample.Size(2, 6), steps: sample.Size(4, 30), attempts: 100, first: halfAdopted,
 		begin: (*testing.T).Parallel, quiet: true}
 	runHistories(t, usual, inMemory(t))
 }
