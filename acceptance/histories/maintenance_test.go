@@ -63,7 +63,8 @@ func (t *trial) mend(n int, at cut) {
 	case 1:
 		args, touched = []string{"reboot", "-daemon=marathon", "-limit=m1"}, []string{"m1"}
 	case 2:
-		own := t.seen.where(func(k key) bool { return k.kind == taskOf && appName(k.of) == "web" })
+		id := t.declared.apps["web"].platform + "/web" // during a move, the other Marathon has tasks too
+		own := t.seen.where(func(k key) bool { return k.kind == taskOf && k.of == id })
 		first := slices.MinFunc(slices.Collect(maps.Keys(own)), func(a, b key) int {
 			return cmp.Compare(a.name, b.name)
 		})
