@@ -122,6 +122,8 @@ func show(suites shards.Table) {
 func write(dir string, chosen shards.Table) (err error) {
 	files := map[string][]string{"deb": chosen.Tools("deb"), "conda": chosen.Tools("conda"), "calls": nil}
 	for _, b := range chosen.Batches() {
+		// Packages start in this order, and the longest suite must not wait in the queue.
+		slices.SortStableFunc(b, func(x, y shards.Suite) int { return cmp.Compare(y.Takes, x.Takes) })
 		call := fmt.Sprintf("%d %s ./%s", len(b), strings.Join(b.Names(), "|"), strings.Join(b.Packages(), " ./"))
 		files["calls"] = append(files["calls"], call)
 	}
