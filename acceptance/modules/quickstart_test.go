@@ -42,9 +42,15 @@ func TestAcceptanceQuickstart(t *testing.T) {
 	}
 	down() // what a killed run left
 	t.Cleanup(down)
-	// As for a new user, all caches are empty, and Go may not download another version of itself.
-	env := []string{"XDG_CACHE_HOME=" + t.TempDir(), "GOCACHE=" + t.TempDir(), "GOMODCACHE=" + t.TempDir(),
-		"GOTOOLCHAIN=local"}
+	// As for a new user, our cache is empty, and Go may not download another version of itself. To fill Go's own
+	// caches takes minutes, so only long runs empty those.
+	if err := harness.KeepGoCaches(); err != nil {
+		t.Fatal(err)
+	}
+	env := []string{"XDG_CACHE_HOME=" + t.TempDir(), "GOTOOLCHAIN=local"}
+	if sample.Long() {
+		env = append(env, "GOCACHE="+t.TempDir(), "GOMODCACHE="+t.TempDir())
+	}
 	quickstart := func(wrapper string) string {
 		cmd := exec.CommandContext(t.Context(), "go", "run", "-exec", wrapper+"env --chdir="+t.TempDir(),
 			"./acceptance/quickstart", "-name", name)
