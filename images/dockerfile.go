@@ -25,8 +25,12 @@ import (
 type DockerfileNeeds struct {
 	// Bases are images of registries: those of FROM, of COPY --from and of mounts.
 	Bases []string
-	// Sources are what COPY and ADD take from the context.
+	// Platforms are those of stages that name one: Native, or text that may be no platform.
+	Platforms []string
+	// Sources are what steps take from the context, as they write it.
 	Sources []string
+	// Open says that the build may read other files too.
+	Open bool
 	// Stages are the names of all stages of the file.
 	Stages []string
 	// Args are the names that any ARG of the file declares; nil where the file could
@@ -53,7 +57,7 @@ type DockerfileSecret struct {
 // "". args are the values of global arguments. For a file with mistakes it returns nothing: the
 // frontend reports those. contexts are the names that named contexts replace.
 func ReadDockerfile(text []byte, target string, args map[string]string, contexts ...string) DockerfileNeeds {
-	var out DockerfileNeeds
+	out := DockerfileNeeds{Open: true}
 	ast, err := parser.Parse(bytes.NewReader(text))
 	if err != nil {
 		return out
@@ -64,7 +68,8 @@ func ReadDockerfile(text []byte, target string, args map[string]string, contexts
 	}
 	r := dockerfileReader{stages: stages, env: globalArgs(target, args), lex: shell.NewLex('\\'), seen: map[int]bool{}}
 	r.contexts = contexts
-	out.Args = []string{}
+	syntax, _, _, named := parser.DetectSyntax(text)
+	out.Args, out.Open = []string{}, named && !dockersFrontend.MatchString(syntax)
 	for _, m := range metas {
 		for _, a := range m.Args {
 			out.Args = append(out.Args, a.Key)
@@ -104,6 +109,8 @@ func ReadDockerfile(text []byte, target string, args map[string]string, contexts
 	return out
 }
 
+var dockersFrontend = regexp.MustCompile(`(^|/)docker/dockerfile(-upstream)?([:@]|$)`)
+
 type dockerfileReader struct {
 	stages []instructions.Stage
 	env    globals
@@ -123,7 +130,11 @@ func (r *dockerfileReader) replaced(name string) bool {
 // image. If the name depends on the platform, it follows every stage that may be meant.
 func (r *dockerfileReader) need(name string, before int, out *DockerfileNeeds) {
 	name, _, err := r.lex.ProcessWord(name, r.env)
-	if err != nil || name == "" || strings.EqualFold(name, "scratch") || strings.EqualFold(name, "context") {
+	if err != nil || name == "" || strings.EqualFold(name, "scratch") {
+		return
+	}
+	if strings.EqualFold(name, "context") {
+		out.Open = true
 		return
 	}
 	if strings.Contains(name, anyPlatform) {
@@ -155,8 +166,11 @@ func (r *dockerfileReader) visit(i int, out *DockerfileNeeds) {
 	}
 	r.seen[i] = true
 	r.need(r.stages[i].BaseName, i, out)
+	out.Platforms = append(out.Platforms, r.platform(r.stages[i].Platform))
 	for _, c := range r.stages[i].Commands {
 		switch c := c.(type) {
+		case *instructions.OnbuildCommand:
+			out.Open = true
 		case *instructions.CopyCommand:
 			r.need(c.From, i, out)
 			if c.From == "" {
@@ -169,6 +183,21 @@ func (r *dockerfileReader) visit(i int, out *DockerfileNeeds) {
 			out.HostNetwork = out.HostNetwork || instructions.GetNetwork(c) == instructions.NetworkHost
 		}
 	}
+}
+
+// platform reads the flag of FROM, as Stage.Platform has it.
+func (r *dockerfileReader) platform(flag string) string {
+	switch strings.Trim(flag, `"${}`) {
+	case "TARGETPLATFORM":
+		return ""
+	case "BUILDPLATFORM":
+		return Native
+	}
+	text, _, err := r.lex.ProcessWord(flag, r.env)
+	if err != nil {
+		return anyPlatform
+	}
+	return text
 }
 
 func (r *dockerfileReader) mounts(c *instructions.RunCommand, stage int, out *DockerfileNeeds) {
@@ -192,6 +221,9 @@ func (r *dockerfileReader) mounts(c *instructions.RunCommand, stage int, out *Do
 			out.Agents = append(out.Agents, AgentID(m.CacheID))
 		default:
 			r.need(m.From, stage, out)
+			if m.Type == instructions.MountTypeBind && m.From == "" {
+				out.Sources = append(out.Sources, m.Source)
+			}
 		}
 	}
 }

@@ -28,12 +28,32 @@ const (
 
 // Input is what an image is made from, as digests.
 type Input struct {
-	Recipe  string            `json:"recipe"`
-	Context string            `json:"context,omitempty"`
-	Bases   map[string]string `json:"bases,omitempty"` // by reference
+	Recipe string `json:"recipe"`
+	Files
+	// Bases has digests by reference. An image records those of the manifests for its platforms, separated by spaces,
+	// or that of their index.
+	Bases map[string]string `json:"bases,omitempty"`
 	// Platform is the builder's own, which counts where the recipe names none; "" is
 	// not known.
 	Platform string `json:"platform,omitempty"`
+
+	// Whole stands for all files of the contexts of Dockerfiles. An image records it instead of Files if its build
+	// finds that a base may read others than the Dockerfile names, through ONBUILD.
+	Whole Files `json:"-"`
+	// Resolved has what the references mean now.
+	Resolved map[string]Resolved `json:"-"`
+}
+
+// Files describes what a build reads of its contexts. Each field has a word for each context.
+type Files struct {
+	Context string `json:"context,omitempty"`
+	// Commit stands for a directory .git, whose files differ from clone to clone.
+	Commit string `json:"commit,omitempty"`
+}
+
+// And returns the files of both.
+func (f Files) And(more Files) Files {
+	return Files{strings.TrimSpace(f.Context + " " + more.Context), strings.TrimSpace(f.Commit + " " + more.Commit)}
 }
 
 // Digest is one digest of all of it.
@@ -113,32 +133,11 @@ func essential(o Origin) Origin {
 // Fits reports whether something was made from this input, as far as that is known. A base without
 // a known digest matches any digest, and an unknown platform matches any platform.
 func (in Input) Fits(was Input) bool {
-	if in.Recipe != was.Recipe || in.Context != was.Context || in.movedFrom(was) {
-		return false
-	}
-	for ref, d := range in.Bases {
-		if !sameBase(d, was.Bases[ref]) {
-			return false
-		}
-	}
-	return true
+	return in.Recipe == was.Recipe && in.hasFilesOf(was) && !in.movedFrom(was) && in.MovedBases(was) == nil
 }
 
-// inDocker ends the digest of a base that no registry gave, but the builder's Docker.
-const inDocker = "@docker"
-
-// InDocker is the entry in Input.Bases for the image with this id in the builder's Docker.
-func InDocker(id string) string { return id + inDocker }
-
-// DockerID is the inverse of InDocker; ok is false for other entries.
-func DockerID(base string) (id string, ok bool) { return strings.CutSuffix(base, inDocker) }
-
-// sameBase compares two entries of Input.Bases. Docker's id only counts against another id: it says
-// nothing about the digest in a registry that is down, or about a build that recorded no digest.
-func sameBase(now, was string) bool {
-	_, isID := DockerID(now)
-	_, wasID := DockerID(was)
-	return now == "" || now == was || isID && !wasID
+func (in Input) hasFilesOf(was Input) bool {
+	return was.Files == in.Files || was.Files == in.Whole && in.Whole != Files{}
 }
 
 // movedFrom reports whether the builder's own platform has changed.
@@ -152,16 +151,22 @@ func (in Input) Changed(was Input) []string {
 	if in.Recipe != was.Recipe {
 		out = append(out, "the recipe changed")
 	}
-	if in.Context != was.Context {
+	switch {
+	case in.hasFilesOf(was):
+	case was.Commit == "" && in.Commit != "":
+		out = append(out, "files of the context changed, or an earlier release has counted those in .git")
+	case was.Context == in.Context:
+		out = append(out, "its context has .git, with another commit")
+	default:
 		out = append(out, "files of the context changed")
 	}
 	if in.movedFrom(was) {
 		out = append(out, "it was built for "+was.Platform+", and this builder's own platform is "+in.Platform+" (set platforms to choose one)")
 	}
-	for _, ref := range slices.Sorted(maps.Keys(in.Bases)) {
-		if before, ok := was.Bases[ref]; ok && !sameBase(in.Bases[ref], before) {
+	for _, ref := range in.MovedBases(was) {
+		if _, ok := was.Bases[ref]; ok {
 			out = append(out, ref+" is another image now")
-		} else if !ok && in.Recipe == was.Recipe {
+		} else if in.Recipe == was.Recipe {
 			out = append(out, ref+" is part of it now")
 		}
 	}

@@ -71,6 +71,8 @@ type Output struct {
 	// Ref is the reference that is pushed, or the name within an archive.
 	Ref  string `json:",omitempty"`
 	Path string `json:",omitempty"`
+	// Added is set for the tag of a release.
+	Added bool `json:",omitempty"`
 }
 
 func (o Output) String() string {
@@ -122,7 +124,33 @@ type Product struct {
 	// image itself, by its name or its digest.
 	Inner, Asked bool
 	// Withheld says that the image is checked as for a push, but isn't pushed.
-	Withheld bool `json:",omitempty"`
+	Withheld bool    `json:",omitempty"`
+	Release  Release `json:",omitempty"`
+}
+
+// Release says whether a run gives further tags to images that exist. Their own tags then never move.
+type Release int
+
+const (
+	NoRelease Release = iota
+	// OnlyTags fails for an image that would have to be built.
+	OnlyTags
+	// OrBuilds builds such an image.
+	OrBuilds
+)
+
+// IsReleased reports whether the rules of a release apply to the image.
+func (p *Product) IsReleased() bool {
+	return p.Release != NoRelease && slices.ContainsFunc(p.Outputs, func(o Output) bool { return o.Kind == Push })
+}
+
+// Wanted returns what the image in an output must be made from. A release takes the image that was tested, even if its
+// bases have moved since.
+func (p *Product) Wanted(in Input) Input {
+	if p.IsReleased() {
+		in.Bases, in.Platform = nil, ""
+	}
+	return in
 }
 
 // Withhold makes a build of the image write nothing to other machines: no image, and no cache.

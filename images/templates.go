@@ -36,16 +36,12 @@ func spec(ts []Template) entrypoint.Spec {
 	return out
 }
 
-// templatesLabel lists the templates of an image, in the form that its entrypoint reads. An image
-// that is based on it adds its own to the list, wherever the base was built.
-const templatesLabel = "io.clusterform.image.templates"
-
 // addTemplates adds the templates to the image, with the entrypoint that fills them in. The
 // templates of its base stay; filled says that there are some.
 func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 	at, c := r.Templates[0].At, &b.config.Config
 	var all entrypoint.Spec
-	if text, known := c.Labels[templatesLabel]; known {
+	if text, known := c.Labels[entrypoint.Label]; known {
 		var err error
 		if all, err = entrypoint.Decode([]byte(text)); err != nil {
 			return diag.Errorf(at, "Unsuitable base", "The templates of %s are invalid: %v.", r.Final().From, err)
@@ -64,7 +60,7 @@ func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
 	if c.Labels == nil {
 		c.Labels = map[string]string{}
 	}
-	c.Labels[templatesLabel] = string(text)
+	c.Labels[entrypoint.Label] = string(text)
 	list := make([]file, 0, len(r.Templates)+1)
 	if r.Envsubst != nil {
 		if err := g.addScript(r, b, all); err != nil {
@@ -96,7 +92,10 @@ func (g *Graph) addRenderer(at diag.Range, b *built) error {
 	if err != nil {
 		return diag.Errorf(at, "A part of clusterform is missing", "%v.", err)
 	}
-	a := mkdir(nil, entrypoint.Dir).Copy(sent, name, entrypoint.ProgramPath, &llb.CopyInfo{CreatedTime: &fileTime})
+	// Only the copy of a whole directory gives that a time, after its files are written.
+	dir := llb.Scratch().File(mkdir(nil, entrypoint.Dir).Copy(sent, name, entrypoint.ProgramPath),
+		llb.WithCustomName("make the entrypoint's directory"))
+	a := llb.Copy(dir, entrypoint.Dir, "/", &llb.CopyInfo{CreatedTime: &fileTime})
 	b.state = b.state.File(a, g.options(at, what)...)
 	b.history(what, false)
 	return nil

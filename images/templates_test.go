@@ -125,7 +125,7 @@ func TestTemplatesOfRegistry(t *testing.T) {
 	if e := config.Config.Entrypoint; !slices.Equal(e, entrypoint.Command("/start")) {
 		t.Errorf("it starts %v", e)
 	}
-	spec, err := entrypoint.Decode([]byte(config.Config.Labels[templatesLabel]))
+	spec, err := entrypoint.Decode([]byte(config.Config.Labels[entrypoint.Label]))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -98,6 +98,22 @@ func (r *Recipe) Paths() (patterns []string, whole bool) {
 	return slices.Compact(patterns), slices.ContainsFunc(patterns, func(p string) bool { return Clean(p) == "." })
 }
 
+// Reads is Paths, but for a Dockerfile it has only the files that its steps name. Their builder gets all.
+func (r *Recipe) Reads() (patterns []string, whole bool) {
+	d := r.Dockerfile
+	if d == nil || r.Context == nil || d.Needs.Open || d.Frontend != "" {
+		return r.Paths()
+	}
+	for _, source := range d.Needs.Sources {
+		pattern := Clean(path.Join("/", source))
+		if pattern == "." || strings.ContainsAny(source, `$\'"`) || strings.Contains(source, "**") {
+			return nil, true
+		}
+		patterns = append(patterns, pattern)
+	}
+	return patterns, false
+}
+
 // Clean returns a path of the context without slashes at its ends and without "." or "..", except
 // where it leads out of the context. "." is the whole context.
 func Clean(p string) string { return path.Clean(strings.TrimLeft(p, "/")) }

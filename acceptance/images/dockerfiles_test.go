@@ -89,6 +89,7 @@ image "a" {
   }
   secret "mark" { env = "MARK" }
   test { contains = "hello ada!" }
+  cache "registry" { ref = "BASES/unused:cache" }
 }
 `, "docker/Dockerfile": `FROM BASES/small:1
 ARG WHO GREETING=hello
@@ -97,7 +98,7 @@ RUN --network=none --mount=type=secret,id=mark test ! -e /app/log && echo "$GREE
 CMD ["cat", "/x"]
 `, "docker/Dockerfile.dockerignore": "log\n", "app/log": "a", "app/main": "a"})
 	d.Env = append(d.Env, "MARK=!")
-	must(t, d, 0, "image", "build")
+	want(t, must(t, d, 0, "image", "build").Stderr, "Cache isn't used")
 	must(t, d, 0, "plan", "-detailed-exitcode")
 	must(t, d, 0, "image", "build", "-check-reproducible")
 

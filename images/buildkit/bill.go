@@ -2,11 +2,7 @@ package buildkit
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"strings"
-
-	"github.com/containerd/platforms"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/output"
@@ -65,37 +61,9 @@ func (l *lane) withImage(ctx context.Context, p *images.Product, where, platform
 	if err != nil {
 		return err
 	}
-	list, err := output.Platforms(item)
-	if err != nil {
-		return err
-	}
-	chosen, err := choose(list, platform)
+	chosen, err := output.Choose(item, platform)
 	if err != nil {
 		return err
 	}
 	return use(where, chosen)
-}
-
-// choose is the image for a platform.
-func choose(list []output.Platform, platform string) (output.Platform, error) {
-	if platform == "" {
-		return list[0], nil
-	}
-	p, err := platforms.Parse(platform)
-	if err != nil {
-		return output.Platform{}, fmt.Errorf("%q isn't a platform: expected one such as linux/arm64", platform)
-	}
-	var names []string
-	for _, x := range list {
-		config, err := x.ConfigFile()
-		if err != nil {
-			return x, err
-		}
-		name := strings.TrimSuffix(config.OS+"/"+config.Architecture+"/"+config.Variant, "/")
-		if own, err := platforms.Parse(name); err == nil && platforms.FormatAll(platforms.Normalize(own)) == platforms.FormatAll(platforms.Normalize(p)) {
-			return x, nil
-		}
-		names = append(names, name)
-	}
-	return output.Platform{}, fmt.Errorf("the image is for %s, not for %s", strings.Join(names, ", "), platform)
 }

@@ -52,7 +52,9 @@ type Options struct {
 	NoCache bool
 	// Version is that of the program, for registries.
 	Version string
-	// Known are the digests of base images that needn't be asked for.
+	// OnlyImages says that the run changes no other blocks.
+	OnlyImages bool
+	// Known are the digests of base images that needn't be asked for, as images.Input has them.
 	Known map[string]string
 	// Detour is that of registry.Client.
 	Detour http.RoundTripper
@@ -165,7 +167,7 @@ func (b *Builders) Contexts(ctx context.Context, p *images.Product) (digests []s
 	}
 	byRecipe, err := l.contexts(ctx, []*images.Product{p}, nil)
 	for _, r := range p.Recipe.All() {
-		digests = append(digests, byRecipe[r].digest)
+		digests = append(digests, byRecipe[r].named.Context)
 	}
 	return digests, err
 }

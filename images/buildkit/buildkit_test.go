@@ -126,7 +126,7 @@ func TestOutputs(t *testing.T) {
 		if o.Kind == images.Push {
 			where = o.Ref
 		}
-		if got, err := l.b.InspectAt(context.Background(), images.DefaultBuilder, where, false); (err == nil) != (o.Kind != images.Directory) ||
+		if got, err := l.b.InspectAt(context.Background(), images.DefaultBuilder, where, "", false); (err == nil) != (o.Kind != images.Directory) ||
 			err == nil && len(got.Report.Layers) != 2 {
 			t.Errorf("%s is examined as %+v, %v", o.Kind, got, err)
 		}

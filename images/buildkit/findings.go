@@ -38,6 +38,11 @@ func refuseCredentials(r *images.Recipe, findings []minimal.Finding) error {
 		strings.Join(allowed, ", "))}
 }
 
+// noteFindings has announce list what is found in an image that nothing checks, because it isn't delivered.
+func (l *lane) noteFindings(ctx context.Context, p *images.Product, digest string) {
+	_ = l.examineKept(ctx, p, digest, true) // a delivery would report it
+}
+
 // announce lists the warnings about an image before its first delivery. What may be a credential is also a warning
 // at the end of the run, with its remedy.
 func (l *lane) announce(r *images.Recipe, warn func(string)) {
@@ -123,7 +128,7 @@ func (l *lane) explain(ctx context.Context, m images.Make, digest string, f *sol
 	if err != nil {
 		return
 	}
-	in, err := inspect(ctx, "", item, minimal.Options{Ignore: m.Product.Ignore, Memory: l.b.store})
+	in, err := inspect(ctx, "", item, AllPlatforms, minimal.Options{Ignore: m.Product.Ignore, Memory: l.b.store})
 	if err != nil {
 		return // the failure stands without a cause
 	}

@@ -46,7 +46,7 @@ func (i *Inspection) Worst() minimal.Severity {
 }
 
 // InspectKept examines the image of a block in the local store. With files, the report lists all files.
-func (b *Builders) InspectKept(ctx stdcontext.Context, builder string, p *images.Product,
+func (b *Builders) InspectKept(ctx stdcontext.Context, builder string, p *images.Product, platform string,
 	files bool) (*Inspection, error) {
 	l, err := b.lane(builder)
 	if err != nil {
@@ -65,7 +65,7 @@ func (b *Builders) InspectKept(ctx stdcontext.Context, builder string, p *images
 		where += " (an earlier build that doesn't match the configuration)"
 	}
 	o := minimal.Options{MaxSize: p.MaxSize, Ignore: p.Ignore, Memory: b.store, Files: files}
-	return inspect(ctx, where, item, o)
+	return inspect(ctx, where, item, cmp.Or(platform, AllPlatforms), o)
 }
 
 // currentOrLast returns the digest of the stored image with the block's current input, or else that of its
@@ -85,8 +85,9 @@ func (l *lane) currentOrLast(ctx stdcontext.Context, p *images.Product) (digest 
 	return last.Digest.String(), true
 }
 
-// InspectAt examines an image in a registry, the builder's Docker, an OCI layout or an archive.
-func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where string, files bool) (*Inspection, error) {
+// InspectAt examines an image in a registry, the builder's Docker, an OCI layout or an archive. Without a platform, it
+// downloads only the image for this machine.
+func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where, platform string, files bool) (*Inspection, error) {
 	l, err := b.lane(builder)
 	if err != nil {
 		return nil, err
@@ -100,7 +101,10 @@ func (b *Builders) InspectAt(ctx stdcontext.Context, builder, where string, file
 	if err != nil {
 		return nil, err
 	}
-	return inspect(ctx, where, item, minimal.Options{Files: files})
+	if _, err := os.Stat(where); err == nil {
+		platform = cmp.Or(platform, AllPlatforms)
+	}
+	return inspect(ctx, where, item, platform, minimal.Options{Files: files})
 }
 
 // openImage opens an image wherever it is. If it must be unpacked for that, it is unpacked to tmp.
@@ -151,8 +155,17 @@ func openLayout(dir, where string) (store.Item, error) {
 	return store.Of(idx, m.Manifests[0])
 }
 
-func inspect(ctx stdcontext.Context, where string, item store.Item, o minimal.Options) (*Inspection, error) {
-	list, err := output.Platforms(item)
+// AllPlatforms has an inspection cover each platform of an image.
+const AllPlatforms = "all"
+
+func inspect(ctx stdcontext.Context, where string, item store.Item, platform string,
+	o minimal.Options) (_ *Inspection, err error) {
+	list := make([]output.Platform, 1)
+	if platform == AllPlatforms {
+		list, err = output.Platforms(item)
+	} else if list[0], err = output.Choose(item, platform); list[0].Name != "" {
+		where += " (" + list[0].Name + ")"
+	}
 	if err != nil {
 		return nil, err
 	}

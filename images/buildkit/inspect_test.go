@@ -29,7 +29,7 @@ func TestInspectEveryPlatform(t *testing.T) {
 	if _, err := layout.Write(dir, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: index})); err != nil {
 		t.Fatal(err)
 	}
-	got, err := laneOf(t, images.Builder{}, nil).b.InspectAt(t.Context(), images.DefaultBuilder, dir, false)
+	got, err := laneOf(t, images.Builder{}, nil).b.InspectAt(t.Context(), images.DefaultBuilder, dir, "", false)
 	if err != nil {
 		t.Fatal(err)
 	}

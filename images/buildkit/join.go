@@ -30,6 +30,7 @@ func (l *lane) join(ctx context.Context, m images.Make, say func(string)) (strin
 	if err != nil {
 		return "", &solve.Failure{Err: err}
 	}
+	m.Input = m.Input.Narrowed(m.Product.Recipe, nil)
 	var wg sync.WaitGroup
 	for _, x := range parts {
 		p, r := *m.Product, *m.Product.Recipe
@@ -94,6 +95,7 @@ func (l *lane) index(m images.Make, parts []*part) (string, error) {
 			return "", err
 		}
 		input = images.OutputFactOf(x.digest, manifest).Parts
+		input.Resolved = m.Input.Resolved
 		var of ocispecs.Index
 		if err := json.Unmarshal(manifest, &of); err != nil {
 			return "", err

@@ -3,22 +3,16 @@ package buildkit
 import (
 	"cmp"
 	stdcontext "context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/containerd/platforms"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
-	"github.com/clusterform/clusterform/images/buildkit/docker"
 	"github.com/clusterform/clusterform/images/buildkit/output"
 	"github.com/clusterform/clusterform/images/buildkit/registry"
 	"github.com/clusterform/clusterform/images/buildkit/solve"
@@ -134,8 +128,8 @@ func (l *lane) native() string {
 	return l.finder.Native()
 }
 
-// Read implements plan.Lane. It needs no builder: files are read here, and registries are asked
-// from here. Only for a base that no registry gives, it asks a builder that is Docker.
+// Read implements plan.Lane. Files are read here, and registries are asked from here. Only for a base that its registry
+// doesn't give, it asks the builder.
 func (l *lane) Read(ctx stdcontext.Context, qs []plan.Query) (plan.Reading, error) {
 	out := plan.Reading{Facts: plan.Facts{}}
 	var products []*images.Product
@@ -179,7 +173,7 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 	l.remember(ps)
 	facts := make([]images.StatusFact, len(ps))
 	var wg sync.WaitGroup
-	var bases map[string]string
+	var bases map[string]images.Resolved
 	var unresolved map[string]error
 	wg.Go(func() { bases, unresolved = l.bases(ctx, ps) })
 	wg.Go(func() { l.outputs(ctx, ps, facts) })
@@ -191,22 +185,23 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 	}
 	for i, p := range ps {
 		f := &facts[i]
-		f.Input = images.Input{Recipe: p.Recipe.Digest(), Bases: map[string]string{}}
+		f.Input = images.Input{Recipe: p.Recipe.Digest(), Bases: map[string]string{},
+			Resolved: map[string]images.Resolved{}}
 		if len(p.Recipe.Platforms) == 0 {
 			f.Input.Platform = l.native()
 		}
 		if was := sent[p]; was != nil {
-			f.Files, f.Bytes, f.Input.Context = was.Files, was.Bytes, was.Input.Context
+			f.Files, f.Bytes, f.Input.Files, f.Input.Whole = was.Files, was.Bytes, was.Input.Files, was.Input.Whole
 		}
 		for _, r := range p.Recipe.All() {
-			if d := digests[r]; d.digest != "" && sent[p] == nil {
+			if d, read := digests[r]; read && sent[p] == nil {
 				f.Files += d.files
 				f.Bytes += d.bytes
-				f.Input.Context = strings.TrimPrefix(f.Input.Context+" "+d.digest, " ")
+				f.Input.Files, f.Input.Whole = f.Input.And(d.named), f.Input.Whole.And(d.whole)
 			}
 		}
 		for _, ref := range p.Recipe.Bases() {
-			f.Input.Bases[ref] = bases[ref]
+			f.Input.Bases[ref], f.Input.Resolved[ref] = bases[ref].Digest, bases[ref]
 			why := unresolved[ref]
 			if why == nil {
 				continue
@@ -221,7 +216,7 @@ func (l *lane) status(ctx stdcontext.Context, ps []*images.Product, progress fun
 			f.Unresolved[ref] = why.Error()
 		}
 		if len(f.Input.Bases) == 0 {
-			f.Input.Bases = nil
+			f.Input.Bases, f.Input.Resolved = nil, nil
 		}
 		f.Problem = cmp.Or(f.Problem, l.solver.MissingSecret(p.Recipe))
 		if d, ok := l.b.store.Find(p.Recipe.Addr, f.Input); ok {
@@ -268,148 +263,6 @@ func (l *lane) remember(ps []*images.Product) {
 		}
 		l.finder.Remember(registry.Loopbacks(refs))
 	}
-}
-
-// bases asks registries what references mean now. unresolved says why that is not known.
-func (l *lane) bases(ctx stdcontext.Context, ps []*images.Product) (map[string]string, map[string]error) {
-	digests, unresolved := map[string]string{}, map[string]error{}
-	var refs []string
-	for _, p := range ps {
-		refs = append(refs, p.Recipe.Bases()...)
-	}
-	slices.Sort(refs)
-	var mu sync.Mutex
-	var all errgroup.Group
-	all.SetLimit(8)
-	for _, ref := range slices.Compact(refs) {
-		all.Go(func() error {
-			d, err := l.base(ctx, ref)
-			mu.Lock()
-			defer mu.Unlock()
-			digests[ref], unresolved[ref] = d, err
-			return nil
-		})
-	}
-	_ = all.Wait()
-	return digests, unresolved
-}
-
-func (l *lane) base(ctx stdcontext.Context, ref string) (string, error) {
-	if d, ok := l.known.Load(ref); ok {
-		return d.(string), nil
-	} else if d := l.b.o.Known[ref]; d != "" {
-		return d, nil
-	}
-	ask, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	d, err := l.reg.Digest(ask, ref)
-	if err != nil {
-		d, err = l.dockerBase(ctx, ref, err)
-	}
-	if err == nil {
-		l.known.Store(ref, d)
-	}
-	return d, err
-}
-
-// dockerBase looks for a base in the builder's Docker. cause is why its registry doesn't give it.
-func (l *lane) dockerBase(ctx stdcontext.Context, ref string, cause error) (string, error) {
-	_, id := l.inDocker(ctx, ref)
-	switch {
-	case id == "":
-		return "", cause
-	case l.decl.Host != "":
-		// Other blocks get the digest of an image before any host can be reached, so the id must not count.
-		return "", fmt.Errorf("only the Docker of %s has it. If it changes there, build with -no-cache", l.decl.Host)
-	}
-	return images.InDocker(id), nil
-}
-
-// inDocker returns the id of an image in the Docker daemon that is the lane's builder, with that
-// daemon. The id is "" if there is no such daemon or image.
-func (l *lane) inDocker(ctx stdcontext.Context, ref string) (*docker.API, string) {
-	ctx, cancel := stdcontext.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	daemon := l.finder.Docker()
-	if daemon == nil {
-		return nil, ""
-	}
-	id, _ := daemon.ID(ctx, ref) // the registry's answer says what is missing
-	return daemon, id
-}
-
-// contextDigest describes the files that one recipe uses.
-type contextDigest struct {
-	digest string
-	files  int
-	bytes  int64
-}
-
-// contexts reads every directory once for all recipes that use it with the same
-// ignore list.
-func (l *lane) contexts(ctx stdcontext.Context, ps []*images.Product, progress func(string, context.Progress)) (map[*images.Recipe]contextDigest, error) {
-	type use struct {
-		ctx     *images.Context
-		recipes []*images.Recipe
-		paths   []string
-		whole   bool
-		modes   bool
-	}
-	uses := map[string]*use{}
-	var order []string
-	taken := map[*images.Recipe][]string{} // nil for all
-	for _, p := range ps {
-		for _, r := range p.Recipe.All() {
-			paths, whole := r.Paths()
-			if _, seen := taken[r]; seen || r.Context == nil || len(paths) == 0 && !whole {
-				continue
-			}
-			if whole {
-				paths = nil
-			} else {
-				var err error
-				if paths, err = context.Follow(r.Context.Dir, paths); err != nil {
-					return nil, fmt.Errorf("the files of %s are unreadable: %w", r.Context.Name, err)
-				}
-			}
-			taken[r] = paths
-			key := fmt.Sprint(r.Context.Dir, "\n", r.Context.LocalName(), r.KeepsModes())
-			u := uses[key]
-			if u == nil {
-				u = &use{ctx: r.Context, modes: r.KeepsModes()}
-				uses[key] = u
-				order = append(order, key)
-			}
-			u.recipes = append(u.recipes, r)
-			u.paths, u.whole = append(u.paths, paths...), u.whole || paths == nil
-		}
-	}
-	out := map[*images.Recipe]contextDigest{}
-	for _, key := range order {
-		u := uses[key]
-		o := context.Options{Dir: u.ctx.Dir, Ignore: u.ctx.Ignored(), Paths: u.paths, Modes: u.modes, Cache: l.contextCache(u.ctx.Dir)}
-		if u.whole {
-			o.Paths = nil
-		}
-		if progress != nil {
-			o.Progress = func(p context.Progress) { progress(u.ctx.Name, p) }
-		}
-		t, err := context.Read(ctx, o)
-		if err != nil {
-			return nil, fmt.Errorf("the files of %s are unreadable: %w", u.ctx.Name, err)
-		}
-		for _, r := range u.recipes {
-			files, bytes := t.Size(taken[r])
-			out[r] = contextDigest{t.Digest(taken[r]), files, bytes}
-		}
-	}
-	return out, nil
-}
-
-// contextCache is the file that digests of a directory's files are kept in.
-func (l *lane) contextCache(dir string) string {
-	h := sha256.Sum256([]byte(dir))
-	return filepath.Join(CacheDir(l.b.o.Env), "contexts", hex.EncodeToString(h[:12]))
 }
 
 // outputs looks at what is at every output now.

@@ -66,9 +66,10 @@ func (l *lane) movedBases(ctx context.Context, img output.Platform) (moved []str
 		if err != nil {
 			return nil, err
 		}
-		if now := (images.Input{Bases: facts[0].Input.Bases}); !now.Fits(images.Input{Bases: built.Parts.Bases}) {
-			moved = append(moved, ref)
+		if why := facts[0].Unresolved[ref]; why != "" {
+			return nil, fmt.Errorf("its base %s can't be checked: %s", ref, why)
 		}
+		moved = append(moved, facts[0].Input.MovedBases(built.Parts)...)
 	}
 	return moved, nil
 }

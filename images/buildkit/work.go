@@ -102,7 +102,7 @@ func (w *work) step(ctx context.Context, i int) {
 		case images.Make:
 			if failed != nil {
 				err, text = failed.Err, failed.Output
-			} else if op.Product.Withheld {
+			} else if len(op.Product.Outputs) == 0 || op.Product.Withheld {
 				w.l.announce(op.Product.Recipe, warn)
 			}
 		case images.Scan:
@@ -152,8 +152,11 @@ func (l *lane) build(ctx context.Context, makes map[int]images.Make, say func(in
 		l.resultsMu.Unlock()
 		// Images that are built only to be compared aren't delivered, so they may have any faults.
 		delivered := makes[k].Keep == "" && makes[k].Product.IsChecked()
-		if err := l.examineKept(ctx, makes[k].Product, digest, delivered); err != nil {
+		err := l.examineKept(ctx, makes[k].Product, digest, delivered)
+		if err != nil {
 			f = &solve.Failure{Err: err}
+		} else if makes[k].Keep == "" && !delivered {
+			l.noteFindings(ctx, makes[k].Product, digest)
 		}
 		done(k, f)
 	}
@@ -275,6 +278,7 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 				}
 			}
 		}
+		l.findings.Store(p.Recipe.Addr, findings)
 		if broken != nil {
 			return &solve.RefusedError{At: p.Recipe.At.Ptr(), Text: fmt.Sprintf("%s can't start, so it isn't delivered.\n%s\nTo deliver it anyway, set allow = [%s]",
 				what, strings.Join(broken, "\n"), strings.Join(rules, ", "))}
@@ -284,7 +288,6 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 		if err := refuseCredentials(p.Recipe, findings); err != nil {
 			return err
 		}
-		l.findings.Store(p.Recipe.Addr, findings)
 	}
 	l.fit.Store(key, digest)
 	return nil

@@ -91,6 +91,18 @@ func Head(ctx context.Context, git, dir string) (id string, modified bool) {
 	return id, modified
 }
 
+// CheckedOut returns the commit of the work tree that begins at a directory, "" if none does or git can't tell.
+func CheckedOut(ctx context.Context, git, dir string) string {
+	if _, err := os.Lstat(filepath.Join(dir, ".git")); err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	// With --git-dir, it also reads a clone of another user, as in the containers of CI.
+	id, _ := run(ctx, git, dir, "--git-dir=.git", "rev-parse", "-q", "--verify", "HEAD")
+	return id
+}
+
 // Uncommitted returns the paths below a directory that are changed, untracked or ignored. Those of whole directories
 // end with a slash. If git can't tell, that is all of the directory.
 func Uncommitted(ctx context.Context, git, dir string) []string {

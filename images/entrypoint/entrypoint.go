@@ -44,6 +44,10 @@ const (
 	SpecPath    = rules.SpecPath
 )
 
+// Label has the encoded Spec of an image, for both forms. An image that is based on it adds its own templates, wherever
+// the base was built.
+const Label = "io.clusterform.image.templates"
+
 // Command is the entrypoint of an image whose own entrypoint is app (which may be
 // empty: then the image's command names the app). The two dashes end the options,
 // so an app or command that starts with a dash is not taken for one.

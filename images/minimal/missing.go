@@ -48,7 +48,10 @@ func (t *tree) missing() []Finding {
 		c.command(argv[0], "The entrypoint", Error)
 		c.arguments(argv)
 		c.script(argv)
-		c.templateTools(argv[0])
+		if argv[0] == entrypoint.ProgramPath {
+			c.templateTools()
+			c.targets()
+		}
 	}
 	c.healthCheck()
 	c.preloaded()
@@ -94,9 +97,9 @@ func (c *chain) arguments(argv []string) {
 }
 
 // templateTools checks the programs of the script that renders templates with envsubst. A shell may have them built in.
-func (c *chain) templateTools(program string) {
-	n, _ := c.t.lookup(program, true)
-	if program != entrypoint.ProgramPath || n == nil || n.content == nil || n.content.script == "" {
+func (c *chain) templateTools() {
+	n, _ := c.t.lookup(entrypoint.ProgramPath, true)
+	if n == nil || n.content == nil || n.content.script == "" {
 		return
 	}
 	for _, name := range entrypoint.ScriptTools {

@@ -1,8 +1,8 @@
 package image
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -43,6 +43,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	var was images.Input
 	var from images.Output // an output with the current image, from which others can be made
 	input, current := f.Input, f.Stored
+	released, kept := s.Product.IsReleased(), []images.Output(nil)
 	for _, o := range s.Product.Outputs {
 		have := f.Outputs[o.Key()]
 		if have.Problem != "" {
@@ -52,7 +53,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 			c.Notes = append(c.Notes, "the registry of "+o.Ref+" doesn't answer yet; an earlier step may start it")
 		}
 		exists = exists || have.Exists
-		if have.Holds(input) {
+		if have.Holds(s.Product.Wanted(input)) && (!o.Added || from.Kind == "" || have.Digest == current) {
 			if from.Kind == "" && (o.Kind == images.Push || o.Kind == images.OCILayout) {
 				from, current = o, have.Digest
 			}
@@ -68,11 +69,19 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		if have.Refused != "" {
 			refused = append(refused, fmt.Sprintf("the current image at %s is unreadable: %s", o, have.Refused))
 		}
-		stale = append(stale, o)
+		if released && have.Exists && o.Kind == images.Push && !o.Added {
+			kept = append(kept, o)
+			c.Notes = append(c.Notes, o.Ref+" has another image, and keeps it")
+		} else {
+			stale = append(stale, o)
+		}
 		foreign = foreign || have.Exists
 		if have.Input != "" {
 			was = have.Parts
 		}
+	}
+	if released && s.Product.Release == images.OnlyTags && from.Kind == "" && (current == "" || kept != nil) {
+		return s.notReleased(f, refused)
 	}
 	stale = append(stale, incomplete...)
 	for ref, why := range f.Unresolved {
@@ -86,6 +95,9 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		}
 	}
 	if c.Action == plan.None {
+		if len(f.Unresolved) > 0 && !released {
+			c.Action = plan.Unknown
+		}
 		return c
 	}
 	switch {
@@ -103,10 +115,9 @@ func (s Image) Diff(in plan.Input) plan.Change {
 	if now, before := images.ShortDigest(input.Digest()), shortInput(was); now != before {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "input", Before: before, After: now})
 	}
-	for _, ref := range slices.Sorted(maps.Keys(input.Bases)) {
-		if now, before := input.Bases[ref], was.Bases[ref]; now != before {
-			c.Deltas = append(c.Deltas, plan.Delta{Field: "base " + ref, Before: images.ShortDigest(before), After: images.ShortDigest(now)})
-		}
+	for _, ref := range input.MovedBases(was) {
+		c.Deltas = append(c.Deltas, plan.Delta{Field: "base " + ref, Before: images.ShortDigest(was.Bases[ref]),
+			After: images.ShortDigest(input.Bases[ref])})
 	}
 	if f.Files > 0 {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "context", After: filesText(f.Files) + ", " + bytesText(f.Bytes)})
@@ -117,7 +128,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 			return plan.Change{Refusal: plan.Impossible(strings.Join(append([]string{f.Problem}, refused...), "\n\nIt has to be built since "))}
 		}
 		c.Ops = append(c.Ops, images.Make{Product: s.Product, Input: input})
-		stale = s.Product.Outputs
+		stale = providers.Filter(s.Product.Outputs, func(o images.Output) bool { return !slices.Contains(kept, o) })
 	} else {
 		c.Notes = append(c.Notes, "already built; only delivered")
 	}
@@ -129,6 +140,25 @@ func (s Image) Diff(in plan.Input) plan.Change {
 		c.Deltas = append(c.Deltas, plan.Delta{Field: string(o.Kind), Before: images.ShortDigest(f.Outputs[o.Key()].Digest), After: o.String()})
 	}
 	return c
+}
+
+// notReleased refuses a release that finds no image to tag.
+func (s Image) notReleased(f images.StatusFact, refused []string) plan.Change {
+	found := refused
+	for _, o := range s.Product.Outputs {
+		switch have := f.Outputs[o.Key()]; {
+		case o.Kind != images.Push || o.Added || have.Refused != "":
+		case have.Input != "":
+			changes := s.Product.Wanted(f.Input).Changed(have.Parts)
+			found = append(found, o.Ref+" is from another input: "+strings.Join(changes, ", "))
+		case have.Exists:
+			found = append(found, o.Ref+" wasn't built from this configuration")
+		default:
+			found = append(found, o.Ref+" doesn't exist")
+		}
+	}
+	return plan.Impossiblef("-tag only tags an image that exists, but %s. Build and test this commit first, or add "+
+		"-or-build to release a new image.", cmp.Or(strings.Join(found, "; "), "this machine has none")).Change()
 }
 
 func withoutImpliedQuoting(r *images.Recipe) *images.Recipe {
@@ -191,7 +221,7 @@ func bytesText(n int64) string {
 // is current.
 func DigestOf(p *images.Product, f images.StatusFact) string {
 	for _, o := range p.Outputs {
-		if have := f.Outputs[o.Key()]; have.Holds(f.Input) {
+		if have := f.Outputs[o.Key()]; have.Holds(p.Wanted(f.Input)) {
 			return have.Digest
 		}
 	}

@@ -22,7 +22,7 @@ images, together with everything else.`,
 
 func (a *app) imageBuild() *cobra.Command {
 	var f planFlags
-	var twice, detailed, load, push bool
+	var twice, detailed, load, push, orBuild bool
 	var tags []string
 	engine := ""
 	c := &cobra.Command{Use: "build [IMAGE...]", Short: "Builds changed images, and pushes or exports them",
@@ -33,8 +33,12 @@ same recipe, files and base images. Uses the configuration of this directory (or
 -chdir).
 
 With -push=false, it builds, tests and scans them, but writes nothing to registries or
-remote caches. With -tag, it pushes them under an additional tag: a name such as v1.2
-goes to each repository of the image, and a full reference is used unchanged.
+remote caches.
+
+-tag is for releases. It gives an additional tag to the images that were built from this
+recipe and these files, and never moves their own tags. A name such as v1.2 goes to each
+repository of the image, and a full reference is used unchanged. If an image would have
+to be built, the command fails unless you add -or-build.
 
 With -check-reproducible, it builds every image twice without a cache and compares them.
 If anything but file timestamps differs, it shows the first differing file and exits
@@ -55,7 +59,8 @@ starts itself, or Docker's builder; "clusterform image doctor" checks them.`,
 	c.ValidArgsFunction = completions(func() []string { return a.words(imageNames) })
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "don't use the build cache")
 	c.Flags().BoolVar(&push, "push", true, "don't push images or caches to registries")
-	c.Flags().StringArrayVar(&tags, "tag", nil, "also push under `TAG`; can be repeated")
+	c.Flags().StringArrayVar(&tags, "tag", nil, "give existing images the additional `TAG`; can be repeated")
+	c.Flags().BoolVar(&orBuild, "or-build", false, "with -tag, build the images that don't exist")
 	c.Flags().BoolVar(&twice, "check-reproducible", false,
 		"build twice without a cache and compare; push and export nothing")
 	c.Flags().BoolVar(&load, "load", false, "load the images into the local Docker or podman, too")
@@ -68,7 +73,12 @@ starts itself, or Docker's builder; "clusterform image doctor" checks them.`,
 			return a.fail(problem("Conflicting flags",
 				"-tag pushes images, but -push=false and -check-reproducible don't. Remove one of the flags."))
 		}
-		f.noPush = !push
+		f.noPush, f.onlyImages = !push, true
+		if tags != nil && orBuild {
+			f.release = images.OrBuilds
+		} else if tags != nil {
+			f.release = images.OnlyTags
+		}
 		return a.with(ctx, f.hostFlags, ".", "image build", func(s *session) int {
 			if twice {
 				list, ds := imageops.Choose(s.Session, args)

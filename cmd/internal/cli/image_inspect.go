@@ -15,12 +15,14 @@ import (
 func (a *app) imageInspect() *cobra.Command {
 	var f hostFlags
 	var files bool
+	var platform string
 	c := &cobra.Command{Use: "inspect IMAGE|REFERENCE|PATH", Short: "Shows the contents of an image, and what it doesn't need",
 		Args: argsBetween(1, 1, "an image of the configuration, a reference of a registry, or the path of an OCI layout or an archive"),
 		Long: `Shows the layers, sizes, configuration and origin of an image, and checks it for
 unneeded and missing files, for each of its platforms. Pass an image of the
 configuration (its build on this machine), the path of an OCI layout or archive,
-or a reference in a registry.
+or a reference in a registry. Of a reference, it downloads only this machine's
+platform unless you set -platform.
 
 The exit code is 7 if the image can't start or is larger than max_size.`,
 		Example: `  clusterform image inspect web
@@ -28,13 +30,14 @@ The exit code is 7 if the image can't start or is larger than max_size.`,
   clusterform image inspect -files web | grep libssl
   clusterform image inspect -json ./out/web`}
 	f.register(c.Flags())
+	c.Flags().StringVar(&platform, "platform", "", "show only `PLATFORM`, such as linux/arm64, or all")
 	c.Flags().BoolVar(&files, "files", false, "list every file, and why it is in the image")
 	c.ValidArgsFunction = a.imageOrPath
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
 		f.empty = true
 		return a.with(ctx, f, ".", "image inspect", func(s *session) int {
-			got, ds := imageops.Inspect(s.ctx, s.Session, args[0], files)
+			got, ds := imageops.Inspect(s.ctx, s.Session, args[0], platform, files)
 			if ds != nil {
 				return s.report(ds)
 			}

@@ -33,7 +33,7 @@ The exit code is 2 if a package is outdated, or if the tag of a base image has m
 	c.ValidArgsFunction = a.imageOrPath
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		asJSON := f.objects()
-		f.empty = true
+		f.empty, f.onlyImages = true, true
 		return a.with(ctx, f, ".", "image outdated", func(s *session) int {
 			report, ds := imageops.Outdated(s.ctx, s.Session, args[0], platform, archive)
 			if code := s.report(ds); code != exitOK {

@@ -12,6 +12,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 )
@@ -26,6 +27,9 @@ type hostFlags struct {
 	readTimeout time.Duration
 	// noCache builds images without the cache. noPush keeps them out of registries. Only image build sets them.
 	noCache, noPush bool
+	// See run.Options for these.
+	onlyImages bool
+	release    images.Release
 	// anyway opens a configuration in spite of errors. Only doctor and ssh set it.
 	anyway bool
 	bundle bundleFlag
@@ -248,7 +252,8 @@ func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *
 // sessionOptions are the options of a session on dir, except its view.
 func (a *app) sessionOptions(ctx context.Context, h hostFlags, dir string) run.Options {
 	o := run.Options{Options: a.evaluation(ctx, h.loadFlags, dir), Hosts: a.Hosts, Env: a.env, Signals: a.int,
-		Program: buildName(), NoCache: h.noCache, NoPush: h.noPush, Anyway: h.anyway}
+		Program: buildName(), NoCache: h.noCache, NoPush: h.noPush, Anyway: h.anyway,
+		OnlyImages: h.onlyImages, Release: h.release}
 	o.Keep, o.ReadTimeout = h.keep, h.readTimeout
 	if h.imaginary {
 		o.Imagine()

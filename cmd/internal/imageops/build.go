@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/planner"
 	"github.com/clusterform/clusterform/providers/image"
 )
 
@@ -51,10 +52,26 @@ func Build(ctx context.Context, s *run.Session, r Request) (list []*image.Handle
 		list, _ = r.choose(s) // the configuration was evaluated again
 		p, ds = s.Plan(ctx, o, view.PlanOptions{Expand: r.Expand})
 	}
-	if ds.HasErrors() || p.Empty() {
+	if ds.HasErrors() {
 		return list, built, ds
 	}
-	return list, true, s.Walk(ctx, p)
+	if !p.Empty() {
+		built, ds = true, s.Walk(ctx, p)
+	}
+	return list, built, append(ds, unknown(s, p)...)
+}
+
+// unknown reports the images of which nobody can tell whether they are up to date.
+func unknown(s *run.Session, p *planner.Plan) (ds diag.List) {
+	for _, it := range p.Items {
+		if _, is := it.Spec.(image.Image); is && it.Change.Action == plan.Unknown {
+			ds = append(ds, diag.Errorf(it.Source, "Base image can't be checked", "%s may be out of date: %s.\n\n"+
+				"Try again when the registry answers, or name the base by its digest.", it.Addr,
+				strings.Join(it.Change.Notes, "; "))...)
+		}
+	}
+	s.View().Diagnostics(ds)
+	return ds
 }
 
 func (r Request) choose(s *run.Session) ([]*image.Handle, diag.List) {

@@ -16,20 +16,21 @@ const notExamined = "Image cannot be examined"
 
 // Inspect examines the local build of an image of the configuration, or an image in a registry,
 // layout or archive. With files, it lists each of them.
-func Inspect(ctx context.Context, s *run.Session, what string, files bool) (*buildkit.Inspection, diag.List) {
-	got, err := inspect(ctx, s, what, files)
+func Inspect(ctx context.Context, s *run.Session, what, platform string,
+	files bool) (*buildkit.Inspection, diag.List) {
+	got, err := inspect(ctx, s, what, platform, files)
 	if err != nil {
 		return nil, run.Ended(ctx, problems(err, notExamined))
 	}
 	return got, nil
 }
 
-func inspect(ctx context.Context, s *run.Session, what string, files bool) (*buildkit.Inspection, error) {
+func inspect(ctx context.Context, s *run.Session, what, platform string, files bool) (*buildkit.Inspection, error) {
 	builder, p := named(s, what)
 	if p == nil {
-		return s.Builders().InspectAt(ctx, builder, what, files)
+		return s.Builders().InspectAt(ctx, builder, what, platform, files)
 	}
-	got, err := s.Builders().InspectKept(ctx, builder, p, files)
+	got, err := s.Builders().InspectKept(ctx, builder, p, platform, files)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s isn't in the local store: it was never built here, or it was pruned. "+
 			"Build it with \"clusterform image build %s\"", p.Recipe.Addr, what)

@@ -29,7 +29,7 @@ func addTags(list []*images.Product, tags []string) diag.List {
 			}
 			for _, ref := range refs {
 				used = true
-				o := images.Output{Kind: images.Push, At: p.Recipe.At, Ref: ref}
+				o := images.Output{Kind: images.Push, At: p.Recipe.At, Ref: ref, Added: true}
 				switch owner := owners[o.Key()]; owner {
 				case "":
 					owners[o.Key()] = p.Recipe.Addr

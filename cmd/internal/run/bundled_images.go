@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,7 +37,9 @@ func (o *Options) takeImages(ctx context.Context) error {
 			if err := json.Unmarshal([]byte(i.Note), &from); err != nil {
 				return fmt.Errorf("the image %s in %s can't be used: %w", i.Name, o.Bundle.Name, err)
 			}
-			maps.Copy(o.bases, from.Input.Bases)
+			for ref, digests := range from.Input.Bases {
+				o.bases[ref] += " " + digests
+			}
 			parts, err := o.Bundle.Parts(i)
 			if err == nil {
 				err = buildkit.Take(ctx, buildkit.Options{Env: o.Env, Dir: dir}, buildkit.Kept{Addr: from.Addr, Input: from.Input, Descriptor: i.Descriptor}, parts, o.Bundle.Reader)

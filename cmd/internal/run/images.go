@@ -86,8 +86,10 @@ func (v *imageValues) load() (*eval.Result, diag.List) {
 }
 
 func (v *imageValues) expanded(handle any) {
-	if h, ok := handle.(*image.Handle); ok && v.o.NoPush {
-		h.Product.Withhold()
+	if h, ok := handle.(*image.Handle); ok {
+		if h.Product.Release = v.o.Release; v.o.NoPush {
+			h.Product.Withhold()
+		}
 	}
 	if v.o.Expanded != nil {
 		v.o.Expanded(handle)

@@ -100,7 +100,7 @@ func (o *Options) withBuilders(res *eval.Result, hosts Hosts, events plan.Sink) 
 		dir = o.Dir
 	}
 	b := buildkit.Options{Env: o.Env, Dir: dir, Secrets: res.Secrets, NoCache: o.NoCache, Version: o.Version, Known: o.bases}
-	b.Detour = o.Registries
+	b.Detour, b.OnlyImages = o.Registries, o.OnlyImages
 	b.Reading = func(lane, what string) {
 		events(plan.Event{Type: plan.ApplyLine, Lane: lane, Line: what, At: time.Now()})
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
@@ -38,6 +39,9 @@ type Options struct {
 	Signals *Signals
 	NoCache bool // builds images without the cache
 	NoPush  bool // builds images, but writes nothing to registries
+	Release images.Release
+	// OnlyImages says that the run changes no other blocks.
+	OnlyImages bool
 	// Anyway opens a configuration with errors too, for looking at the hosts in it.
 	Anyway bool
 	// Bundle has what hosts would download; nil lets them download it.

@@ -194,44 +194,82 @@ type Platform struct {
 
 // Platforms are the images that an item holds, that for this machine first.
 func Platforms(item store.Item) ([]Platform, error) {
-	var out []Platform
-	switch x := item.(type) {
-	case v1.Image:
-		out = append(out, Platform{Image: x})
-	case v1.ImageIndex:
-		m, err := x.IndexManifest()
-		if err != nil {
-			return nil, err
-		}
-		here := platforms.DefaultStrict()
-		for _, d := range m.Manifests {
-			if d.Platform == nil || d.Platform.OS == "unknown" {
-				continue // an attestation
-			}
-			img, err := x.Image(d.Digest)
-			if err != nil {
-				return nil, err
-			}
-			p := ocispecs.Platform{OS: d.Platform.OS, Architecture: d.Platform.Architecture, Variant: d.Platform.Variant}
-			at := len(out)
-			if here.Match(p) {
-				at = 0
-			}
-			out = slices.Insert(out, at, Platform{platforms.Format(p), img})
-		}
+	index, several := item.(v1.ImageIndex)
+	if !several {
+		img, err := Choose(item, "")
+		return []Platform{img}, err
 	}
-	if len(out) == 0 {
-		return nil, errors.New("the build produced no image for any platform")
+	list, err := manifests(index)
+	out := make([]Platform, len(list))
+	for i := 0; i < len(list) && err == nil; i++ {
+		out[i], err = platformOf(index, list[i])
 	}
-	return out, nil
+	return out, err
 }
 
-// Single is the image for one platform: that of this machine where there are
-// several.
+// Choose returns the image for a platform, and reads no other. "" is the first of Platforms.
+func Choose(item store.Item, platform string) (Platform, error) {
+	want, err := platforms.Parse(platform)
+	if err != nil && platform != "" {
+		return Platform{}, fmt.Errorf("%q isn't a platform: expected one such as linux/arm64", platform)
+	}
+	var names []string
+	fits := func(p v1.Platform) bool {
+		names = append(names, platforms.Format(specOf(p)))
+		return platform == "" || platforms.OnlyStrict(want).Match(specOf(p))
+	}
+	switch x := item.(type) {
+	case v1.Image:
+		config, err := x.ConfigFile()
+		if err != nil || fits(v1.Platform{OS: config.OS, Architecture: config.Architecture, Variant: config.Variant}) {
+			return Platform{Image: x}, err
+		}
+	case v1.ImageIndex:
+		list, err := manifests(x)
+		if err != nil {
+			return Platform{}, err
+		}
+		if i := slices.IndexFunc(list, func(d v1.Descriptor) bool { return fits(*d.Platform) }); i >= 0 {
+			return platformOf(x, list[i])
+		}
+	}
+	return Platform{}, fmt.Errorf("the image is for %s, not for %s", strings.Join(names, ", "), platform)
+}
+
+// Single is the image for one platform: that of this machine where there are several.
 func Single(item store.Item) (v1.Image, error) {
-	list, err := Platforms(item)
+	chosen, err := Choose(item, "")
+	return chosen.Image, err
+}
+
+// manifests lists the images of an index without attestations, those for this machine's processor first.
+func manifests(index v1.ImageIndex) (list []v1.Descriptor, err error) {
+	m, err := index.IndexManifest()
 	if err != nil {
 		return nil, err
 	}
-	return list[0].Image, nil
+	here := platforms.DefaultSpec()
+	here.OS = "linux"
+	for _, d := range m.Manifests {
+		switch {
+		case d.Platform == nil || d.Platform.OS == "unknown":
+		case platforms.OnlyStrict(here).Match(specOf(*d.Platform)):
+			list = slices.Insert(list, 0, d)
+		default:
+			list = append(list, d)
+		}
+	}
+	if list == nil {
+		return nil, errors.New("the build produced no image for any platform")
+	}
+	return list, nil
+}
+
+func platformOf(index v1.ImageIndex, d v1.Descriptor) (Platform, error) {
+	img, err := index.Image(d.Digest)
+	return Platform{platforms.Format(specOf(*d.Platform)), img}, err
+}
+
+func specOf(p v1.Platform) ocispecs.Platform {
+	return ocispecs.Platform{OS: p.OS, Architecture: p.Architecture, Variant: p.Variant}
 }

@@ -10,6 +10,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -23,6 +24,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/images/buildkit/store"
@@ -215,23 +217,35 @@ func (d declared) Resolve(res authn.Resource) (authn.Authenticator, error) {
 
 // Digest returns the current digest of a reference.
 func (r *Client) Digest(ctx context.Context, ref string) (string, error) {
-	n, err := r.Parse(ref)
-	if d, ok := n.(name.Digest); ok && err == nil {
-		return d.DigestStr(), nil
-	}
+	resolved, err := r.Resolve(ctx, ref)
+	return resolved.Digest, err
+}
+
+// Resolve returns what a reference means now. It fetches an index only once on this machine.
+func (r *Client) Resolve(ctx context.Context, ref string) (images.Resolved, error) {
 	n, t, err := r.talk(ref)
-	if err != nil {
-		return "", err
+	if d, pinned := n.(name.Digest); pinned {
+		return images.Resolved{Digest: d.DigestStr()}, nil
+	} else if err != nil {
+		return images.Resolved{}, err
 	}
-	if d, err := t.pull.Head(ctx, n); err == nil {
-		return d.Digest.String(), nil
+	head, err := t.pull.Head(ctx, n)
+	var manifest []byte
+	known := err == nil
+	if known && head.MediaType.IsIndex() {
+		manifest, known = r.recall(head.Digest)
 	}
-	// Some registries answer HEAD requests incompletely.
-	g, err := t.pull.Get(ctx, n)
-	if err != nil {
-		return "", r.failed(n, ref, err)
+	if !known { // or the registry answers HEAD requests incompletely
+		g, err := t.pull.Get(ctx, n)
+		if err != nil {
+			return images.Resolved{}, r.failed(n, ref, err)
+		}
+		head, manifest = &g.Descriptor, g.Manifest
+		r.remember(manifest)
 	}
-	return g.Digest.String(), nil
+	var index ocispecs.Index
+	_ = json.Unmarshal(manifest, &index) // without its manifests, the digest counts for all platforms
+	return images.Resolved{Digest: head.Digest.String(), Manifests: index.Manifests}, nil
 }
 
 // Image is the image or index with a digest, in the repository of a reference; without a digest, that of

@@ -13,13 +13,18 @@ import (
 	"github.com/containerd/continuity"
 	"github.com/containerd/platforms"
 	"github.com/distribution/reference"
+	"github.com/moby/buildkit/client"
+	"github.com/moby/buildkit/client/llb"
 	"github.com/moby/buildkit/client/llb/sourceresolver"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
+	"github.com/moby/buildkit/session"
+	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
 	"github.com/opencontainers/go-digest"
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/plan/limits"
 )
 
@@ -41,14 +46,37 @@ func pin(ref, digest string) string {
 
 // resolve asks the builder, with its mirrors, what a reference means. Builders take full
 // names only: docker.io/library/debian:12 for debian:12.
-func resolve(ctx context.Context, gw gateway.Client, ref, pinned string, p ocispecs.Platform) (digest.Digest, []byte, error) {
+func resolve(ctx context.Context, gw gateway.Client, ref, pinned string, p ocispecs.Platform,
+	mode llb.ResolveMode) (digest.Digest, []byte, error) {
 	n, err := reference.ParseNormalizedNamed(pinned)
 	if err != nil {
 		return "", nil, fmt.Errorf("%q isn't an image name: %w", ref, err)
 	}
 	_, dgst, config, err := gw.ResolveImageConfig(ctx, reference.TagNameOnly(n).String(), sourceresolver.Opt{
-		LogName: "image " + ref, ImageOpt: &sourceresolver.ResolveImageOpt{Platform: &p, ResolveMode: "default"}})
+		LogName: "image " + ref, ImageOpt: &sourceresolver.ResolveImageOpt{Platform: &p, ResolveMode: mode.String()}})
 	return dgst, config, err
+}
+
+// Resolve has a builder pull the digest of a base that a recipe uses.
+func (l *Solver) Resolve(ctx context.Context, c *builder.Conn, ref string, user *images.Recipe) (string, error) {
+	want, err := c.Platforms(user)
+	if err != nil {
+		return "", err
+	}
+	var found digest.Digest
+	opt := client.SolveOpt{Session: []session.Attachable{l.credentials()}, Internal: true}
+	_, err = c.Build(ctx, opt, "clusterform", func(ctx context.Context, gw gateway.Client) (*gateway.Result, error) {
+		var err error
+		found, _, err = resolve(ctx, gw, ref, ref, want[0], llb.ResolveModeForcePull)
+		return gateway.NewResult(), err
+	}, nil)
+	return found.String(), err
+}
+
+// triggers reports whether an image with this configuration has instructions for the builds that begin with it.
+func triggers(config []byte) bool {
+	var image dockerspec.DockerOCIImage
+	return json.Unmarshal(config, &image) != nil || len(image.Config.OnBuild) > 0
 }
 
 var errBaseChanged = errors.New("has changed in Docker since the plan. Run the same command again")
@@ -74,7 +102,7 @@ func (b *bases) get(ctx context.Context, gw gateway.Client, ref, planned string,
 	ask := func() (any, error) {
 		got, ok := b.kept(key)
 		if !ok {
-			dgst, config, err := resolve(ctx, gw, ref, pinned, p)
+			dgst, config, err := resolve(ctx, gw, ref, pinned, p, llb.ResolveModeDefault)
 			if err != nil {
 				return images.Base{}, err
 			}

@@ -32,7 +32,7 @@ func (l *Solver) dockerfile(ctx context.Context, gw gateway.Client, g *shared, c
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	l.connectGraph(ctx, gw, g, c, s, m.Input.Bases, input.Bases, imports)
+	l.connectGraph(ctx, gw, g, c, s, m.Input.Pins(), input.Bases, imports)
 	res, err := l.frontend(ctx, gw, g, s, m.Product.Recipe, want)
 	return res, input, err
 }
@@ -72,7 +72,7 @@ func (l *Solver) frontend(ctx context.Context, gw gateway.Client, g *shared, s *
 		return nil, err
 	}
 	req := gateway.SolveRequest{Frontend: "dockerfile.v0", FrontendOpt: opt}
-	if req.FrontendInputs, err = namedContexts(ctx, g.graph, r, want, opt); err != nil {
+	if req.FrontendInputs, err = namedContexts(ctx, g, r, want, opt); err != nil {
 		return nil, err
 	}
 	if suffix := s.suffixes[r]; suffix != "" {
@@ -132,15 +132,13 @@ func (l *Solver) frontendOptions(s *buildSession, r *images.Recipe,
 // saw. Digests that the plan didn't know are resolved now.
 func pinBases(g *shared, d *images.Dockerfile, p ocispecs.Platform, opt map[string]string) error {
 	for _, ref := range d.Needs.Bases {
-		digest := g.planned[ref]
-		if _, inDocker := images.DockerID(digest); inDocker || digest == "" {
-			base, err := g.graph.Resolve(ref, p)
-			if errors.Is(err, errBaseChanged) {
-				return err
-			}
-			// After other errors, the frontend also fails, and names the line.
-			digest = cmp.Or(digest, base.Digest.String())
+		base, err := g.graph.Resolve(ref, p)
+		if errors.Is(err, errBaseChanged) {
+			return err
 		}
+		// After other errors, the frontend also fails, and names the line.
+		digest := cmp.Or(g.planned[ref], base.Digest.String())
+		g.triggered = g.triggered || triggers(base.Config)
 		if name, ok := given(d, ref); ok && pin(ref, digest) != ref {
 			opt["context:"+name] = "docker-image://" + pin(ref, digest)
 		}
@@ -150,15 +148,16 @@ func pinBases(g *shared, d *images.Dockerfile, p ocispecs.Platform, opt map[stri
 
 // namedContexts makes the named contexts of a Dockerfile. It returns them as inputs of the frontend,
 // and adds the options that name them.
-func namedContexts(ctx context.Context, graph *images.Graph, r *images.Recipe, want []ocispecs.Platform,
+func namedContexts(ctx context.Context, g *shared, r *images.Recipe, want []ocispecs.Platform,
 	opt map[string]string) (map[string]*pb.Definition, error) {
 	inputs := map[string]*pb.Definition{}
 	for _, name := range slices.Sorted(maps.Keys(r.Dockerfile.Contexts)) {
 		for i, p := range want {
-			img, err := graph.NamedContext(r, name, p)
+			img, err := g.graph.NamedContext(r, name, p)
 			if err != nil {
 				return nil, err
 			}
+			g.triggered = g.triggered || triggers(img.Config)
 			def, err := img.Marshal(ctx)
 			if err != nil {
 				return nil, err

@@ -28,10 +28,10 @@ import (
 // recipe solves a recipe for its platforms. The builder resolves the base images, pinned to the
 // digests that the plan saw. If the start check fails, it returns both the result and a *failedTest.
 func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c *builder.Conn, s *buildSession, m images.Make, want []ocispecs.Platform) (*gateway.Result, images.Input, error) {
-	r, input := m.Product.Recipe, m.Input
+	r, input, pins := m.Product.Recipe, m.Input, m.Input.Pins()
 	input.Bases = map[string]string{}
 	maps.Copy(input.Bases, m.Input.Bases)
-	resolve := g.resolver(ctx, gw, m.Input.Bases, input.Bases)
+	resolve := g.resolver(ctx, gw, pins, input.Bases)
 	if len(want) == 1 && platforms.FormatAll(want[0]) == platforms.FormatAll(c.Native()) {
 		// Resolve all bases at the same time. For other platforms, only the graph knows which are
 		// needed.
@@ -39,7 +39,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 		for _, x := range r.All() {
 			if x.Dockerfile == nil {
 				for _, ref := range x.Bases() {
-					ask.Go(func() { _, _ = g.bases.get(ctx, gw, ref, m.Input.Bases[ref], want[0]) })
+					ask.Go(func() { _, _ = g.bases.get(ctx, gw, ref, pins[ref], want[0]) })
 				}
 			}
 		}
@@ -53,7 +53,7 @@ func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c 
 	list := exptypes.Platforms{}
 	var all []*images.Image
 	g.mu.Lock()
-	l.connectGraph(ctx, gw, g, c, s, m.Input.Bases, input.Bases, imports)
+	l.connectGraph(ctx, gw, g, c, s, pins, input.Bases, imports)
 	for _, p := range want {
 		var img *images.Image
 		if img, err = g.graph.Image(r, p); err != nil {

@@ -152,6 +152,8 @@ type shared struct {
 	graph *images.Graph
 	// planned are the digests of the bases of the image that holds mu, as far as the plan knew them.
 	planned map[string]string
+	// triggered says that a base of a Dockerfile may have ONBUILD instructions. Such an image has its own session.
+	triggered bool
 }
 
 // solve builds one image for all its platforms and takes it into the store.
@@ -196,7 +198,12 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		opt.Exports[0].Attrs["name"] = subject(p)
 	}
 	for _, cache := range p.Caches {
-		l.cacheOptions(&opt, p, cache, g.fresh)
+		if c.Docker == nil || cache.Kind == "inline" {
+			l.cacheOptions(&opt, p, cache, g.fresh)
+			continue
+		}
+		l.warn(diag.Warnf(r.At, "Cache isn't used", "%s has a %s cache, but the image store of this Docker daemon only "+
+			"supports cache \"inline\". Use that, or a buildkitd.", r.Addr, cache.Kind))
 	}
 	name := ""
 	if c.Docker != nil {
@@ -212,6 +219,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	if len(r.Platforms) == 0 {
 		m.Input.Platform = platforms.FormatAll(want[0])
 	}
+	m.Input = m.Input.Narrowed(r, new(c.Native()))
 	input := m.Input
 	var metadata map[string][]byte
 	var notes map[string]string
@@ -233,6 +241,9 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		if err != nil && (!errors.As(err, &failed) || failed.cure != "") {
 			errors.As(err, &placed)
 			return nil, err
+		}
+		if g.triggered {
+			input.Files = input.Whole
 		}
 		parts, err := json.Marshal(input)
 		if err != nil {
@@ -329,6 +340,9 @@ func Annotations(r *images.Recipe, input images.Input, parts string) map[string]
 	if base, err := reference.ParseNormalizedNamed(r.Base()); err == nil && input.Bases[r.Base()] != "" && !inDocker {
 		out[ocispecs.AnnotationBaseImageName] = base.String()
 		out[ocispecs.AnnotationBaseImageDigest] = input.Bases[r.Base()]
+		if strings.Contains(input.Bases[r.Base()], " ") { // only its index stands for several platforms
+			out[ocispecs.AnnotationBaseImageDigest] = input.Pins()[r.Base()]
+		}
 	}
 	maps.Copy(out, r.Config.Annotations)
 	out[images.InputAnnotation], out[images.PartsAnnotation] = input.Digest(), parts
