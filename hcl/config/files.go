@@ -220,10 +220,10 @@ func and(words []string) string {
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
-// dockerFile returns the bake or Compose file of a directory, "" if it has none.
+// dockerFile returns the bake file, Compose file or Dockerfile of a directory, "" if it has none.
 func dockerFile(src Source) string {
 	for _, name := range []string{"docker-bake.hcl", "docker-bake.json", "compose.yaml", "compose.yml",
-		"docker-compose.yaml", "docker-compose.yml"} {
+		"docker-compose.yaml", "docker-compose.yml", "Dockerfile", "Containerfile"} {
 		if _, err := fs.Stat(src.FS, name); err == nil {
 			return src.Prefix + name
 		}

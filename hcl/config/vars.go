@@ -41,6 +41,10 @@ func ParseVars(src []byte, name string) (*Vars, diag.List) {
 	if ds.HasErrors() {
 		return out, ds
 	}
+	if err := guard.FewItems(string(src), ",\n"); err != nil {
+		return out, diag.Errorf(diag.Range{}, "Variables file is too large", "%s can't be read: %v. Keep large data in "+
+			"a file of its own, and give its path to the block that needs it.", name, err)
+	}
 	ext := strings.ToLower(path.Ext(name))
 	switch ext {
 	case ".yaml", ".yml":

@@ -36,6 +36,10 @@ func TestLimitsOfValues(t *testing.T) {
 		{`x = "a${1e999999}"`, "20,000 digits"},
 		{`x = split("", format("%6000000s", ""))`, "1000000 items"},
 		{`x = jsondecode(replace(format("%2000s", ""), " ", "["))`, "1000 levels"},
+		{`x = jsondecode("[${replace(format("%9000000s", ""), " ", "1,")}1]")`, "1000000 items"},
+		{`x = csvdecode(replace(format("%9000000s", ""), " ", "1\n"))`, "1000000 items"},
+		{`x = yamldecode(replace(format("%7000000s", ""), " ", "- 1\n"))`, "1000000 items"},
+		{"x = <<E\n" + strings.Repeat("a\n", 100_000) + "E", "at most 50000 lines"},
 		{thousand + `x = [for a in range(100) : [for b in [for c in local.r : c] : b]]`, ""},
 	} {
 		locals, want := c[0], c[1]

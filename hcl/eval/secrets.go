@@ -98,7 +98,19 @@ func stringIn(v cty.Value) string {
 }
 
 // watcher looks at the results of expressions. Without a set, it only conceals their errors.
-type watcher struct{ secrets *secret.Set }
+type watcher struct {
+	secrets *secret.Set
+	// keeps says that the names in its expressions are those of a module, whose values don't change; see once.
+	keeps bool
+}
+
+func (w watcher) wrap(e hclsyntax.Expression) *watched {
+	out := &watched{ParenthesesExpr: parenthesized(e), by: w}
+	if w.keeps {
+		out.once = onceFor(e)
+	}
+	return out
+}
 
 // watch returns an expression that is watched with all its parts.
 func (w watcher) watch(e hclsyntax.Expression) hclsyntax.Expression {
@@ -111,7 +123,7 @@ func (w watcher) watch(e hclsyntax.Expression) hclsyntax.Expression {
 			return e
 		}
 	}
-	return &watched{parenthesized(e), w}
+	return w.wrap(e)
 }
 
 // watchParts changes an expression in place. Call it after guard.Bound, which looks at the types of the parts.
@@ -141,6 +153,9 @@ func (w watcher) watchSource(e hclsyntax.Expression) hclsyntax.Expression {
 		return w.watch(e)
 	}
 	w.watchParts(e)
+	if kept := (watcher{keeps: w.keeps}).wrap(e); kept.once != nil {
+		return kept
+	}
 	return e
 }
 
@@ -166,13 +181,14 @@ func parenthesized(e hclsyntax.Expression) *hclsyntax.ParenthesesExpr {
 
 type watched struct {
 	*hclsyntax.ParenthesesExpr
-	by watcher
+	by   watcher
+	once *once
 }
 
 func (e *watched) UnwrapExpression() hcl.Expression { return e.Expression }
 
 func (e *watched) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
-	return e.by.evaluate(e.Expression, ctx)
+	return e.once.get(ctx, func() (cty.Value, hcl.Diagnostics) { return e.by.evaluate(e.Expression, ctx) })
 }
 
 func (w watcher) evaluate(e hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {

@@ -3,7 +3,9 @@
 package guard
 
 import (
+	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -34,6 +36,32 @@ func ShallowJSON(text string) error {
 	}
 	if depth > Deepest {
 		return ErrTooDeep
+	}
+	return nil
+}
+
+// FewItems refuses data with more than MostItems, before a parser needs a hundred times its size. It counts the texts
+// between separators, outside of double quotes.
+func FewItems(text, separators string) error {
+	n, quoted, inItem := 0, false, false
+	for i := 0; i < len(text) && len(text) > MostItems; i++ {
+		switch c := text[i]; {
+		case !quoted && strings.IndexByte(separators, c) >= 0:
+			inItem = false
+		case c == '\n':
+			quoted = false
+		case c <= ' ':
+		default:
+			if !inItem {
+				n++
+			}
+			if inItem, quoted = true, quoted != (c == '"'); c == '\\' {
+				i++
+			}
+		}
+		if n > MostItems {
+			return fmt.Errorf("it has more than %d items, which is the limit", MostItems)
+		}
 	}
 	return nil
 }
@@ -93,7 +121,11 @@ func nesting(src []byte, name string, lex lexer) hcl.Diagnostics {
 		end := min(from.Byte+n, len(src))
 		tokens, _ := lex(src[from.Byte:end], name, from) // the parser reports these errors
 		at, next := tooDeep(tokens)
-		switch {
+		switch long := tooManyLines(tokens); {
+		case long != nil:
+			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Text is too long", Subject: long,
+				Detail: fmt.Sprintf("A heredoc or a template can have at most %d lines. Move them into a file, and "+
+					"read that with file().", mostLines)}}
 		case at != nil:
 			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Nested too deeply", Subject: at,
 				Detail: fmt.Sprintf("Brackets, blocks and operators are nested more than %d levels deep here. "+
@@ -104,6 +136,24 @@ func nesting(src []byte, name string, lex lexer) hcl.Diagnostics {
 			from, n = next, piece
 		default:
 			n *= 8
+		}
+	}
+	return nil
+}
+
+// mostLines bounds a heredoc or a template: HCL joins their lines in quadratic time.
+const mostLines = 50_000
+
+// tooManyLines returns the place of the first line beyond the limit, nil for none.
+func tooManyLines(tokens hclsyntax.Tokens) *hcl.Range {
+	lines := 0
+	for _, t := range tokens {
+		if t.Type == hclsyntax.TokenCHeredoc {
+			lines = 0
+		} else if t.Type == hclsyntax.TokenStringLit && bytes.HasSuffix(t.Bytes, []byte("\n")) {
+			if lines++; lines > mostLines {
+				return &t.Range
+			}
 		}
 	}
 	return nil

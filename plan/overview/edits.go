@@ -24,6 +24,7 @@ type editor struct {
 	formerPaths map[string]*planner.Item
 	removals    map[*plan.Resource]*planner.Item
 	facts       map[plan.Addr][]plan.Delta // see written
+	layouts     map[plan.Addr]layout
 	guessed     planner.Guesses
 	// explainedRemovals has the files in plan.Edit.Removes.
 	explainedRemovals map[hostPath]bool
@@ -70,8 +71,8 @@ const (
 func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
 		successors: map[string]*line{}, formerPaths: map[string]*planner.Item{},
-		removals: map[*plan.Resource]*planner.Item{},
-		facts:    map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}, explainedRemovals: map[hostPath]bool{}}
+		removals: map[*plan.Resource]*planner.Item{}, layouts: map[plan.Addr]layout{},
+		facts: map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}, explainedRemovals: map[hostPath]bool{}}
 	running := v.running()
 	for _, x := range v.changes {
 		if x.Change.IsChange() {

@@ -49,24 +49,39 @@ func (e *editor) detailPart(b *block, x *shownItem) {
 	}
 }
 
-func (e *editor) mainFacts(instance plan.Addr) string {
-	ownLine := func(d plan.Delta) bool { return e.hasOwnLine(instance, d) }
-	return facts(slices.DeleteFunc(slices.Clone(e.written(instance)), ownLine))
+// layout divides the facts of a block between its line and lines of their own.
+type layout struct {
+	main  string
+	apart []plan.Delta
 }
 
-// hasOwnLine reports whether a fact is long, about a part, or nested in a block with much to say. The line of the
-// block has the hosts of parts.
-func (e *editor) hasOwnLine(instance plan.Addr, d plan.Delta) bool {
-	crowded := strings.HasPrefix(d.After, "{ ") && len(facts(e.written(instance))) > longestHeading
-	return !isShort(d) || crowded || e.lanes[partKey{instance, d.Field}] != nil
+// layoutOf gives a fact its own line if it is long, about a part, or nested in a block with much to say. The line of
+// the block has the hosts of parts.
+func (e *editor) layoutOf(instance plan.Addr) layout {
+	l, known := e.layouts[instance]
+	if known {
+		return l
+	}
+	var main []plan.Delta
+	crowded := len(facts(e.written(instance))) > longestHeading
+	for _, d := range e.written(instance) {
+		if !isShort(d) || crowded && strings.HasPrefix(d.After, "{ ") || e.lanes[partKey{instance, d.Field}] != nil {
+			l.apart = append(l.apart, withoutPEM(d))
+		} else {
+			main = append(main, d)
+		}
+	}
+	l.main = facts(main)
+	e.layouts[instance] = l
+	return l
 }
+
+func (e *editor) mainFacts(instance plan.Addr) string { return e.layoutOf(instance).main }
 
 // detailBlock adds the facts of a new block that don't fit on its line, and the content of a file.
 func (e *editor) detailBlock(b *block, x *shownItem) {
-	for _, d := range e.written(x.share.instance) {
-		if e.hasOwnLine(x.share.instance, d) {
-			e.add(b, x, lineText{action: plan.Create, Delta: withoutPEM(d)})
-		}
+	for _, d := range e.layoutOf(x.share.instance).apart {
+		e.add(b, x, lineText{action: plan.Create, Delta: d})
 	}
 	if x.name() == "" && x.Path() != "" {
 		e.detail(b, x, "")

@@ -49,7 +49,8 @@ func (s *Source) file(in *providers.Instance, b *fileBlock, suffix string) diag.
 	}
 	s.FilePackage, s.FileVersion, s.contents = meta.Name, meta.Version, meta.Contents
 	// If the package has no wrapper or can't be opened, its family is found out on the host.
-	if wrapper, err := linux.PackageFileContent(up.Local, StartWrapper); err == nil && wrapper != nil {
+	read := func() ([]byte, error) { return linux.PackageFileContent(up.Local, StartWrapper) }
+	if wrapper, err := remembered(up, StartWrapper, read); err == nil && wrapper != nil {
 		s.detected = FamilyOf(string(wrapper), meta.Name, meta.Version)
 	}
 	return nil

@@ -131,6 +131,15 @@ func (s Build) library(file string, sys steps.SystemFact) Library {
 
 // readLibrary looks at the libmesos in the local file. It is Unread if the file has an unknown format.
 func (s *Source) readLibrary() Library {
+	l := Library{Path: s.LibraryPath()}
+	question := fmt.Sprintf("%s in %q below %q without %d", javaSymbol, l.Path, s.Prefix, s.Strip)
+	if l.Bindings, _ = remembered(s.Upload, question, s.readBindings); l.Bindings == WithoutJava {
+		l.Why = fmt.Sprintf("The libmesos in %s has none.", path.Base(s.Upload.Local))
+	}
+	return l
+}
+
+func (s *Source) readBindings() (Bindings, error) {
 	l := Library{Path: s.LibraryPath(), Bindings: NoFile}
 	links, found := map[string]string{}, map[string]Bindings{} // by path on a host
 	err := linux.WalkPacked(s.Upload.Local, func(f linux.PackedFile) bool {
@@ -154,12 +163,9 @@ func (s *Source) readLibrary() Library {
 		return l.Bindings == Unread || l.Bindings == NoFile
 	})
 	if err != nil {
-		l.Bindings = Unread
+		return Unread, err
 	}
-	if l.Bindings == WithoutJava {
-		l.Why = fmt.Sprintf("The libmesos in %s has none.", path.Base(s.Upload.Local))
-	}
-	return l
+	return l.Bindings, nil
 }
 
 // unpackedAt returns the path on a host of an entry of the local file. tar counts "." when it strips.

@@ -58,7 +58,8 @@ func TestLibraryOfAnArchive(t *testing.T) {
 		if err := os.WriteFile(file, packed.Bytes(), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s := &Source{Kind: Archive, Prefix: "/opt/mesos", Strip: c.strip, Upload: &steps.Upload{Local: file}}
+		s := &Source{Kind: Archive, Prefix: "/opt/mesos", Strip: c.strip,
+			Upload: &steps.Upload{Local: file, Digest: plan.Hash(packed.Bytes())}}
 		if got := s.readLibrary(); got.Bindings != c.want || got.Path != "/opt/mesos/lib/libmesos.so" {
 			t.Errorf("%+v: %+v", c, got)
 		}

@@ -1,6 +1,8 @@
 package functions
 
 import (
+	"cmp"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"regexp"
@@ -46,6 +48,7 @@ var growth = map[string]func(a []cty.Value) error{
 	},
 	"setproduct": func(a []cty.Value) error { return items(lengths(a, 1), "combinations") },
 	"jsondecode": shallow,
+	"csvdecode":  cells,
 	"yamldecode": aliases,
 }
 
@@ -128,10 +131,28 @@ func padding(a []cty.Value) error {
 	return textOf(bytes + float64(longest*strings.Count(a[0].AsString(), "]")))
 }
 
-func shallow(a []cty.Value) error { return guard.ShallowJSON(a[0].AsString()) }
+func shallow(a []cty.Value) error {
+	return cmp.Or(guard.ShallowJSON(a[0].AsString()), guard.FewItems(a[0].AsString(), ","))
+}
+
+func cells(a []cty.Value) error {
+	text := a[0].AsString()
+	if strings.Count(text, ",")+strings.Count(text, "\n") <= guard.MostItems {
+		return nil
+	}
+	n, rows := 0, csv.NewReader(strings.NewReader(text))
+	rows.ReuseRecord = true
+	for row, err := rows.Read(); err == nil && n <= guard.MostItems; row, err = rows.Read() { // the function reports it
+		n += len(row)
+	}
+	return items(n, "items")
+}
 
 // aliases refuses YAML that is nested too deeply, or whose aliases make too many items.
 func aliases(a []cty.Value) error {
+	if err := guard.FewItems(a[0].AsString(), ",\n"); err != nil {
+		return err
+	}
 	var root yaml.Node
 	if err := yaml.Unmarshal([]byte(a[0].AsString()), &root); err != nil {
 		if strings.Contains(err.Error(), "exceeded max depth") { // the library has no type for this error
