@@ -14,9 +14,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/docker/cli/cli/connhelper/commandconn"
 	"github.com/moby/buildkit/client"
+	"github.com/moby/buildkit/util/grpcerrors"
+	"google.golang.org/grpc/codes"
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan/limits"
@@ -219,8 +222,16 @@ func (f *Finder) container(ctx context.Context, n buildxNode) (*Conn, error) {
 	if out, err := exec.CommandContext(ctx, program, append(at, "start", name)...).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("its container can't be started: %s. Create it with \"docker buildx inspect --bootstrap\"", strings.TrimSpace(string(out)))
 	}
-	return ready(ctx, "docker-container://"+name, 2*patience, client.WithContextDialer(func(context.Context, string) (net.Conn, error) {
+	dial := client.WithContextDialer(func(context.Context, string) (net.Conn, error) {
 		// The connection outlives the call that makes it.
-		return commandconn.New(context.WithoutCancel(ctx), program, append(at, "exec", "-i", name, "buildctl", "dial-stdio")...)
-	}))
+		return commandconn.New(context.WithoutCancel(ctx), program,
+			append(at, "exec", "-i", name, "buildctl", "dial-stdio")...)
+	})
+	// A daemon that has just been started doesn't listen yet.
+	for deadline := time.Now().Add(2 * patience); ; time.Sleep(patience / 25) {
+		c, err := ready(ctx, "docker-container://"+name, 2*patience, dial)
+		if grpcerrors.Code(err) != codes.Unavailable || time.Now().After(deadline) {
+			return c, err
+		}
+	}
 }
