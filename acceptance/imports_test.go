@@ -79,7 +79,8 @@ var only = []struct {
 	{module + "providers/chronos", "providers/chronos providers/all acceptance", behindContract},
 	{module + "providers/kit/framework", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
 	{module + "providers/kit/definition", platformPackages + " acceptance", "it is a part of Marathon and Metronome"},
-	{"text/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
+	{"text/template", "acceptance images/entrypoint/gotemplate", // only the entrypoint executes these
+		"templates call methods by name, so the program would keep every method of every package"},
 	{"html/template", "acceptance", "templates call methods by name, so the program would keep every method of every package"},
 	{"github.com/hashicorp/hcl/v2", "hcl cmd/internal/cli providers/providertest/schemawalk", // it edits test files
 		"providers and the plan see evaluated values, never syntax"},

@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	_ "embed"
 	"path"
 	"regexp"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/moby/buildkit/client/llb"
+
+	"github.com/clusterform/clusterform/images/entrypoint"
 )
 
 //go:embed bytecode.py
@@ -49,4 +52,23 @@ func (g *Graph) bytecode(r *Recipe, st *Step, b *built) error {
 		b.history(what, false)
 	}
 	return nil
+}
+
+// retime keeps the compiled modules among some files valid when their sources get the time of a take step. It runs
+// nothing of their stage, so it needs no emulation.
+func (g *Graph) retime(files llb.State, epoch *int64, options []llb.ConstraintsOpt) (llb.State, error) {
+	if entrypoint.For(entrypoint.Tester, g.Native.OS+"/"+g.Native.Architecture) == nil {
+		return files, nil // Python compiles them again
+	}
+	tester, err := g.tester(g.Native)
+	if err != nil {
+		return files, err
+	}
+	seconds := min(DefaultEpoch, *cmp.Or(epoch, new(int64(DefaultEpoch))))
+	opts := []llb.RunOption{llb.Args([]string{"/tester", "-retime", strconv.FormatInt(seconds, 10), "/files"}),
+		llb.Network(llb.NetModeNone), llb.Platform(g.Native)}
+	for _, o := range options {
+		opts = append(opts, o)
+	}
+	return tester.Run(opts...).AddMount("/files", files), nil
 }

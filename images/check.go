@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bmatcuk/doublestar/v4"
 	"github.com/containerd/platforms"
 	"github.com/distribution/reference"
 	"github.com/moby/patternmatcher"
@@ -38,6 +39,9 @@ func Check(r *Recipe, files fs.FS) diag.List {
 	}
 	return c.ds
 }
+
+// HasCycles reports whether stages of a recipe need each other.
+func HasCycles(r *Recipe) bool { return (&checker{r: r}).cycles() }
 
 type checker struct {
 	r     *Recipe
@@ -409,29 +413,36 @@ func (c *checker) templates() {
 			c.errorf(t.At, "Duplicate template", "There are two templates %q.", t.Name)
 		case t.Mode != nil && (*t.Mode == 0 || *t.Mode > 0o777):
 			c.errorf(t.At, "Unsuitable mode", "The mode of the template %q must be permission bits such as \"0640\".", t.Name)
-		case !path.IsAbs(t.To):
+		case t.Path != "" && (!path.IsAbs(t.Path) || !doublestar.ValidatePattern(t.Path)):
+			c.errorf(t.At, "Unsuitable pattern", "The path of the template %q must be an absolute path or pattern "+
+				"in the image, not %q. For a file beside the configuration, set source.", t.Name, t.Path)
+		case !path.IsAbs(t.alone().To):
 			c.errorf(t.At, "Path is not absolute", "The destination of the template %q must be an absolute path, not %q.", t.Name, t.To)
 		}
 		seen[t.Name] = true
 	}
-	if c.ds.HasErrors() || len(c.r.Templates) == 0 {
+	if c.ds.HasErrors() || !c.r.asksForEntrypoint() {
 		return
 	}
-	if err := spec(c.r.Templates).Validate(); err != nil {
-		c.errorf(c.r.Templates[0].At, "Unsuitable template", "%s.", strings.TrimSuffix(err.Error(), "."))
+	at, spec := c.r.At, c.r.spec()
+	if c.r.Templates != nil {
+		at = c.r.Templates[0].At
+	}
+	if err := spec.Validate(); err != nil {
+		c.errorf(at, "Unsuitable template", "%s.", strings.TrimSuffix(err.Error(), "."))
 	}
 	if e := c.r.Envsubst; e != nil {
 		if e.From != nil {
 			c.origin(*e.From, "from")
 		}
-		if _, err := entrypoint.Script(spec(c.r.Templates), "envsubst"); err != nil && !c.ds.HasErrors() {
+		if _, err := entrypoint.Script(spec, "envsubst"); err != nil && !c.ds.HasErrors() {
 			c.ds = append(c.ds, placedList(err, e.At)...)
 		}
 		return
 	}
 	for _, p := range c.r.Platforms {
-		if _, err := entrypoint.Binary(p); err != nil {
-			c.ds = append(c.ds, placedList(err, c.r.Templates[0].At)...)
+		if _, err := entrypoint.Binary(spec, p); err != nil {
+			c.ds = append(c.ds, placedList(err, at)...)
 		}
 	}
 }

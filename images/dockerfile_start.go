@@ -2,6 +2,7 @@ package images
 
 import (
 	"maps"
+	"path"
 
 	"github.com/moby/buildkit/frontend/dockerfile/instructions"
 )
@@ -15,6 +16,8 @@ type DockerfileStart struct {
 	// Runs says that a step runs a command, and Copies has the targets of COPY and ADD.
 	Runs   bool
 	Copies []string
+
+	workdir string // as if the base had none
 }
 
 // start reads the stage with a number. args are the given arguments.
@@ -54,15 +57,24 @@ func (r *dockerfileReader) start(stage int, args map[string]string) DockerfileSt
 			out.Entrypoint = argv(c.ShellDependantCmdLine)
 		case *instructions.CmdCommand:
 			out.Command = argv(c.ShellDependantCmdLine)
+		case *instructions.WorkdirCommand:
+			out.workdir = out.locate(expand(c.Path))
 		case *instructions.RunCommand:
 			out.Runs = true
 		case *instructions.CopyCommand:
-			out.Copies = append(out.Copies, expand(c.DestPath))
+			out.Copies = append(out.Copies, out.locate(expand(c.DestPath)))
 		case *instructions.AddCommand:
-			out.Copies = append(out.Copies, expand(c.DestPath))
+			out.Copies = append(out.Copies, out.locate(expand(c.DestPath)))
 		}
 	}
 	return out
+}
+
+func (s DockerfileStart) locate(file string) string {
+	if path.IsAbs(file) {
+		return path.Clean(file)
+	}
+	return path.Join("/", s.workdir, file)
 }
 
 func argv(c instructions.ShellDependantCmdLine) []string {

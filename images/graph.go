@@ -62,8 +62,8 @@ type Graph struct {
 	Run string
 	// NoCache runs every step again, without the cache.
 	NoCache bool
-	// FixedTimes says that the run has set an epoch for all images.
-	FixedTimes bool
+	// Epoch is the one that the run has set for all images; may be nil.
+	Epoch *int64
 	// SmallSteps is for the builder of Docker 20.10. If a step has many copies from one stage, they
 	// compete for it, and fail with "flightcontrol: exceeded retry timeout".
 	SmallSteps bool
@@ -74,6 +74,7 @@ type Graph struct {
 	sources map[string]*llb.SourceMap
 	stages  map[stageKey]*built
 	bases   map[string]Base
+	sent    map[string]llb.State // programs, by their ID
 }
 
 type stageKey struct {
@@ -112,7 +113,8 @@ type Image struct {
 // NewGraph makes an empty graph.
 func NewGraph(native ocispecs.Platform, resolve Resolve, load Load) *Graph {
 	return &Graph{Native: native, Resolve: resolve, Load: load,
-		sources: map[string]*llb.SourceMap{}, stages: map[stageKey]*built{}, bases: map[string]Base{}}
+		sources: map[string]*llb.SourceMap{}, stages: map[stageKey]*built{}, bases: map[string]Base{},
+		sent: map[string]llb.State{}}
 }
 
 // Image makes the image of a recipe for one platform. An error is a diag.List
@@ -421,21 +423,9 @@ func (g *Graph) finish(r *Recipe, b *built) error {
 		}
 		maps.Copy(c.Labels, own.Labels)
 	}
-	if h := own.Healthcheck; h != nil {
-		c.Healthcheck = &dockerspec.HealthcheckConfig{Test: h.Test, Interval: time.Duration(h.Interval), Timeout: time.Duration(h.Timeout),
-			StartPeriod: time.Duration(h.StartPeriod), Retries: h.Retries}
-	}
+	c.Healthcheck = own.health(c.Healthcheck)
 	b.config.Created = nil
-	if len(r.Templates) > 0 {
-		if err := g.addTemplates(r, b, filled); err != nil {
-			return err
-		}
-	}
-	// The templates of the base are also filled in if the image has its own entrypoint.
-	if (filled || len(r.Templates) > 0) && (len(c.Entrypoint) == 0 || c.Entrypoint[0] != entrypoint.ProgramPath) {
-		c.Entrypoint = entrypoint.Command(c.Entrypoint...)
-	}
-	return nil
+	return g.addEntrypoint(r, b, filled)
 }
 
 // union adds to a set of an image's configuration, which may be nil.

@@ -22,10 +22,13 @@ type Load func(*programs.Program) ([]byte, error)
 func (o Make) Programs() (needed []*programs.Program) {
 	r := o.Product.Recipe
 	var sources []*programs.Source
-	if slices.ContainsFunc(r.All(), func(x *Recipe) bool { return len(x.Templates) > 0 && x.Envsubst == nil }) {
-		sources = append(sources, entrypoint.Renderer)
+	for _, x := range r.All() {
+		app := slices.Concat(x.Config.Entrypoint, x.Config.Command)
+		if x.Envsubst == nil && (x.asksForEntrypoint() || x.Startup.NeedsInit(app)) {
+			sources = append(sources, entrypoint.SourceOf(x.spec()))
+		}
 	}
-	if len(r.Tests) > 0 || o.Product.NeedsStartCheck() && slices.ContainsFunc(r.All(), (*Recipe).takes) {
+	if len(r.Tests) > 0 || slices.ContainsFunc(r.All(), (*Recipe).takes) {
 		sources = append(sources, entrypoint.Tester)
 	}
 	platforms := r.Platforms
@@ -34,7 +37,8 @@ func (o Make) Programs() (needed []*programs.Program) {
 	}
 	for _, platform := range platforms {
 		for _, s := range sources {
-			if p := entrypoint.For(s, platform); p != nil {
+			p := entrypoint.For(s, platform)
+			if p != nil && !slices.ContainsFunc(needed, func(other *programs.Program) bool { return *other == *p }) {
 				needed = append(needed, p)
 			}
 		}
@@ -45,6 +49,9 @@ func (o Make) Programs() (needed []*programs.Program) {
 // send returns a directory that has only a program. The graph carries the program once, and compressed, because
 // Docker 20.10 accepts only 4 MB for a whole graph.
 func (g *Graph) send(p *programs.Program, name string) (llb.State, error) {
+	if known, isSent := g.sent[p.ID]; isSent {
+		return known, nil
+	}
 	content, err := g.Load(p)
 	if err != nil {
 		return llb.State{}, err
@@ -63,5 +70,6 @@ func (g *Graph) send(p *programs.Program, name string) (llb.State, error) {
 	const file = "/program.tar.gz"
 	write := llb.Mkfile(file, 0o644, packed.Bytes(), llb.WithCreatedTime(fileTime))
 	unpack := llb.Copy(write.WithState(llb.Scratch()), file, "/", &llb.CopyInfo{AttemptUnpack: true})
-	return llb.Scratch().File(unpack, llb.WithCustomName("unpack the "+name)), nil
+	g.sent[p.ID] = llb.Scratch().File(unpack, llb.WithCustomName("unpack the "+name))
+	return g.sent[p.ID], nil
 }

@@ -39,7 +39,8 @@ type Recipe struct {
 	Secrets    []Secret `json:"-"` // what they hold changes no image
 	Dockerfile *Dockerfile
 	Config     Config
-	Templates  []Template `json:",omitempty"`
+	Templates  []Template    `json:",omitempty"`
+	Startup    rules.Startup `json:",omitzero"`
 	// Envsubst has templates filled by GNU envsubst and the image's shell; nil has
 	// it done by a static program, which needs neither.
 	Envsubst *Envsubst `json:",omitempty"`
@@ -317,18 +318,25 @@ type Healthcheck struct {
 
 // Template is a file of the image that is filled in when a container starts.
 type Template struct {
-	Name      string
-	At        diag.Range `json:"-"`
-	Content   []byte
+	Name    string
+	At      diag.Range `json:"-"`
+	Content []byte
+	// Path is a pattern of files in the image that take the place of Content. Without To, each is replaced.
+	Path      string `json:",omitempty"`
 	To        string
 	Variables []Variable
+	Syntax    string `json:",omitempty"` // as in rules.Template
+	// Conditional is the result of HasConditions. It rebuilds an image whose entrypoint leaves those as text.
+	Conditional bool `json:",omitempty"`
+	// Keep are the names whose unknown forms stay as text.
+	Keep []string `json:"-"`
 	// Mode and Owner are those of the filled-in file. Without a mode it is readable by
 	// everybody in the container when that starts as root, else by its user only.
 	Mode  *uint32 `json:",omitempty"`
 	Owner string  `json:",omitempty"`
 	// Quoting is that of variables without their own.
 	Quoting rules.Quoting `json:",omitempty"`
-	// Implied says that Quoting follows from the name of the file.
+	// Implied says that Quoting follows from the name of the file. For a Path, "" follows from each file's.
 	Implied bool `json:"-"`
 }
 
@@ -339,14 +347,8 @@ type Envsubst struct {
 	From *Origin    `json:",omitempty"`
 }
 
-// Variable is a name in a template. Without a default the start fails when it is
-// not set.
-type Variable struct {
-	Name    string
-	Default *string       `json:",omitempty"`
-	Quoting rules.Quoting `json:",omitempty"`
-	File    bool          `json:",omitempty"` // NAME_FILE comes before the default
-}
+// Variable is a name in a template or an argument.
+type Variable = rules.Variable
 
 // Describe says in a few words what a step does.
 func (s Step) Describe() string {

@@ -103,6 +103,7 @@ func (t Test) IsWatched() bool { return t.idle > 0 }
 type Start struct {
 	Status int // also 0 if the app kept running
 	Output string
+	Ports  []int // that it listens on
 	// Unsettled says that the app was still busy at the time limit, which proves nothing.
 	Unsettled bool
 }
@@ -110,11 +111,15 @@ type Start struct {
 // ParseStart reads a StartReport.
 func ParseStart(report []byte) (Start, error) {
 	first, output, _ := strings.Cut(string(report), "\n")
-	status, err := strconv.Atoi(first)
-	if err != nil {
-		return Start{}, fmt.Errorf("the tester's report is unreadable: %w", err)
+	var numbers []int
+	for word := range strings.SplitSeq(first, " ") {
+		n, err := strconv.Atoi(word)
+		if err != nil {
+			return Start{}, fmt.Errorf("the tester's report is unreadable: %w", err)
+		}
+		numbers = append(numbers, n)
 	}
-	return Start{Status: status, Output: output}, nil
+	return Start{Status: numbers[0], Ports: numbers[1:], Output: output}, nil
 }
 
 // LacksProgram reports whether the status is that of a shell or a loader that can't run something.

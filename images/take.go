@@ -104,8 +104,9 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	if source.Files, err = g.Open(from.state, from.platform); err != nil {
 		return err
 	}
+	epoch := cmp.Or(r.Epoch, g.Epoch)
 	target := take.Target{User: cmp.Or(r.Config.User, config.User), HasLocale: localeOf(config.Env) != nil,
-		FixedTimes: g.FixedTimes || r.Epoch != nil}
+		FixedTimes: epoch != nil}
 	if b.state.Output() != nil {
 		if target.Files, err = g.Open(b.state, b.platform); err != nil {
 			return err
@@ -120,16 +121,34 @@ func (g *Graph) take(r *Recipe, st *Step, b *built, name string) error {
 	}
 	b.taken = append(slices.Clip(b.taken), sourceOf(st, source, from, layer.Omitted))
 	config.Env = slices.Concat(config.Env, layer.Env)
+	for _, variable := range layer.Defaults {
+		name, value, _ := strings.Cut(variable, "=")
+		config.Env = setEnv(config.Env, name, cmp.Or(lookup(config.Env, name), value))
+	}
 	config.User = cmp.Or(config.User, layer.User)
 	config.Env = withDirs(config.Env, "PATH", layer.Path)
 	config.Env = withDirs(config.Env, "LD_LIBRARY_PATH", layer.LibraryPath)
 
 	b.config.History = b.config.History[:len(b.config.History)-1] // each layer gets a line
 	for i, part := range layer.Parts {
-		origin := " (" + part.Origin + ")"
-		b.history(st.Describe()+origin, false)
+		origin, name, text := " ("+part.Origin+")", name, st.Describe()
+		if strings.HasPrefix(part.Origin, "package") { // there are many of these
+			text = "take from " + source.Name
+			name = r.Addr + " " + text
+		}
+		b.history(text+origin, false)
 		opts := g.options(st.At, name+origin)
-		files := g.copyPart(b, append([]llb.State{from.state}, before...), part, opts)
+		collected := g.collect(b, append([]llb.State{from.state}, before...), part, opts)
+		if part.HasBytecode {
+			if collected, err = g.retime(collected, epoch, g.options(st.At, name+origin+", its bytecode")); err != nil {
+				return err
+			}
+		}
+		all := &llb.CopyInfo{CopyDirContentsOnly: true}
+		if !part.KeepsTimes {
+			all.CreatedTime = &fileTime
+		}
+		files := llb.Copy(collected, "/", "/", all)
 		if i == len(layer.Parts)-1 && b.withApp != nil {
 			files, b.withApp = b.withApp(files), nil
 		}
@@ -149,18 +168,14 @@ func localeOf(env []string) (out []string) {
 	return out
 }
 
-// copyPart copies the files of one layer from another stage. They are collected apart from the stage, so that
+// collect copies the files of one layer from another stage. They are collected apart from the stage, so that
 // removing a part of a copied directory can't remove a file of the stage.
-func (g *Graph) copyPart(b *built, from []llb.State, part take.Part, opts []llb.ConstraintsOpt) *llb.FileAction {
+func (g *Graph) collect(b *built, from []llb.State, part take.Part, opts []llb.ConstraintsOpt) llb.State {
 	files := llb.Scratch().Platform(b.platform)
 	for actions := range slices.Chunk(part.Actions, g.actionsPerStep(len(part.Actions))) {
 		files = files.File(fileActions(from, actions), opts...)
 	}
-	all := &llb.CopyInfo{CopyDirContentsOnly: true}
-	if !part.KeepsTimes {
-		all.CreatedTime = &fileTime
-	}
-	return llb.Copy(files, "/", "/", all)
+	return files
 }
 
 // actionsPerStep divides file actions among steps. Each step is a layer on the builder, and Docker

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
 
@@ -34,16 +35,42 @@ func (g *Graph) completeTake(r *Recipe, s *Stage, st Step, b *built) (*Step, err
 		started := b.config.Config
 		if s == r.Final() {
 			started.Entrypoint, started.Cmd = r.Config.process(started.Entrypoint, started.Cmd)
+			started.Healthcheck = r.Config.health(started.Healthcheck)
 		}
 		start, _ = startOf(started)
 		if first := from.config.Config.Entrypoint; len(first) > 0 && first[0] == entrypoint.ProgramPath {
 			start.Paths = append(start.Paths, entrypoint.Dir)
 		}
 	}
+	if s == r.Final() && s.lastTake() == st.Copy.Take {
+		start.Scripts, start.Workdir = r.Started(), b.config.Config.WorkingDir
+	}
+	start.Zone = lookup(b.config.Config.Env, "TZ")
 	step := *st.Copy
 	step.Take = step.Take.Completed(start)
 	st.Copy = &step
 	return &st, nil
+}
+
+// Started returns the programs that the recipe itself has a container start.
+func (r *Recipe) Started() (programs []string) {
+	commands := append([][]string{slices.Concat(r.Config.Entrypoint, r.Config.Command)}, r.Startup.Before...)
+	if h := r.Config.Healthcheck; h != nil && h.Test[0] == "CMD" {
+		commands = append(commands, h.Test[1:])
+	}
+	for _, command := range commands {
+		programs = append(programs, command[:min(1, len(command))]...)
+	}
+	return programs
+}
+
+func (s *Stage) lastTake() (last *take.Request) {
+	for _, st := range s.Steps {
+		if st.Copy != nil {
+			last = cmp.Or(st.Copy.Take, last)
+		}
+	}
+	return last
 }
 
 // process returns the entrypoint and the command of an image, given those of its base.
@@ -55,6 +82,16 @@ func (c Config) process(entry, command []string) (_, _ []string) {
 		command = c.Command
 	}
 	return entry, command
+}
+
+// health returns the health check of an image, given that of its base.
+func (c Config) health(base *dockerspec.HealthcheckConfig) *dockerspec.HealthcheckConfig {
+	h := c.Healthcheck
+	if h == nil {
+		return base
+	}
+	return &dockerspec.HealthcheckConfig{Test: h.Test, Interval: time.Duration(h.Interval),
+		Timeout: time.Duration(h.Timeout), StartPeriod: time.Duration(h.StartPeriod), Retries: h.Retries}
 }
 
 // keepConfig copies a configuration, except for what the stage s sets itself.
@@ -97,7 +134,7 @@ func startOf(c dockerspec.DockerOCIImageConfig) (start take.Start, scripts []str
 	}
 	for _, command := range commands {
 		start.Words = append(start.Words, take.Words(strings.Join(command, " "))...)
-		if len(command) > 0 {
+		if len(command) > 0 && command[0] != entrypoint.ProgramPath {
 			start.Programs = append(start.Programs, command[0])
 		}
 		if len(command) > 2 && strings.HasSuffix(command[0], "sh") && command[1] == "-c" {

@@ -22,68 +22,39 @@ const (
 	envsubstPath = envsubstDir + "/envsubst"
 )
 
-// spec describes templates for the entrypoint that fills them in.
-func spec(ts []Template) entrypoint.Spec {
-	var out entrypoint.Spec
-	for _, t := range ts {
-		x := entrypoint.Template{Name: t.Name, Source: templatesDir + "/" + t.Name, Target: t.To,
-			Mode: uint32(mode(t.Mode, 0)), Owner: t.Owner, Quoting: t.Quoting}
-		for _, v := range t.Variables {
-			x.Variables = append(x.Variables, entrypoint.Variable(v))
-		}
-		out.Templates = append(out.Templates, x)
+// writeEntrypoint adds our entrypoint to the image, with the recipe's own templates.
+func (g *Graph) writeEntrypoint(r *Recipe, b *built, all entrypoint.Spec, own []placedTemplate) error {
+	at, what, list := r.At, "write the entrypoint's settings", []file{}
+	if own != nil {
+		at, what = own[0].At, "write templates"
 	}
-	return out
-}
-
-// addTemplates adds the templates to the image, with the entrypoint that fills them in. The
-// templates of its base stay; filled says that there are some.
-func (g *Graph) addTemplates(r *Recipe, b *built, filled bool) error {
-	at, c := r.Templates[0].At, &b.config.Config
-	var all entrypoint.Spec
-	if text, known := c.Labels[entrypoint.Label]; known {
-		var err error
-		if all, err = entrypoint.Decode([]byte(text)); err != nil {
-			return diag.Errorf(at, "Unsuitable base", "The templates of %s are invalid: %v.", r.Final().From, err)
-		}
-	} else if filled {
-		return diag.Errorf(at, "Unsuitable base", "%s has templates, but an older clusterform built it without listing them. Rebuild it to add templates.", r.Final().From)
-	}
-	for _, t := range spec(r.Templates).Templates {
-		all.Templates = slices.DeleteFunc(all.Templates, func(x entrypoint.Template) bool { return x.Name == t.Name })
-		all.Templates = append(all.Templates, t)
-	}
-	text, err := all.Encode()
-	if err != nil {
-		return placedList(err, at)
-	}
-	if c.Labels == nil {
-		c.Labels = map[string]string{}
-	}
-	c.Labels[entrypoint.Label] = string(text)
-	list := make([]file, 0, len(r.Templates)+1)
 	if r.Envsubst != nil {
 		if err := g.addScript(r, b, all); err != nil {
 			return err
 		}
 	} else {
-		if err := g.addRenderer(at, b); err != nil {
+		if err := g.addRenderer(at, b, all); err != nil {
 			return err
 		}
-		list = append(list, file{to: entrypoint.SpecPath, content: text, mode: 0o444})
+		list = append(list, file{to: entrypoint.SpecPath, content: []byte(b.config.Config.Labels[entrypoint.Label]),
+			mode: 0o444})
 	}
-	for _, t := range r.Templates {
-		list = append(list, file{to: templatesDir + "/" + t.Name, content: t.Content, mode: 0o444, target: t.To, owner: t.Owner})
+	for _, t := range own {
+		f := file{to: t.source, content: t.Content, original: t.original, mode: 0o444, target: t.To, owner: t.Owner}
+		if t.Path != "" && t.original == "" {
+			f.to = ""
+		}
+		list = append(list, f)
 	}
 	// A directory that has a template must not be made as the parent of another one.
 	slices.SortStableFunc(list, func(x, y file) int { return strings.Count(x.target, "/") - strings.Count(y.target, "/") })
-	g.write(b, at, "write templates", list...)
+	g.write(b, at, what, list...)
 	return nil
 }
 
 // addRenderer puts the static entrypoint into a layer of its own, which is the same in all images.
-func (g *Graph) addRenderer(at diag.Range, b *built) error {
-	program, err := entrypoint.Binary(platforms.FormatAll(b.platform))
+func (g *Graph) addRenderer(at diag.Range, b *built, all entrypoint.Spec) error {
+	program, err := entrypoint.Binary(all, platforms.FormatAll(b.platform))
 	if err != nil {
 		return placedList(err, at)
 	}
@@ -95,7 +66,7 @@ func (g *Graph) addRenderer(at diag.Range, b *built) error {
 	// Only the copy of a whole directory gives that a time, after its files are written.
 	dir := llb.Scratch().File(mkdir(nil, entrypoint.Dir).Copy(sent, name, entrypoint.ProgramPath),
 		llb.WithCustomName("make the entrypoint's directory"))
-	a := llb.Copy(dir, entrypoint.Dir, "/", &llb.CopyInfo{CreatedTime: &fileTime})
+	a := llb.Copy(dir, "/", "/", &llb.CopyInfo{CopyDirContentsOnly: true, CreatedTime: &fileTime})
 	b.state = b.state.File(a, g.options(at, what)...)
 	b.history(what, false)
 	return nil
@@ -159,11 +130,12 @@ func placedList(err error, at diag.Range) diag.List {
 // image's user must be able to write to; it is made where there is none, and belongs to
 // owner where that user is root.
 type file struct {
-	to      string
-	content []byte
-	mode    fs.FileMode
-	target  string
-	owner   string
+	to       string // "" if the image has it already
+	content  []byte
+	original string // a file of the image with the content
+	mode     fs.FileMode
+	target   string
+	owner    string
 }
 
 // isRoot reports whether a container starts as root with this user or user:group.
@@ -177,7 +149,12 @@ func (g *Graph) write(b *built, at diag.Range, what string, files ...file) {
 	var a *llb.FileAction
 	for _, f := range files {
 		dir := path.Dir(f.to)
-		a = mkdir(a, dir).Mkfile(f.to, f.mode, f.content, llb.WithCreatedTime(fileTime))
+		if f.original != "" {
+			a = mkdir(a, dir).Copy(b.state, f.original, f.to, &llb.CopyInfo{FollowSymlinks: true,
+				Mode: &llb.ChmodOpt{Mode: f.mode}, CreatedTime: &fileTime})
+		} else if f.to != "" {
+			a = mkdir(a, dir).Mkfile(f.to, f.mode, f.content, llb.WithCreatedTime(fileTime))
+		}
 		b.name(f.owner, at)
 		if dir = path.Dir(f.target); f.target == "" || dir == "/" {
 			continue

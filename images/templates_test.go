@@ -93,7 +93,7 @@ func TestGraphCarriesTheEntrypointOnce(t *testing.T) {
 		if a.GetCopy().GetAttemptUnpackDockerCompatibility() {
 			unpacked++
 		}
-		if a.GetCopy().GetDest() == entrypoint.ProgramPath {
+		if a.GetCopy().GetSrc() == "/" && a.GetCopy().GetDest() == "/" {
 			copied++
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	ocispecs "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/images/entrypoint/rules"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -39,6 +40,8 @@ type Test struct {
 	Timeout time.Duration `json:"-"`
 	// Traced records the paths that the app uses. That changes no image.
 	Traced bool `json:"-"`
+	// Unstopped kills a server, instead of testing its end.
+	Unstopped bool `json:"-"`
 
 	idle      time.Duration // set by Watched
 	noVolumes bool
@@ -88,11 +91,27 @@ const testerDir = "/.clusterform-test"
 const (
 	TestOutput = "/output" // the beginning of the app's output
 	TestAnswer = "/answer" // the status, type and beginning of the answer to URL
+	TestStop   = "/stop"   // what is wrong with the end of a server
 	TestTrace  = "/trace"  // if it is Traced; see take.ParseTrace
 )
 
 // Disturbed is the exit status of a failed test that may pass without tracing.
 const Disturbed = "2"
+
+// IgnoresStop is the word in allow that skips the test of a server's end.
+const IgnoresStop = "stop"
+
+// signals are the first ones of Linux, from 1 on. Source: signal(7).
+var signals = strings.Fields("HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT " +
+	"STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR")
+
+// StopSignal returns the number of the signal that stops a container, or 0 if it is unknown.
+func StopSignal(c ocispecs.ImageConfig) int {
+	if number, err := strconv.Atoi(c.StopSignal); err == nil {
+		return number
+	}
+	return 1 + slices.Index(signals, strings.TrimPrefix(strings.ToUpper(cmp.Or(c.StopSignal, "TERM")), "SIG"))
+}
 
 // arguments are those of the tester.
 func (t Test) arguments(c ocispecs.ImageConfig) ([]string, error) {
@@ -100,6 +119,9 @@ func (t Test) arguments(c ocispecs.ImageConfig) ([]string, error) {
 		"-port", strconv.Itoa(t.Port), "-contains", t.Contains, "-home", cmp.Or(t.Env["HOME"], lookup(c.Env, "HOME"))}
 	if t.Traced {
 		args = append(args, "-trace")
+	}
+	if t.Port != 0 && !t.Unstopped {
+		args = append(args, "-stop", strconv.Itoa(StopSignal(c)))
 	}
 	if t.IsWatched() {
 		args = append(args, "-idle", t.idle.String(), "-report", testerDir+StartReport)
@@ -134,6 +156,13 @@ func (g *Graph) Test(t Test, name string, files llb.State, image ocispecs.Image)
 	for _, e := range image.Config.Env {
 		k, v, _ := strings.Cut(e, "=")
 		opts = append(opts, llb.AddEnv(k, v))
+	}
+	if first := t.process(image.Config); len(first) > 0 && first[0] == entrypoint.ProgramPath {
+		skipped := "wait" // there is no network
+		if t.Command != nil {
+			skipped += ",before"
+		}
+		opts = append(opts, llb.AddEnv(rules.FirstVariable, "1"), llb.AddEnv(rules.SkipVariable, skipped))
 	}
 	for _, k := range slices.Sorted(maps.Keys(t.Env)) {
 		opts = append(opts, llb.AddEnv(k, t.Env[k]))

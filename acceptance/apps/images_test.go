@@ -112,9 +112,9 @@ func TestAppsKnowTheirImage(t *testing.T) {
 		name, platforms, body string
 		warning, has, lacks   string // patterns
 	}{
-		{"variable", all + " metronome", site, `Required variable.*need UPSTREAM\. `, "", ""},
-		{"by tag", all, `image = image.site["listens"].tag`, `Required variable.*need UPSTREAM\. `, "", ""},
-		{"by text", all, `image = "registry.example.com/listens:1"`, `Required variable.*need UPSTREAM\. `, "", ""},
+		{"variable", all + " metronome", site, `Required variable.*needs UPSTREAM\. `, "", ""},
+		{"by tag", all, `image = image.site["listens"].tag`, `Required variable.*needs UPSTREAM\. `, "", ""},
+		{"by text", all, `image = "registry.example.com/listens:1"`, `Required variable.*needs UPSTREAM\. `, "", ""},
 		{"other tag", all, `image = "registry.example.com/listens:0"`, "", "", ""},
 		{"a name isn't corrected", "marathon", strings.Replace(works, "]", "].tag", 1) + port, "PORT isn't", "", corrected},
 		{"variable is set", all + " metronome", works, "", "", ""},

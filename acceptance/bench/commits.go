@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"golang.org/x/tools/txtar"
 
@@ -57,6 +58,11 @@ image "take" {
     from = image.original
     %[2]s
   }
+  template "settings" {
+    content   = "name=$NAME"
+    to        = "/run/app/settings"
+    variables = { NAME = { default = "a" } }
+  }
   tags  = ["%[1]s:take"]
   allow = ["untested"]
   %[3]s
@@ -74,7 +80,7 @@ type repository struct {
 
 // commits measures what a commit of one line costs, beside buildctl with the same Dockerfile.
 func (b imageBench) commits(ctx context.Context) error {
-	for _, app := range []string{"python", "java", "node"} {
+	for _, app := range []string{"python", "java", "node", "python-package", "node-package"} {
 		r := &repository{imageBench: b, app: app, ref: b.Registry.Host + "/" + app, files: map[string]string{},
 			Binary: b.binary, Path: filepath.Join(b.dir, app),
 			Env: []string{"BUILDKIT_HOST=" + b.Daemon.Address,
@@ -84,7 +90,11 @@ func (b imageBench) commits(ctx context.Context) error {
 				r.files[path.Base(f.Name)] = string(f.Data)
 			}
 		}
-		for _, part := range []func(context.Context) error{r.warm, r.starts, r.fresh} {
+		parts := []func(context.Context) error{r.warm, r.starts, r.fresh}
+		if strings.HasSuffix(app, "-package") {
+			parts = []func(context.Context) error{r.upgrade}
+		}
+		for _, part := range parts {
 			if err := part(ctx); err != nil {
 				return fmt.Errorf("%s: %w", app, err)
 			}
@@ -134,6 +144,7 @@ func (r *repository) builderOf(tag string, buildctl ...string) func(context.Cont
 type commitCost struct {
 	wall, cpu time.Duration
 	layers    int
+	bytes     int64 // of the new layers
 }
 
 // warm builds commits on a builder that has built the one before.
@@ -156,14 +167,28 @@ func (r *repository) warm(ctx context.Context) error {
 			func(a, b commitCost) int { return cmp.Compare(a.cpu, b.cpu) })
 		c := later[len(later)/2]
 		median[tag] = c
-		fmt.Printf("%-44s %s   CPU %s   new layers: %d\n",
-			r.app+", a commit: "+tag, short(c.wall), short(c.cpu), c.layers)
+		fmt.Printf("%-44s %s   CPU %s   new layers: %d, with %d bytes\n",
+			r.app+", a commit: "+tag, short(c.wall), short(c.cpu), c.layers, c.bytes)
 	}
 	peer := median["buildctl"]
 	verdict("dockerfile, less 1 s / buildctl", ratio(median["dockerfile"].wall-time.Second, peer.wall), 1.5, true)
 	verdict("dockerfile: new layers", float64(median["dockerfile"].layers), float64(peer.layers), true)
 	verdict("shrink: s of CPU more than buildctl", (median["shrink"].cpu - peer.cpu).Seconds(), 2, true)
 	verdict("take: s of CPU more than buildctl", (median["take"].cpu - peer.cpu).Seconds(), 2, true)
+	return nil
+}
+
+// upgrade builds commits that change one of the app's packages.
+func (r *repository) upgrade(ctx context.Context) (err error) {
+	r.configure("")
+	costs := map[string]commitCost{}
+	for _, tag := range []string{"buildctl", "take", "buildctl", "take"} {
+		if costs[tag], err = r.costOf(ctx, tag); err != nil {
+			return fmt.Errorf("%s: %w", tag, err)
+		}
+	}
+	verdict(r.app+": pushed bytes, take / buildctl", float64(costs["take"].bytes)/float64(costs["buildctl"].bytes),
+		0.25, true)
 	return nil
 }
 
@@ -178,7 +203,11 @@ func (r *repository) costOf(ctx context.Context, tag string) (c commitCost, err 
 	}
 	c.wall, c.cpu = time.Since(began), r.usedCPU()-used
 	after, err := r.layers(ctx, tag)
-	c.layers = len(slices.DeleteFunc(after, func(layer string) bool { return slices.Contains(before, layer) }))
+	for _, layer := range after {
+		if !slices.ContainsFunc(before, func(old v1.Descriptor) bool { return old.Digest == layer.Digest }) {
+			c.layers, c.bytes = c.layers+1, c.bytes+layer.Size
+		}
+	}
 	return c, err
 }
 
@@ -189,7 +218,7 @@ func (r *repository) usedCPU() time.Duration {
 	return time.Duration(usage.Utime.Nano()+usage.Stime.Nano()) + r.Daemon.CPU()
 }
 
-func (r *repository) layers(ctx context.Context, tag string) (digests []string, err error) {
+func (r *repository) layers(ctx context.Context, tag string) ([]v1.Descriptor, error) {
 	ref, err := name.ParseReference(r.ref + ":" + tag)
 	if err != nil {
 		return nil, err
@@ -202,16 +231,13 @@ func (r *repository) layers(ctx context.Context, tag string) (digests []string, 
 	if err != nil {
 		return nil, err
 	}
-	for _, layer := range m.Layers {
-		digests = append(digests, layer.Digest.String())
-	}
-	return digests, nil
+	return m.Layers, nil
 }
 
 // starts compares the CPU time until the first answer with that of buildctl's image.
 func (r *repository) starts(ctx context.Context) error {
 	least := map[string]time.Duration{}
-	for _, tag := range []string{"buildctl", "dockerfile", "shrink"} {
+	for _, tag := range []string{"buildctl", "dockerfile", "shrink", "take"} {
 		layout := filepath.Join(r.dir, r.app+"-"+tag)
 		pull := exec.CommandContext(ctx, "skopeo", "copy", "--src-tls-verify=false", "docker://"+r.ref+":"+tag,
 			"oci:"+layout+":1")
@@ -226,8 +252,9 @@ func (r *repository) starts(ctx context.Context) error {
 			least[tag] = min(used, cmp.Or(least[tag], used))
 		}
 	}
-	verdict("CPU of the start: dockerfile / buildctl", ratio(least["dockerfile"], least["buildctl"]), 1.1, true)
-	verdict("CPU of the start: shrink / buildctl", ratio(least["shrink"], least["buildctl"]), 1.1, true)
+	for _, tag := range []string{"dockerfile", "shrink", "take"} {
+		verdict("CPU of the start: "+tag+" / buildctl", ratio(least[tag], least["buildctl"]), 1.1, true)
+	}
 	return nil
 }
 

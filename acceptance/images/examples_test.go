@@ -49,7 +49,7 @@ var examples = []struct {
 		if err != nil {
 			t.Error(err)
 		}
-		want(t, out, `^100[46]00 12345 python3\n`) // only the user reads the file, and the app is the first process
+		want(t, out, `^100[46]00 12345 entrypoint\n`) // only the user reads the file, and the init is the first process
 		if code := stop(t, c, "TERM"); code != 0 {
 			t.Errorf("SIGTERM ends it with status %d, and the app ends with 0", code)
 		}
@@ -86,8 +86,8 @@ var examples = []struct {
 }
 
 // trimmedByHand are the unpacked megabytes of images with the same runtimes of Debian 12, whose files
-// were chosen one by one. An example may be 10 % larger.
-var trimmedByHand = map[string]float64{"image-nginx": 11, "image-python": 49, "image-java": 60, "image-node": 104}
+// were chosen one by one, with time zones and an init. An example may be 10 % larger.
+var trimmedByHand = map[string]float64{"image-nginx": 12, "image-python": 49, "image-java": 60, "image-node": 104}
 
 // unpackedMB is the size of all layers of an image, as image inspect shows it.
 func unpackedMB(t *testing.T, d harness.Dir, layout string) (size float64) {

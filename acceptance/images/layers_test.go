@@ -38,19 +38,18 @@ func blobsOf(t *testing.T, d harness.Dir, dir string) (layers []v1.Descriptor, r
 	return m.Layers, list.Manifests[0].Size + m.Config.Size
 }
 
-// wantSmallRelease wants two images that share all but their last layer, and differ by at most 50 kB.
+// wantSmallRelease wants two images that differ by at most 50 kB: the app's layer, and the entrypoint's settings.
 func wantSmallRelease(t *testing.T, before, after []v1.Descriptor, rest int64) {
 	t.Helper()
-	last := len(after) - 1
-	same := func(a, b v1.Descriptor) bool { return a.Digest == b.Digest }
-	if last < 2 || len(before) != len(after) || !slices.EqualFunc(before[:last], after[:last], same) ||
-		same(before[last], after[last]) {
-		t.Fatalf("want another last layer only:\n%v\n%v", before, after)
+	moved, changed := rest, 0
+	for i := 0; i < len(after) && len(before) == len(after); i++ {
+		if before[i].Digest != after[i].Digest {
+			moved, changed = moved+after[i].Size, changed+1
+		}
 	}
-	moved := rest + after[last].Size
 	t.Logf("%d bytes move; the layers are %v", moved, sizesOf(after))
-	if moved > 50_000 {
-		t.Errorf("a changed line moves %d bytes", moved)
+	if len(after) < 3 || changed < 1 || changed > 2 || moved > 50_000 {
+		t.Errorf("a changed line moves %d bytes in %d layers:\n%v\n%v", moved, changed, before, after)
 	}
 }
 
@@ -198,7 +197,7 @@ output "refs" { value = [image.app.ref, image.file.ref, image.template.ref] }
 
 	write(t, d, "app/server.py", "print(2)\n")
 	must(t, d, 0, "image", "build")
-	if layers, _ := blobsOf(t, d, "out"); len(layers) != 4 {
+	if layers, _ := blobsOf(t, d, "out"); len(layers) != 6 { // four by origin, two of the entrypoint
 		t.Errorf("the next version has the layers %v", layers)
 	}
 }

@@ -38,6 +38,7 @@ image "hello" {
 
   user       = "65532"
   entrypoint = ["/hello"]
+  init       = false # it only prints a line
   max_size   = "1MB"
 
   output "oci" {

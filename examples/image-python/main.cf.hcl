@@ -48,7 +48,7 @@ image "app" {
   }
 
   health {
-    command  = ["python3", "-c", "import os, urllib.request as u; u.urlopen('http://127.0.0.1:' + os.environ.get('PORT', '8000'), timeout=2)"]
+    url      = "http://localhost:$${PORT}/status"
     interval = "10s"
     timeout  = "3s"
   }

@@ -46,9 +46,12 @@ func (b *Builders) Outdated(ctx context.Context, builder string, p *images.Produ
 	}
 	var report outdated.Report
 	err = l.withImage(ctx, p, where, platform, func(name string, img output.Platform) (err error) {
-		if report, err = l.compare(ctx, name, img, archives); err == nil {
-			report.MovedBases, err = l.movedBases(ctx, img)
+		moved, err := l.movedBases(ctx, img)
+		if err != nil {
+			return err
 		}
+		report, err = l.compare(ctx, name, img, archives, moved != nil)
+		report.MovedBases = moved
 		return err
 	})
 	return &report, err
@@ -76,8 +79,9 @@ func (l *lane) movedBases(ctx context.Context, img output.Platform) (moved []str
 
 const nameArchive = "Name an image that has apt with the same archive, as in -archive=debian:12"
 
-func (l *lane) compare(ctx context.Context, name string, img output.Platform,
-	archives []outdated.Archive) (outdated.Report, error) {
+// compare fails for packages that it can't compare, unless the image is known to be outdated anyway.
+func (l *lane) compare(ctx context.Context, name string, img output.Platform, archives []outdated.Archive,
+	isOutdated bool) (outdated.Report, error) {
 	var none outdated.Report
 	software, err := minimal.Packages(ctx, img.Image, l.b.store)
 	if err != nil {
@@ -89,8 +93,8 @@ func (l *lane) compare(ctx context.Context, name string, img output.Platform,
 	}
 	packages := outdated.Comparable(software)
 	isAPK := func(p minimal.Package) bool { return p.Type == "apk" }
-	switch {
-	case slices.ContainsFunc(software.Packages, isAPK), software.Unread["RPM"] != "":
+	switch hasOthers := slices.ContainsFunc(software.Packages, isAPK) || software.Unread["RPM"] != ""; {
+	case hasOthers && !isOutdated:
 		return none, fmt.Errorf("%s has packages of apk or RPM, and only those of apt can be compared with their "+
 			"archive. Give the image to a scanner instead", name)
 	case len(packages) == 0:

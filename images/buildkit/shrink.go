@@ -105,7 +105,7 @@ type ComparedProbe struct {
 func (b *Builders) Compare(ctx context.Context, builder string, small *images.Product, survey *Survey,
 	say func(string)) (*Comparison, *solve.Failure) {
 	out := Comparison{Small: survey.Small, Probes: []ComparedProbe{}}
-	if len(survey.probes) == 0 {
+	if len(survey.probes) == 0 && survey.Take == nil {
 		return &out, nil
 	}
 	differing := map[int]string{}
@@ -176,6 +176,19 @@ func difference(first, second, answer string) string {
 
 func (b *Builders) examine(ctx context.Context, builder string, r *images.Recipe, say func(string),
 	use func(*solve.Subject) error) *solve.Failure {
+	return b.examineAt(ctx, builder, r, say, nil, use)
+}
+
+// Debug runs the steps of an image for the builder's own platform, and opens a shell in one that fails.
+func (b *Builders) Debug(ctx context.Context, builder string, r *images.Recipe, say func(string),
+	terminal *solve.Terminal) *solve.Failure {
+	whole := &images.Recipe{Addr: r.Addr, At: r.At,
+		Stages: []*images.Stage{{At: r.At, From: images.Origin{Kind: images.FromImage, Image: r}}}}
+	return b.examineAt(ctx, builder, whole, say, terminal, func(*solve.Subject) error { return nil })
+}
+
+func (b *Builders) examineAt(ctx context.Context, builder string, r *images.Recipe, say func(string),
+	terminal *solve.Terminal, use func(*solve.Subject) error) *solve.Failure {
 	l, err := b.lane(builder)
 	if err != nil {
 		return &solve.Failure{Err: err}
@@ -192,5 +205,5 @@ func (b *Builders) examine(ctx context.Context, builder string, r *images.Recipe
 	if err != nil {
 		return &solve.Failure{Err: err}
 	}
-	return l.solver.Examine(ctx, c, images.Make{Product: p, Input: facts[0].Input}, say, use)
+	return l.solver.Examine(ctx, c, images.Make{Product: p, Input: facts[0].Input}, say, terminal, use)
 }

@@ -250,6 +250,7 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 	if delivered {
 		o.Secrets = l.solver.DeclaredSecrets(p.Recipe)
 	}
+	l.fetchFindings(ctx, p, item)
 	var findings []minimal.Finding
 	for _, x := range list {
 		r, err := minimal.Check(ctx, x.Image, o)
@@ -290,5 +291,6 @@ func (l *lane) examine(ctx context.Context, p *images.Product, item store.Item, 
 		}
 	}
 	l.fit.Store(key, digest)
+	l.shareFindings(ctx, p, item)
 	return nil
 }

@@ -108,17 +108,17 @@ func isOurs(info *debug.BuildInfo) bool {
 }
 
 func TestPlatforms(t *testing.T) {
-	arm, err := entrypoint.Binary("linux/arm")
+	arm, err := entrypoint.Binary(entrypoint.Spec{}, "linux/arm")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, variant := range []string{"linux/arm/v5", "linux/arm/v6", "linux/arm/v7"} {
-		if got, err := entrypoint.Binary(variant); err != nil || got.ID != arm.ID {
+		if got, err := entrypoint.Binary(entrypoint.Spec{}, variant); err != nil || got.ID != arm.ID {
 			t.Errorf("%s: %v", variant, err)
 		}
 	}
 	for _, platform := range []string{"", "linux", "amd64", "linux/", "linux/mips64le", "windows/amd64", "linux/amd64/v2/x", "Linux/amd64", "linux/../x"} {
-		_, err := entrypoint.Binary(platform)
+		_, err := entrypoint.Binary(entrypoint.Spec{}, platform)
 		var d diag.Diagnostic
 		if !errors.As(err, &d) {
 			t.Errorf("%q: %v", platform, err)

@@ -1,8 +1,6 @@
-// Package entrypoint gives images what renders their configuration templates when
-// a container starts: a static program of our own (Binary), which needs nothing
-// else in the image, and a shell script round GNU envsubst (Script) for bases that
-// have a shell. Both take the place of the image's entrypoint at ProgramPath,
-// render every template with exactly its listed variables and then become the app.
+// Package entrypoint gives images what replaces their start script: a static program of our own (Binary; see package
+// start), which needs nothing else in the image, and a shell script round GNU envsubst (Script), which only renders
+// templates. Both take the place of the image's entrypoint at ProgramPath.
 //
 // An image with templates holds:
 //
@@ -26,7 +24,7 @@ import (
 
 // What callers need of package rules.
 type (
-	// Spec lists the templates of an image; Encode gives the bytes at SpecPath.
+	// Spec says what the entrypoint does; Encode gives the bytes at SpecPath.
 	Spec = rules.Spec
 	// Template is one file to render.
 	Template = rules.Template

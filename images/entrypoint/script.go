@@ -31,7 +31,7 @@ var ScriptTools = []string{"chmod", "chown", "id", "mkdir", "mktemp", "mv", "rm"
 // The same Spec gives the same files, statuses and messages about missing variables
 // as the program, with these limits:
 //
-//   - quoting is an error here;
+//   - quoting is an error here, and ${NAME:+text} and ${NAME:?text} stay as they are;
 //   - a template that uses ${NAME:-default}, and the file of a variable, must be text: NUL bytes are lost;
 //   - names that shells keep for themselves, such as UID, are an error here;
 //   - a shell may add variables of its own to the app's environment, as bash does

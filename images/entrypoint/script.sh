@@ -46,8 +46,21 @@ _cf_read_missing() {
 	done
 }
 
+# Holds when the operator has mounted the file, alone or in a read-only volume.
+_cf_mounted() {
+	[ -e "$_cf_target" ] && [ -r /proc/self/mounts ] || return 1
+	while read -r _cf_rest _cf_path _cf_rest _cf_value; do
+		case "$_cf_path $_cf_value" in "$_cf_target "* | "${_cf_target%/*} ro"*) return 0 ;; esac
+	done </proc/self/mounts
+	return 1
+}
+
 # Ends with a status when the template cannot be read or lacks a variable.
 _cf_check() {
+	if _cf_mounted; then
+		_cf_say "template \"$_cf_template\": $_cf_target is mounted, and stays as it is"
+		return
+	fi
 	[ -f "$_cf_source" ] && [ -r "$_cf_source" ] ||
 		_cf_fail 66 "template \"$_cf_template\": cannot read $_cf_source"
 	_cf_missing=
@@ -156,6 +169,7 @@ _cf_default() {
 # moved there with its mode and owner. Root makes it readable for the user that the
 # app switches to.
 _cf_render() {
+	! _cf_mounted || return 0
 	_cf_dir=${_cf_target%/*}
 	_cf_why=$(mkdir -p "$_cf_dir/" 2>&1) && _cf_why=$(mktemp "$_cf_dir/.clusterform-XXXXXX" 2>&1) ||
 		_cf_fail 73 "template \"$_cf_template\": cannot write $_cf_target: $_cf_why"

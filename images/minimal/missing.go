@@ -41,6 +41,10 @@ func (t *tree) missing() []Finding {
 	c.user, c.out = t.user()
 	config := t.config.Config
 	argv := slices.Concat(config.Entrypoint, config.Cmd)
+	if len(argv) > 1 && argv[0] == entrypoint.ProgramPath {
+		argv = argv[2:]
+		c.startup()
+	}
 	switch {
 	case len(argv) == 0 || argv[0] == "":
 		c.add(Warning, "program", "", "The image has no entrypoint or command: containers need a program on their command line.", "Set the entrypoint or the command.")
@@ -48,10 +52,6 @@ func (t *tree) missing() []Finding {
 		c.command(argv[0], "The entrypoint", Error)
 		c.arguments(argv)
 		c.script(argv)
-		if argv[0] == entrypoint.ProgramPath {
-			c.templateTools()
-			c.targets()
-		}
 	}
 	c.healthCheck()
 	c.preloaded()
@@ -86,7 +86,7 @@ func (c *chain) arguments(argv []string) {
 	}
 	if i := slices.Index(argv, "--"); i > 0 && i+1 < len(argv) {
 		// Programs that prepare the start and then become the app take its command after --: tini,
-		// dumb-init, gosu, and the entrypoint that fills in templates.
+		// dumb-init and gosu.
 		c.command(argv[i+1], "The program that the entrypoint starts", Error)
 	}
 	for _, a := range argv[1:] {
@@ -96,19 +96,11 @@ func (c *chain) arguments(argv []string) {
 	}
 }
 
-// templateTools checks the programs of the script that renders templates with envsubst. A shell may have them built in.
-func (c *chain) templateTools() {
-	n, _ := c.t.lookup(entrypoint.ProgramPath, true)
-	if n == nil || n.content == nil || n.content.script == "" {
-		return
-	}
-	for _, name := range entrypoint.ScriptTools {
-		c.command(name, "A program that renders the templates", Warning)
-	}
-}
-
 // command finds a program as a runtime does and follows it.
 func (c *chain) command(name, what string, s Severity) {
+	if name == entrypoint.ProgramPath && c.t.hasRenderer() || strings.Contains(name, "${") {
+		return // our entrypoint names files but needs none, and a variable is only known at the start
+	}
 	p := c.which(name)
 	n, stopped := (*node)(nil), ""
 	if p != "" {

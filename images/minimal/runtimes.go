@@ -30,6 +30,9 @@ type Runtime struct {
 // multiarch is the optional directory of Debian's libraries, such as /x86_64-linux-gnu.
 const multiarch = `(?:/[^/]+-linux-[^/]+)?`
 
+// zones come with the runtimes that have none of their own, so that TZ works.
+const zones, otherZones = "/usr/share/zoneinfo", "/usr/share/zoneinfo/{right,posix,localtime}"
+
 // The layouts are those of Debian 12's packages, and of each project's own installation.
 var runtimes = []Runtime{
 	{Name: "Java", file: lazy.Compile(`^(.*)/lib/(?:[^/]+/)?(?:jli/)?libjli\.so$`), tmp: true,
@@ -43,36 +46,34 @@ var runtimes = []Runtime{
 		file:  lazy.Compile(`/(?:(?:libfontconfig(?:-\w+)?|libvips-cpp)\.so\.[\d.]+|skia[^/]*\.node)$`),
 		Files: []string{"/etc/fonts", "/usr/{,local/}share/fonts"}},
 	{Name: "Python", file: lazy.Compile(`^(.*)/(?:bin/|lib(?:64)?` + multiarch + `/lib)(python\d\.\d+t?)(?:\.so.*)?$`),
-		Files: []string{"$1/{lib,lib64,local/lib}/$2", "$1/lib/python3/dist-packages", "/etc/mime.types"},
+		Files: []string{"$1/{lib,lib64,local/lib}/$2", "$1/lib/python3/dist-packages", "/etc/mime.types", zones},
 		Omit: []string{"$1/{lib,lib64}/$2/{test,idlelib,ensurepip,tkinter,turtledemo,lib2to3,config-*}",
 			"$1/{lib,lib64}/$2/lib-dynload/{_tkinter.*,_test*,_ctypes_test.*,xxlimited*}",
-			"$1/**/{site,dist}-packages/{pip,pip-*}",
-			// Images get new file times, so Python would reject the compiled files as stale.
-			"$1/**/__pycache__"}},
+			"$1/**/{site,dist}-packages/{pip,pip-*}", otherZones}},
 	{Name: "Python", file: lazy.Compile(`^(.*)/bin/python[\d.]*$`), // a virtual environment
 		Files: []string{"$1/pyvenv.cfg", "$1/lib/python*/site-packages"},
-		Omit:  []string{"$1/lib/python*/site-packages/{pip,pip-*}", "$1/**/__pycache__"}},
+		Omit:  []string{"$1/lib/python*/site-packages/{pip,pip-*}"}},
 	// Debian moves some built-in modules out of the library.
 	{Name: "Node", file: lazy.Compile(`^(.*)/lib` + multiarch + `/libnode\.so.*$`),
 		Files: []string{"$1/share/nodejs/{acorn,acorn-walk,cjs-module-lexer,minimatch}/{package.json,lexer.js,dist}",
 			"$1/share/nodejs/undici/{package.json,undici-fetch.js,lib/llhttp}"}},
 	{Name: "Ruby", file: lazy.Compile(`^(.*)/lib(?:64)?` + multiarch + `/libruby[-.\d]*\.so.*$`),
-		Files: []string{"$1/{lib,lib64,lib/*-linux-*,share}/{ruby,rubygems-integration}", "/var/lib/gems", "$1/bundle"},
+		Files: []string{"$1/{lib,lib64,lib/*-linux-*,share}/{ruby,rubygems-integration}", "/var/lib/gems", "$1/bundle",
+			zones},
 		Omit: []string{"$1/lib/ruby/*/rdoc/generator/template", "{$1/lib/ruby,/var/lib}/gems/*/{cache,doc}",
-			"$1/bundle/{cache,doc}"}},
+			"$1/bundle/{cache,doc}", otherZones}},
 	// Debian's PHP reads the time zones of the system, and fails without them.
 	{Name: "PHP", file: lazy.Compile(`^(.*)/s?bin/php(?:-fpm)?[\d.]*$`),
-		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", "/usr/share/zoneinfo",
+		Files: []string{"$1/{lib,lib64}/php*/{[0-9]*,extensions,modules}", "{,$1}/etc/php*", zones,
 			"/var/lib/php/sessions"},
-		Omit: []string{"$1/lib/php/[0-9]*/build", "/usr/share/zoneinfo/{right,posix,localtime}",
-			"/var/lib/php/sessions/?*"}},
+		Omit: []string{"$1/lib/php/[0-9]*/build", otherZones, "/var/lib/php/sessions/?*"}},
 	{Name: "PHP-FPM", file: lazy.Compile(`^(.*)/sbin/php-fpm[\d.]*$`),
 		Files: []string{"{,$1}/var/log", "/run/php"},
 		Omit:  []string{"{,$1}/var/log/?*", "/run/php/?*"}},
 	{Name: "nginx", file: lazy.Compile(`^(.*)/sbin/nginx$`), tmp: true,
 		Files: []string{"/etc/nginx", "$1/{lib,lib64,share}/nginx/modules", "$1/share/nginx/html",
-			"/var/{lib,cache,log}/nginx", "{,/var}/run"},
-		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*", "/run/?*"},
+			"/var/{lib,cache,log}/nginx", "{,/var}/run", zones},
+		Omit:  []string{"$1/lib/nginx/modules/*-debug.so", "/var/log/nginx/*.log.*", "/run/?*", otherZones},
 		Users: []string{"www-data", "nginx", "nobody"}},
 	{Name: "nginx's Lua module", file: lazy.Compile(`^(.*)/lib(?:64)?/nginx/modules/ngx_\w+_lua_module\.so$`),
 		Files: []string{"$1/{share,lib,lib/*-linux-*}/lua/5.1", "$1/share/luajit-*"}},
@@ -134,11 +135,32 @@ var literal = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `]
 // Covers reports whether a pattern matches a path or one of the directories above it.
 func Covers(patterns []string, file string) bool {
 	for _, p := range patterns {
-		if doublestar.MatchUnvalidated(p, file) || doublestar.MatchUnvalidated(p+"/**", file) {
+		if MayMatch(p, file) && (doublestar.MatchUnvalidated(p, file) || doublestar.MatchUnvalidated(p+"/**", file)) {
 			return true
 		}
 	}
 	return false
+}
+
+// MayMatch reports whether a path has each plain word of a pattern. That spares most paths the slow match.
+func MayMatch(pattern, file string) bool {
+	start, depth := 0, 0
+	for i := range len(pattern) {
+		switch c := pattern[i]; c {
+		case '\\', '[':
+			return true
+		case '/', '*', '?', '{', '}':
+			if depth == 0 && !strings.Contains(file, pattern[start:i]) {
+				return false
+			}
+			if start = i + 1; c == '{' {
+				depth++
+			} else if c == '}' {
+				depth--
+			}
+		}
+	}
+	return strings.Contains(file, pattern[start:])
 }
 
 // runtimes follows what the programs that were reached load while they run.

@@ -7,10 +7,31 @@ import (
 	"github.com/clusterform/clusterform/images/entrypoint"
 )
 
+// hasRenderer reports whether our entrypoint is the static program.
+func (t *tree) hasRenderer() bool {
+	n, _ := t.lookup(entrypoint.ProgramPath, true)
+	return n != nil && n.content != nil && n.content.elf != nil
+}
+
+// startup follows what our entrypoint needs before the app.
+func (c *chain) startup() {
+	c.command(entrypoint.ProgramPath, "The entrypoint", Error)
+	if !c.t.hasRenderer() && c.t.exists(entrypoint.ProgramPath) {
+		for _, name := range entrypoint.ScriptTools { // a shell may have them built in
+			c.command(name, "A program that renders the templates", Warning)
+		}
+	}
+	spec, _ := entrypoint.Decode([]byte(c.t.config.Config.Labels[entrypoint.Label])) // older images have none
+	for _, command := range spec.Before {
+		c.command(command[0], "A command before the app", Error)
+		c.script(command)
+	}
+	c.targets(spec)
+}
+
 // targets finds the templates that the image's user can't render. The entrypoint makes missing directories, and renames
 // a new file over the target.
-func (c *chain) targets() {
-	spec, _ := entrypoint.Decode([]byte(c.t.config.Config.Labels[entrypoint.Label])) // none without templates
+func (c *chain) targets(spec entrypoint.Spec) {
 	for _, t := range spec.Templates {
 		dir := path.Dir(t.Target)
 		nearest, _ := c.t.lookup(dir, true)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/images/entrypoint"
+
 	"github.com/bmatcuk/doublestar/v4"
 )
 
@@ -224,6 +226,9 @@ func (t *tree) wasted() []Finding {
 
 // tooLarge compares the image with its limit.
 func (t *tree) tooLarge(r Report) []Finding {
+	if n, _ := t.lookup(entrypoint.ProgramPath, true); t.hasRenderer() {
+		r.Size -= n.content.size // users have no say in it
+	}
 	if r.MaxSize <= 0 || r.Size <= r.MaxSize {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package take
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -18,6 +19,9 @@ type Start struct {
 	Workdir string
 	// Words are those of its command lines and variables, which may name programs and files.
 	Words []string
+	// Scripts are the programs that the image itself starts. Those that the step takes bring their interpreters.
+	Scripts []string
+	Zone    string // the variable TZ
 }
 
 // KeepsConfig reports whether the image gets the configuration of the stage.
@@ -44,9 +48,7 @@ func (s *selection) config(c cause) {
 	start := s.request.start
 	c.rank, c.optional = named, false
 	for _, name := range start.Programs {
-		if strings.Contains(name, "/") && !path.IsAbs(name) {
-			name = path.Join("/", start.Workdir, name)
-		}
+		name = start.locate(name)
 		if file := s.which(name); file != "" && s.find(file) != nil {
 			s.program(name, c, 0)
 		}
@@ -57,7 +59,7 @@ func (s *selection) config(c cause) {
 		s.add(file, c)
 	}
 	dirs := []string{start.Workdir}
-	user, _, _ := strings.Cut(s.user, ":")
+	user, _, _ := strings.Cut(cmp.Or(s.user, "root"), ":")
 	if account := record(s.text("/etc/passwd"), user); len(account) > 5 {
 		dirs = append(dirs, account[5])
 	}
@@ -65,5 +67,39 @@ func (s *selection) config(c cause) {
 		if n := s.reach(dir, c); n != nil && n != s.root {
 			s.mark(n, c)
 		}
+	}
+}
+
+// locate makes the path of a program absolute. A name stays as it is.
+func (s Start) locate(name string) string {
+	if strings.Contains(name, "/") && !path.IsAbs(name) {
+		return path.Join("/", s.Workdir, name)
+	}
+	return name
+}
+
+// startedScripts takes the interpreters that the image lacks for the taken scripts that it starts.
+func (s *selection) startedScripts() {
+	for _, name := range s.request.start.Scripts {
+		dirs := s.layer.Path
+		n := s.find(s.which(s.request.start.locate(name)))
+		c, isTaken := s.taken[n]
+		if !isTaken || !n.Mode.IsRegular() || n.object() != nil {
+			s.layer.Path = dirs
+			continue
+		}
+		for _, program := range s.interpreters(n) {
+			file := s.which(program)
+			if file != "" && s.find(file) != nil && s.target.find(file) == nil && !s.excluded(file) {
+				s.program(program, c.because(linked, "interpreter of %s", n.path), 1)
+			}
+		}
+	}
+}
+
+// localZones takes the time zones for an image that sets TZ.
+func (s *selection) localZones() {
+	if strings.Contains(s.request.start.Zone, "/") && s.find(zoneFiles) != nil {
+		s.extra(extras[slices.IndexFunc(extras, func(e extra) bool { return e.name == "timezones" })])
 	}
 }

@@ -27,7 +27,7 @@ var extras = []extra{
 	{name: Config, more: (*selection).config},
 	{name: "certificates", files: minimal.Bundles, pkg: "ca-certificates", more: (*selection).authorities,
 		opened: []string{"/**/ssl/{certs,cert.pem}", "/usr/share/ca-certificates"}},
-	{name: "timezones", files: []string{"/usr/share/zoneinfo"}, pkg: "tzdata",
+	{name: "timezones", files: []string{zoneFiles}, pkg: "tzdata",
 		omit: []string{"/**/share/zoneinfo/{right,posix,localtime}"}, more: (*selection).zones,
 		opened: []string{"/**/share/zoneinfo"}},
 	{name: "user", more: (*selection).imageUser},
@@ -112,6 +112,8 @@ func (s *selection) locale(to Target) {
 // authorities puts the certificate authorities where each taken OpenSSL reads them.
 func (s *selection) authorities(c cause) {
 	s.credited = append(s.credited, "ca-certificates") // its installation generates the bundle
+	bundle := minimal.Bundles[slices.IndexFunc(minimal.Bundles, func(p string) bool { return s.find(p) != nil })]
+	s.shareAuthorities(bundle, c)
 	for _, n := range s.sorted() {
 		if !s.queued[n] || !strings.HasPrefix(n.object().soname, "libcrypto.") {
 			continue
@@ -121,7 +123,6 @@ func (s *selection) authorities(c cause) {
 			continue
 		}
 		c.why = "with certificates, for " + n.path
-		bundle := minimal.Bundles[slices.IndexFunc(minimal.Bundles, func(p string) bool { return s.find(p) != nil })]
 		s.hashedAuthorities(path.Join(dir, "certs"), bundle, c)
 		file := path.Join(dir, "cert.pem")
 		if s.add(file, c) != nil || s.excluded(file) || s.target.find(file) != nil {
@@ -176,7 +177,7 @@ func (s *selection) zones(c cause) {
 // ownZones returns where the installation of a program or library may have time zones.
 func ownZones(object *node) string { return path.Join(object.parent.path, "../share/zoneinfo") }
 
-const localTime = "/etc/localtime"
+const localTime, zoneFiles = "/etc/localtime", "/usr/share/zoneinfo"
 
 // isUTC reads the end of a zone's file, which has its rule in the form of TZ.
 func isUTC(zone string) bool { return strings.HasSuffix(zone, "\nUTC0\n") }

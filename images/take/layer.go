@@ -22,6 +22,8 @@ type Layer struct {
 	Warnings diag.List
 	// Env are variables for the target, as NAME=VALUE.
 	Env []string
+	// Defaults are those that it gets unless it has them.
+	Defaults []string
 	// Omitted is set for a step that keeps the configuration.
 	Omitted []Omission
 }
@@ -35,6 +37,8 @@ type Part struct {
 	// shrunk image, whose bytecode records them. Other parts get one fixed time, so that equal files give equal
 	// digests.
 	KeepsTimes bool
+	// HasBytecode says that Python's compiled modules must learn that fixed time.
+	HasBytecode bool
 }
 
 // Kind says what an action does.

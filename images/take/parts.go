@@ -1,6 +1,7 @@
 package take
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"math"
@@ -17,7 +18,9 @@ type part struct {
 	own, needed map[*node]bool
 	// trimmed are directories that are cheaper to copy whole, and to remove from.
 	trimmed map[*node]bool
-	isLast  bool
+	// shared are directories with installed packages of other parts, which are too large to copy and to remove from.
+	shared map[*node]bool
+	isLast bool
 }
 
 func (p *part) need(n *node) {
@@ -30,17 +33,30 @@ func (p *part) act(a Action) { p.Actions = append(p.Actions, a) }
 
 // finish turns the selection into parts.
 func (s *selection) finish() {
-	parts := map[origin]*part{}
+	spread, shared := s.spread(), map[*node]bool{}
+	parts := map[string]*part{}
+	var names []string // from the bottom
 	for o := cLibrary; o <= appFiles; o++ {
-		parts[o] = &part{Origin: o.String(), KeepsTimes: s.keepsTimes && o != cLibrary,
-			own: map[*node]bool{}, needed: map[*node]bool{}, trimmed: map[*node]bool{}, isLast: o == appFiles}
+		if names = append(names, o.String()); o == dependencies {
+			names = append(names, slices.Compact(slices.Sorted(maps.Values(spread)))...)
+		}
 	}
-	app, generated := parts[appFiles], parts[dependencies]
+	for _, name := range names {
+		parts[name] = &part{Origin: name, KeepsTimes: s.keepsTimes && name != cLibrary.String(), shared: shared,
+			own: map[*node]bool{}, needed: map[*node]bool{}, trimmed: map[*node]bool{},
+			isLast: name == appFiles.String()}
+	}
+	partOf := func(n *node) *part { return parts[cmp.Or(spread[n], s.originOf(n).String())] }
+	app, generated := parts[appFiles.String()], parts[dependencies.String()]
 	for n := range s.taken {
 		if _, replaced := s.written[n.path]; !replaced && s.moved[n] == "" {
-			p := parts[s.originOf(n)]
+			p := partOf(n)
 			p.own[n] = true
 			p.need(n)
+			p.HasBytecode = p.HasBytecode || isBytecode(n) && !p.KeepsTimes && !p.isLast
+		}
+		for dir := n.parent; spread[n] != "" && dir != nil && !shared[dir]; dir = dir.parent {
+			shared[dir] = spread[dir] == ""
 		}
 	}
 	app.KeepsTimes = len(app.own) > 0
@@ -58,7 +74,7 @@ func (s *selection) finish() {
 	}
 	for _, n := range s.sorted() {
 		if to := s.moved[n]; to != "" {
-			parts[s.originOf(n)].act(Action{Kind: Copy, Path: n.path, To: to, Age: s.age(n)})
+			partOf(n).act(Action{Kind: Copy, Path: n.path, To: to, Age: s.age(n)})
 		}
 	}
 	for _, file := range written {
@@ -67,9 +83,9 @@ func (s *selection) finish() {
 	if s.tmp && s.target.find("/tmp") == nil {
 		app.act(Action{Kind: MakeTemp, Path: "/tmp"})
 	}
-	for o := cLibrary; o < appFiles; o++ {
-		if parts[o].Actions != nil {
-			s.layer.Parts = append(s.layer.Parts, parts[o].Part)
+	for _, name := range names[:len(names)-1] {
+		if parts[name].Actions != nil {
+			s.layer.Parts = append(s.layer.Parts, parts[name].Part)
 		}
 	}
 	if s.removed != nil {
@@ -83,7 +99,7 @@ func (s *selection) finish() {
 
 // takenAbove returns the closest directory above a file that any part has, or nil. A generated file
 // must not change its mode and owner.
-func (s *selection) takenAbove(file string, parts map[origin]*part) *node {
+func (s *selection) takenAbove(file string, parts map[string]*part) *node {
 	for dir := path.Dir(file); dir != "/"; dir = path.Dir(dir) {
 		for _, p := range parts {
 			if n := s.find(dir); p.needed[n] {
@@ -117,7 +133,7 @@ func (s *selection) emit(p *part, n *node, present bool) {
 		}
 		return
 	case present:
-	case (s.walked[n] && p.own[n] || p.trimmed[n]) && (p.isLast || !s.isAboveWritten(n)) || p.complete(n):
+	case (s.walked[n] && p.own[n] && !p.shared[n] || p.trimmed[n]) && (p.isLast || !s.isAboveWritten(n)), p.complete(n):
 		p.act(Action{Kind: Copy, Path: n.path, Age: s.age(n)})
 		present = true
 	default:

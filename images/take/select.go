@@ -124,12 +124,14 @@ func Select(r *Request, from Stage, to Target) (*Layer, error) {
 	for _, name := range r.Packages.List {
 		s.wholePackage(name)
 	}
+	s.startedScripts()
 	s.link()
 	s.boundLibraries()
 	s.link()
 	s.librarySettings()
 	s.mediaTypes()
 	s.extras()
+	s.localZones()
 	s.link()
 	s.locale(to)
 	s.runtimeAccounts()
@@ -246,7 +248,7 @@ func (s *selection) directory(dir *node, c cause) {
 			}
 			s.walked[n] = n.Mode.IsDir()
 			for _, child := range n.children() {
-				if !s.excluded(child.path) && !minimal.Covers(c.omit, child.path) {
+				if !matches(s.request.Exclude.List, child.path) && !matches(c.omit, child.path) { // n is neither
 					next = append(next, child)
 				}
 			}
@@ -402,7 +404,9 @@ func (s *selection) which(name string) string {
 func (s *selection) runtimes(file string, c cause) {
 	for _, r := range minimal.RuntimesOf(file) {
 		part := c.because(data, "part of %s, for %s", r.Name, file)
-		part.omit, part.optional = r.Omit, true
+		if part.omit, part.optional = r.Omit, true; slices.Contains(s.request.With.List, "bytecode") {
+			part.omit = append(part.omit, "/**/__pycache__") // all modules are compiled again
+		}
 		s.addAll(r.Files, part)
 		s.accounts = append(s.accounts, r.Users...)
 	}

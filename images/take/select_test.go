@@ -38,7 +38,7 @@ var packaged = debian.plus(memory{
 
 var python = debian.plus(memory{
 	"/usr/bin/python3": "-> python3.11", "/usr/bin/python3.11": program(""),
-	"/usr/lib/python3.11/os.py": "os", "/usr/lib/python3.11/test/a.py": "test", "/usr/lib/python3.11/__pycache__/os.pyc": "os",
+	"/usr/lib/python3.11/os.py": "os", "/usr/lib/python3.11/test/a.py": "test",
 	"/usr/lib/python3.11/lib-dynload/_ssl.so": library("libcrypto.so.3"),
 	"/usr/lib/python3.11/lib-dynload/_dbm.so": library("libabsent.so.1"),
 	"/usr/lib/python3.11/sitecustomize.py":    "-> /etc/python3.11/site.py", "/etc/python3.11/site.py": "site",

@@ -34,16 +34,21 @@ func (l Lacks) Suggest() (*Request, error) {
 	a := advisor{selection: newSelection(&Request{Exclude: Names{List: l.Exclude}}, l.Stage, Target{Files: l.Image})}
 	a.packages = &database{} // reading it is slow, and this advice names no packages
 	a.cover(l.Accesses, l.Failed)
+	if a.mayConvert(l.Accesses, l.Loaded) {
+		a.addExtras("charsets")
+	}
+	return a.advice(), cmp.Or(a.err, a.target.err)
+}
+
+// mayConvert reports whether an app may need glibc's modules for the files that it has loaded.
+func (a *advisor) mayConvert(accesses, loaded []Access) bool {
 	// glibc reads its list of character sets for every app with a locale. Without the list it opens no module, so
 	// only a run with all files shows whether an app needs one.
 	listsCharsets := func(x Access) bool {
 		return matches([]string{charsetList}, x.Path) && !a.excluded(path.Dir(x.Path))
 	}
 	converts := func(x Access) bool { n := a.find(x.Path); return n != nil && mayBeObject(n) && convertsText(n) }
-	if slices.ContainsFunc(l.Accesses, listsCharsets) && slices.ContainsFunc(l.Loaded, converts) {
-		a.addExtras("charsets")
-	}
-	return a.advice(), cmp.Or(a.err, a.target.err)
+	return slices.ContainsFunc(accesses, listsCharsets) && slices.ContainsFunc(loaded, converts)
 }
 
 const charsetList = "/**/gconv/gconv-modules*"
@@ -88,7 +93,14 @@ var tried = []string{"/etc/{passwd,group}", "/{etc,lib,usr/lib,usr/share}/termin
 
 // cover adds to the advice until the image would have each accessed file that the stage has.
 func (a *advisor) cover(accesses []Access, failed bool) {
-	accesses = slices.DeleteFunc(slices.Clone(accesses), func(x Access) bool { return !a.matters(x, failed) })
+	// Python examines each entry of its script's directory that has the name of a module. It wants a directory.
+	isSearched := map[string]bool{}
+	for _, x := range accesses {
+		isSearched[path.Dir(x.Path)] = isSearched[path.Dir(x.Path)] || !x.Found
+	}
+	accesses = slices.DeleteFunc(slices.Clone(accesses), func(x Access) bool {
+		return !a.matters(x, failed) || x.Use == Examines && isSearched[x.Path] && !a.find(x.Path).Mode.IsDir()
+	})
 	// Each way brings files that the later ones needn't name.
 	for _, way := range []func(Access, *node){a.byProgram, a.byExtra, a.byPlace, a.byLibrary, a.byLink, a.byName} {
 		for _, x := range accesses {
@@ -337,5 +349,7 @@ func Argument(name string, list []string) []string {
 
 // matches is minimal.Covers without the directories above a file.
 func matches(patterns []string, file string) bool {
-	return slices.ContainsFunc(patterns, func(p string) bool { return doublestar.MatchUnvalidated(p, file) })
+	return slices.ContainsFunc(patterns, func(p string) bool {
+		return minimal.MayMatch(p, file) && doublestar.MatchUnvalidated(p, file)
+	})
 }

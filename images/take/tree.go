@@ -255,3 +255,6 @@ func (i info) Mode() fs.FileMode  { return i.n.Mode }
 func (i info) IsDir() bool        { return i.n.Mode.IsDir() }
 func (i info) ModTime() time.Time { return time.Time{} }
 func (i info) Sys() any           { return nil }
+
+// Literal returns the pattern that matches only a path.
+func Literal(file string) string { return literal.Replace(file) }

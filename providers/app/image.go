@@ -278,8 +278,8 @@ func (f *fitting) variables() {
 	})
 	if len(unset) > 0 {
 		f.ds = append(f.ds, diag.Warnf(f.Env.Place(f.Image.At), "Required variable isn't set",
-			"The templates of %s need %s. Without a value, each task exits with status 78. Set it in env, or give "+
-				"it a default in the template block.", f.block, strings.Join(unset, ", "))...)
+			"%s needs %s. Without a value, each task exits with status 78. Set it in env, or give "+
+				"it a default in the image.", f.block, strings.Join(unset, ", "))...)
 	}
 }
 

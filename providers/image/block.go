@@ -56,11 +56,15 @@ type imageBlock struct {
 	Annotations providers.Attr[map[string]string]    `cf:"annotations" doc:"annotations of the image's manifest"`
 	Entrypoint  providers.Attr[Command]              `cf:"entrypoint" doc:"executable to start, as a list; default: the entrypoint of the base image"`
 	Command     providers.Attr[Command]              `cf:"command" doc:"arguments of the entrypoint, or the command to run if there is no entrypoint, as a list"`
+	Init        providers.Attr[bool]                 `cf:"init" doc:"run an init as process 1, which passes signals on to the app and reaps orphans; default: true if the block sets entrypoint or command, or has templates"`
+	Variables   providers.Attr[Variables]            `cf:"variables" doc:"environment variables that a container needs, or that are replaced in entrypoint, command, before, wait and health: {} for a required variable, { default = \"80\" } for an optional one; split = true makes an argument of each word"`
+	Waits       []waitBlock                          `cf:"wait,block" reaches:"nothing" doc:"an address that must respond before the app starts"`
+	Before      []beforeBlock                        `cf:"before,block" reaches:"nothing" doc:"a command that must succeed before the app starts, such as a migration"`
 	Healthcheck *healthBlock                         `cf:"health,block" reaches:"nothing" was:"healthcheck" doc:"how Docker checks the health of the app"`
 	StopSignal  providers.Attr[string]               `cf:"stopsignal" doc:"signal that stops the app, such as SIGQUIT"`
 	Tests       []testBlock                          `cf:"test,block" reaches:"nothing" doc:"starts the finished image in the builder; an image that fails a test isn't pushed or exported"`
 	Scans       []scanBlock                          `cf:"scan,block" doc:"a scanner on this machine that gets the SBOM; if the scan fails, the image isn't pushed or exported"`
-	MaxSize     providers.Attr[providers.Size]       `cf:"max_size" doc:"maximum size of all files in all layers; larger images aren't pushed or exported"`
+	MaxSize     providers.Attr[providers.Size]       `cf:"max_size" doc:"maximum size of all files in all layers, apart from the entrypoint; larger images aren't pushed or exported"`
 	Allow       providers.Attr[providers.StringList] `cf:"allow" doc:"findings of the image check to accept: a rule, or a rule and a pattern of paths (setuid:/usr/bin/*); an image that can't start is only pushed or exported if its findings are accepted"`
 	Metadata    providers.Attr[string]               `cf:"metadata" doc:"file for the build result: digest, names and outputs as JSON"`
 	Epoch       providers.Attr[int64]                `cf:"source_date_epoch" doc:"timestamp of all files, in seconds since 1970; default: SOURCE_DATE_EPOCH or the last commit in the context"`
@@ -223,10 +227,12 @@ type templateBlock struct {
 	Range     diag.Range                           `cf:",range"`
 	Source    providers.Attr[string]               `cf:"source" doc:"template with $NAME or ${NAME}; relative to the configuration"`
 	Content   providers.Attr[string]               `cf:"content" doc:"text of the template, instead of source"`
-	To        providers.Attr[string]               `cf:"to,required" doc:"path of the rendered file in the container"`
+	Path      providers.Attr[string]               `cf:"path" doc:"instead of source: a file of the image, or a pattern such as /srv/assets/*.js"`
+	Syntax    providers.Attr[string]               `cf:"syntax" doc:"\"go\" adds the conditions and lists of Go templates, with the variables in .Env"`
+	To        providers.Attr[string]               `cf:"to" doc:"path of the rendered file in the container; required without path, whose files are replaced by default"`
 	Variables providers.Attr[Variables]            `cf:"variables" doc:"variables to replace: {} for a required variable, { default = \"80\" } for an optional variable; all other text is unchanged. Each variable can have its own quoting, and file = true to read NAME_FILE despite a default"`
 	Quoting   providers.Attr[Quoting]              `cf:"quoting" doc:"syntax in which values are written, so that any value is safe: json, yaml, shell, xml, toml, properties, env, env-expand, javascript, url or none; default: that of the file's extension"`
-	Keep      providers.Attr[providers.StringList] `cf:"keep" doc:"names whose ${NAME} is meant for the app, and causes no warning"`
+	Keep      providers.Attr[providers.StringList] `cf:"keep" doc:"names whose ${NAME}, or whose unknown forms such as ${NAME:80}, are meant for the app"`
 	Mode      providers.Attr[providers.Mode]       `cf:"mode" doc:"permission bits of the rendered file; default: \"0644\" in containers that start as root, else \"0600\""`
 	Owner     providers.Attr[string]               `cf:"owner" doc:"user or user:group that owns the rendered file, in containers that start as root; default: the container's user"`
 }
@@ -239,6 +245,8 @@ type envsubstBlock struct {
 type healthBlock struct {
 	Range       diag.Range                         `cf:",range"`
 	Command     providers.Attr[Command]            `cf:"command" doc:"shell command line, or a list of an executable and its arguments"`
+	URL         providers.Attr[string]             `cf:"url" reaches:"nothing" doc:"instead of command: a URL on localhost that must respond with a status from 200 to 399"`
+	Port        providers.Attr[string]             `cf:"port" doc:"instead of command: a TCP port that must accept a connection"`
 	Disable     providers.Attr[bool]               `cf:"disable" doc:"disable the health check of the base image"`
 	Interval    providers.Attr[providers.Duration] `cf:"interval" doc:"time between checks; default: 30s"`
 	Timeout     providers.Attr[providers.Duration] `cf:"timeout" doc:"timeout of each check; default: 30s"`

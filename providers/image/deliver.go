@@ -69,16 +69,7 @@ func (x *expander) config() {
 	}
 	if h := b.Healthcheck; h != nil {
 		c.Healthcheck = &images.Healthcheck{Interval: int64(h.Interval.V.Duration), Timeout: int64(h.Timeout.V.Duration), StartPeriod: int64(h.StartPeriod.V.Duration), Retries: h.Retries.V}
-		switch {
-		case h.Disable.V:
-			c.Healthcheck.Test = []string{"NONE"}
-		case !h.Command.Set:
-			x.errorf(h.Range, "Missing required argument", "Set command, or disable = true.")
-		case h.Command.V.Args != nil:
-			c.Healthcheck.Test = append([]string{"CMD"}, h.Command.V.Args...)
-		default:
-			c.Healthcheck.Test = []string{"CMD-SHELL", h.Command.V.Line}
-		}
+		c.Healthcheck.Test = x.healthTest(h)
 	}
 	x.r.Config = c
 }

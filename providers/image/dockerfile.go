@@ -55,7 +55,7 @@ func (x *expander) dockerfilePath() string {
 func (x *expander) dockerfile() {
 	d := x.b.Dockerfile
 	steps := len(x.b.Runs) + len(x.b.Copies) + len(x.b.Accounts) + len(x.b.Directories) +
-		len(x.b.Stages) + len(x.b.Templates)
+		len(x.b.Stages) + len(x.b.Templates) + len(x.b.Waits) + len(x.b.Before)
 	if x.b.From.Set || x.b.Shrink != nil || steps > 0 {
 		x.errorf(d.Range, "Dockerfile and steps", "Stages, steps and a Dockerfile are mutually exclusive. To extend the image of a Dockerfile, declare it in a separate image block, and write from = image.NAME here.")
 	}
@@ -70,7 +70,7 @@ func (x *expander) dockerfile() {
 		health = b.Healthcheck.Range
 	}
 	for name, at := range map[string]diag.Range{
-		"health":  health,
+		"health": health, "init": b.Init.At, "variables": b.Variables.At,
 		"workdir": b.Workdir.At, "env": b.Env.At, "path": b.Path.At, "arg": b.Arg.At, "shell": b.Shell.At, "user": b.User.At, "expose": b.Expose.At,
 		"volumes": b.Volumes.At, "entrypoint": b.Entrypoint.At, "command": b.Command.At, "stopsignal": b.StopSignal.At,
 	} {

@@ -57,6 +57,7 @@ func expand(in *providers.Instance, b *imageBlock) (providers.Expansion, diag.Li
 	}
 	x.config()
 	x.templates()
+	x.startup()
 	x.tests()
 	x.outputs()
 	x.onlyFiles()

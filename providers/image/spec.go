@@ -157,6 +157,10 @@ func (s Image) notReleased(f images.StatusFact, refused []string) plan.Change {
 			found = append(found, o.Ref+" doesn't exist")
 		}
 	}
+	hasDockerfile := func(r *images.Recipe) bool { return r.Dockerfile != nil }
+	if slices.ContainsFunc(s.Product.Recipe.All(), hasDockerfile) && strings.Contains(fmt.Sprint(found), "files of") {
+		found = append(found, "their modes count too, so each clone needs the same umask")
+	}
 	return plan.Impossiblef("-tag only tags an image that exists, but %s. Build and test this commit first, or add "+
 		"-or-build to release a new image.", cmp.Or(strings.Join(found, "; "), "this machine has none")).Change()
 }

@@ -3,7 +3,6 @@ package image
 import (
 	"cmp"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -24,6 +23,7 @@ import (
 type start struct {
 	app.ImageStart
 	templates []images.Template
+	startup   rules.Startup
 }
 
 // startOf includes the stages and images that a stage begins with, or keeps the configuration of.
@@ -37,6 +37,7 @@ func startOf(r *images.Recipe, s *images.Stage) start {
 		if step.Copy != nil && step.Copy.Take != nil && step.Copy.Take.KeepsConfig() {
 			kept := originStart(r, step.Copy.From)
 			out.Entrypoint, out.Command, out.templates = kept.Entrypoint, kept.Command, kept.templates
+			out.startup = kept.startup
 			out.Exposed, out.Volumes = append(out.Exposed, kept.Exposed...), append(out.Volumes, kept.Volumes...)
 			maps.Copy(out.Env, kept.Env)
 		}
@@ -69,6 +70,7 @@ func imageStart(r *images.Recipe) start {
 		out.templates = slices.DeleteFunc(out.templates, func(base images.Template) bool { return base.Name == t.Name })
 		out.templates = append(out.templates, t)
 	}
+	out.startup = r.StartupAfter(out.startup)
 	if r.Config.Entrypoint != nil {
 		out.Entrypoint, out.Command = r.Config.Entrypoint, nil
 	}
@@ -85,7 +87,7 @@ func dockerfileStart(d images.DockerfileStart) app.ImageStart {
 		Exposed: providers.Map(d.Expose, withoutProtocol)}
 	maps.Copy(out.Env, d.Env)
 	copiesShell := slices.ContainsFunc(d.Copies, func(to string) bool {
-		return slices.Contains(shellPlaces, path.Join("/", to))
+		return slices.Contains(shellPlaces, to)
 	})
 	out.LacksShell = (d.Base == "scratch" || isDistroless(d.Base)) && !d.Runs && !copiesShell
 	return out
@@ -102,6 +104,16 @@ func (h *Handle) Start() app.ImageStart {
 	s.Renderer, s.Defaults = entrypoint.ProgramPath, map[string]string{}
 	for _, t := range s.templates {
 		s.addTemplate(t)
+		s.Rendered = append(s.Rendered, cmp.Or(t.To, t.Path))
+	}
+	if s.startup.Variables != nil {
+		// The app's own arguments are settings as a template is. Addresses are those of others, or only repeat them.
+		own := providers.Filter(slices.Concat(s.Entrypoint, s.Command), func(word string) bool {
+			return slices.Contains(s.startup.Arguments, word)
+		})
+		required := s.Required
+		s.addTemplate(images.Template{Content: []byte(strings.Join(own, " ")), Variables: s.startup.Variables})
+		s.Required = append(required, s.missing(strings.Join(s.startup.Arguments, "\n"), s.startup.Variables)...)
 	}
 	s.Required = providers.SortedSet(s.Required)
 	return s.ImageStart
@@ -110,14 +122,19 @@ func (h *Handle) Start() app.ImageStart {
 // variableUse matches $NAME, ${NAME} and ${NAME:-default}.
 var variableUse = lazy.Compile(`\$\{?(\w+)(?::-([^}\n]*)\})?`)
 
-func (s *start) addTemplate(t images.Template) {
-	listed := providers.Map(t.Variables, func(v images.Variable) rules.Variable { return rules.Variable(v) })
-	_, missing := rules.Render(t.Content, listed, func(name string) (string, bool) {
+// missing returns the variables without which a text can't be rendered.
+func (s *start) missing(text string, listed []images.Variable) []string {
+	_, names := rules.Render([]byte(text), listed, func(name string) (string, bool) {
 		value, set := s.Env[name]
 		return value, set || name == rules.NameServer || s.Env[name+rules.FileSuffix] != ""
 	})
-	s.Required = append(s.Required, missing...)
-	s.Rendered = append(s.Rendered, t.To)
+	return names
+}
+
+func (s *start) addTemplate(t images.Template) {
+	if t.Path == "" { // its files may have defaults
+		s.Required = append(s.Required, s.missing(string(t.Content), t.Variables)...)
+	}
 	s.Templates = append(s.Templates, string(t.Content))
 	for _, use := range variableUse.FindAllStringSubmatch(string(t.Content), -1) {
 		name, fallback := use[1], use[2]

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -23,21 +22,26 @@ func (x *expander) templates() {
 		if !ok {
 			continue
 		}
-		t := images.Template{Name: b.Name, At: b.Range, Content: text, To: b.To.V, Mode: bits(b.Mode), Owner: b.Owner.V}
+		t := images.Template{Name: b.Name, At: b.Range, Content: text, To: b.To.V, Mode: bits(b.Mode), Owner: b.Owner.V,
+			Path: b.Path.V, Syntax: b.Syntax.V, Keep: b.Keep.V}
 		// "none" is the same as no quoting unless it overrides something, and must not rebuild the image.
 		unquoted := b.unquoted(text)
 		if b.Quoting.V.Quotes() {
 			t.Quoting = b.Quoting.V.Quoting
+		} else if b.Path.Set && (b.Quoting.Set || x.b.Envsubst != nil) {
+			t.Quoting = rules.None
 		} else if unquoted != nil && b.syntax() != "" && x.b.Envsubst == nil {
 			t.Quoting, t.Implied, unquoted = b.syntax(), true, nil
 		}
 		for _, v := range b.Variables.V {
-			if t.Quoting == "" && v.Quoting == rules.None {
+			if t.Quoting == "" && !b.Path.Set && v.Quoting == rules.None {
 				v.Quoting = ""
 			}
 			t.Variables = append(t.Variables, v)
 		}
+		t.Conditional = t.HasConditions(text)
 		x.r.Templates = append(x.r.Templates, t)
+		x.checkSyntax(b, t)
 		x.checkQuoting(b, text, unquoted)
 		x.unlisted(b, text)
 	}
@@ -53,11 +57,15 @@ func (x *expander) templates() {
 }
 
 func (x *expander) templateText(t templateBlock) (text []byte, ok bool) {
-	if t.Source.Set == t.Content.Set {
-		x.errorf(t.Range, "Unclear template", "A template has either source or content.")
+	if providers.Given(t.Source.Set, t.Content.Set, t.Path.Set) != 1 {
+		x.errorf(t.Range, "Unclear template", "A template has either source or content, or a path in the image.")
 		return nil, false
 	}
-	if t.Content.Set {
+	if !t.To.Set && !t.Path.Set {
+		x.errorf(t.Range, "Missing required argument", "The argument \"to\" is required: the path of the rendered file.")
+		return nil, false
+	}
+	if !t.Source.Set {
 		return []byte(t.Content.V), true
 	}
 	file := x.path(t.Source.V)
@@ -70,21 +78,25 @@ func (x *expander) templateText(t templateBlock) (text []byte, ok bool) {
 	return text, err == nil
 }
 
-// syntaxes are the quotings for files, by their extension.
-var syntaxes = map[string]rules.Quoting{
-	".json": rules.JSON, ".yaml": rules.YAML, ".yml": rules.YAML, ".sh": rules.Shell, ".bash": rules.Shell, ".xml": rules.XML,
-	".toml": rules.TOML, ".properties": rules.Properties, ".env": rules.Env,
-	".js": rules.JavaScript, ".mjs": rules.JavaScript, ".cjs": rules.JavaScript,
+func (x *expander) checkSyntax(b templateBlock, t images.Template) {
+	switch problem := t.Mistake(t.Content); {
+	case t.Syntax != "" && t.Syntax != rules.Go:
+		x.errorf(b.Syntax.At, "Unknown syntax", "syntax can only be %q, not %q.", rules.Go, t.Syntax)
+	case problem != "":
+		x.errorf(b.Source.Place(b.Content.At), "Unsuitable template", "In the template %q: %s", t.Name, problem)
+	case x.b.Envsubst != nil && (t.Conditional || t.Syntax != ""):
+		x.errorf(b.Range, "Envsubst has no conditions", "GNU envsubst knows neither ${NAME:+text}, ${NAME:?message} "+
+			"nor Go templates. Remove the envsubst block.")
+	case t.Syntax == "" && goAction.Match(t.Content):
+		x.ds = append(x.ds, diag.Warnf(b.Range, "Go template isn't rendered", "The template %q has actions with .Env, "+
+			"which stay as text. Set syntax = %q.", t.Name, rules.Go)...)
+	}
 }
 
+var goAction = lazy.Compile(`\{\{[^}\n]*\.Env\.`)
+
 // syntax returns the quoting that fits the rendered file, "" if there is none.
-func (t templateBlock) syntax() rules.Quoting {
-	known := syntaxes[strings.ToLower(path.Ext(t.To.V))]
-	if known == "" && strings.HasPrefix(path.Base(t.To.V), ".env.") {
-		return rules.Env
-	}
-	return known
-}
+func (t templateBlock) syntax() rules.Quoting { return images.QuotingOf(t.To.V) }
 
 // inOtherQuotes matches a string in single quotes that begins with a variable.
 var inOtherQuotes = lazy.Compile(`'\$\{?\w+\}?[^'"\n]*'`)
@@ -92,8 +104,9 @@ var inOtherQuotes = lazy.Compile(`'\$\{?\w+\}?[^'"\n]*'`)
 // unquoted returns the variables without a quoting whose values could break a file of a known syntax, and the secrets
 // in any other file.
 func (t templateBlock) unquoted(text []byte) (names []string) {
+	all := images.Template{Syntax: t.Syntax.V}.Names(text)
 	for _, v := range t.Variables.V {
-		used := regexp.MustCompile(`\$\{?` + regexp.QuoteMeta(v.Name) + `\b`).Match(text)
+		_, used := slices.BinarySearch(all, v.Name)
 		if used && !t.Quoting.Set && v.Quoting == "" && (t.syntax() != "" || v.File || guess.Name(v.Name)) {
 			names = append(names, v.Name)
 		}
@@ -124,7 +137,7 @@ func (x *expander) checkQuoting(t templateBlock, text []byte, names []string) {
 }
 
 // upperCase matches ${NAME} and the beginning of ${NAME:-default}.
-var upperCase = lazy.Compile(`\$\{([A-Z][A-Z0-9_]*)(?:\}|:-)`)
+var upperCase = lazy.Compile(`\$\{([A-Z][A-Z0-9_]*)(?:\}|:[-+?])`)
 
 // unlisted warns of references that were probably forgotten in variables. A shell replaces them itself.
 func (x *expander) unlisted(t templateBlock, text []byte) {

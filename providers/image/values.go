@@ -105,10 +105,10 @@ func (vs *Variables) FromCty(v cty.Value) error {
 }
 
 func setArgument(v *images.Variable, argument string, value cty.Value) error {
-	types := map[string]cty.Type{"default": cty.String, "quoting": cty.String, "file": cty.Bool}
+	types := map[string]cty.Type{"default": cty.String, "quoting": cty.String, "file": cty.Bool, "split": cty.Bool}
 	want, known := types[argument]
 	if !known {
-		return fmt.Errorf("the variable %s has the unknown argument %q: only default, quoting and file are supported",
+		return fmt.Errorf("the variable %s has the unknown argument %q: only default, quoting, file and split exist",
 			v.Name, argument)
 	}
 	value, err := convert.Convert(value, want)
@@ -120,6 +120,8 @@ func setArgument(v *images.Variable, argument string, value cty.Value) error {
 		v.Default = new(value.AsString())
 	case argument == "file":
 		v.File = value.True()
+	case argument == "split":
+		v.Split = value.True()
 	default:
 		var q Quoting
 		if err := q.FromCty(value); err != nil {

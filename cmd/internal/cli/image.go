@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,7 @@ images, together with everything else.`,
 
 func (a *app) imageBuild() *cobra.Command {
 	var f planFlags
-	var twice, detailed, load, push, orBuild bool
+	var twice, detailed, load, push, orBuild, shell bool
 	var tags []string
 	engine := ""
 	c := &cobra.Command{Use: "build [IMAGE...]", Short: "Builds changed images, and pushes or exports them",
@@ -30,7 +31,7 @@ func (a *app) imageBuild() *cobra.Command {
 		Long: `Builds all images of the configuration that changed, or only the given images, and
 pushes them to registries or exports them to files. It doesn't rebuild an image from the
 same recipe, files and base images. Uses the configuration of this directory (or of
--chdir).
+-chdir). Without one, it builds the directory's Dockerfile.
 
 With -push=false, it builds, tests and scans them, but writes nothing to registries or
 remote caches.
@@ -65,6 +66,7 @@ starts itself, or Docker's builder; "clusterform image doctor" checks them.`,
 		"build twice without a cache and compare; push and export nothing")
 	c.Flags().BoolVar(&load, "load", false, "load the images into the local Docker or podman, too")
 	engineFlag(c.Flags(), &engine)
+	c.Flags().BoolVar(&shell, "shell", false, "open a shell in a step that fails")
 	c.Flags().BoolVar(&f.expand, "expand", false, "show the operations")
 	c.Flags().BoolVar(&detailed, "detailed-exitcode", false,
 		"exit code 2 when something was built, 0 when all images were up to date")
@@ -74,6 +76,12 @@ starts itself, or Docker's builder; "clusterform image doctor" checks them.`,
 				"-tag pushes images, but -push=false and -check-reproducible don't. Remove one of the flags."))
 		}
 		f.noPush, f.onlyImages = !push, true
+		if shell && f.noCache {
+			return a.fail(problem("Conflicting flags", "-shell needs the cache. Remove -no-cache."))
+		}
+		if loneDockerfile(".") != "" { // it has no tags under which an image was tested
+			args, orBuild = slices.DeleteFunc(args, func(arg string) bool { return arg == "." }), true
+		}
 		if tags != nil && orBuild {
 			f.release = images.OrBuilds
 		} else if tags != nil {
@@ -86,6 +94,11 @@ starts itself, or Docker's builder; "clusterform image doctor" checks them.`,
 					return s.report(ds)
 				}
 				return s.report(imageops.Reproduce(s.ctx, s.Session, list))
+			}
+			if shell {
+				if ds := a.debugSteps(s, args); ds != nil {
+					return s.report(ds)
+				}
 			}
 			request := imageops.Request{Names: args, Options: f.options(), Expand: f.expand, Tags: tags}
 			list, built, ds := imageops.Build(s.ctx, s.Session, request)

@@ -47,7 +47,7 @@ func (a *app) imageRun() *cobra.Command {
 	var f planFlags
 	var env, publish, options []string
 	var detach bool
-	engine := ""
+	var engine, shell string
 	c := &cobra.Command{Use: "run IMAGE [ARGUMENT...]", Short: "Builds an image and runs it in the local Docker or podman",
 		Args: argsBetween(1, 1<<20, "an image of the configuration"),
 		Long: `Builds an image if it changed, loads it into the local Docker or podman, and starts a
@@ -56,11 +56,15 @@ container. It pushes nothing and writes no outputs.
 It publishes the exposed ports on the loopback address, under their own numbers if these
 are free, and prints them. ^C stops and removes the container. The exit code is that of
 the container. Write flags before the image; arguments after it replace the image's
-command.`,
+command.
+
+With -shell, it also opens the shell of another image, which sees the app's processes,
+network and files. The container ends with that shell.`,
 		Example: `  clusterform image run web
   clusterform image run -env=PORT=9000 -publish=9000:9000 web
   clusterform image run -option=--read-only -option=--tmpfs=/run/web web
-  clusterform image run -detach web`}
+  clusterform image run -detach web
+  clusterform image run -shell web`}
 	f.hostFlags.register(c.Flags())
 	c.Flags().SetInterspersed(false)
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "don't use the build cache")
@@ -71,6 +75,8 @@ command.`,
 	c.Flags().StringArrayVar(&options, "option", nil,
 		"another `OPTION` of docker run or podman run, such as --read-only; can be repeated")
 	c.Flags().BoolVar(&detach, "detach", false, "leave the container running, and print how to stop it")
+	c.Flags().StringVar(&shell, "shell", "", "open the shell of `IMAGE` beside the container")
+	c.Flags().Lookup("shell").NoOptDefVal = "busybox:stable"
 	engineFlag(c.Flags(), &engine)
 	c.ValidArgsFunction = completions(func() []string { return a.words(imageNames) })
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
@@ -97,7 +103,7 @@ command.`,
 			return fail(ds)
 		}
 		argv := []string{"run", "--pull=never"}
-		if detach {
+		if detach = detach || shell != ""; detach {
 			argv = append(argv, "--detach")
 		} else {
 			argv = append(argv, "--rm")
@@ -132,6 +138,9 @@ command.`,
 		id, err := cmd.Output()
 		if err != nil {
 			return a.fail(asList(err, "Container could not be started"))
+		}
+		if shell != "" {
+			return a.shellBeside(ctx, got.Engine, strings.TrimSpace(string(id)), shell, environ)
 		}
 		a.out.Println(fmt.Sprintf("The container is running. Stop it with:\n    %s rm -f %.12s", filepath.Base(got.Engine), id))
 		return exitOK

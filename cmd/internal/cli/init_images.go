@@ -9,9 +9,11 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
+const imagesFile = "images.cf.hcl"
+
 // writeImages converts a bake or Compose file into image blocks in a directory.
 func (a *app) writeImages(file, dir string, targets []string) diag.List {
-	path := filepath.Join(dir, "images.cf.hcl")
+	path := filepath.Join(dir, imagesFile)
 	if _, err := os.Lstat(path); err == nil {
 		return problem("File exists", "%s exists already. Rename it, or give another directory.", path)
 	}

@@ -42,21 +42,33 @@ of version control.
 
 If -from is a docker-bake.hcl or a Compose file, it writes images.cf.hcl instead,
 with an image block for each target of the default group, or each build section. It
-lists the settings that it can't convert.`,
+lists the settings that it can't convert.
+
+Beside a Dockerfile alone, or if -from is one, it builds and starts that image, and
+writes images.cf.hcl with the blocks for a minimal one. The exit code is 7 if the two
+images answer differently.`,
 		Example: `  clusterform init -from=production prod    a new directory with the recommended cluster
   clusterform init -from=compose.yaml       image blocks for its build sections
+  clusterform init -from=Dockerfile         a minimal image that behaves as this one
   clusterform init`}
 	f.register(c.Flags())
 	c.Flags().StringVar(&from, "from", "", "begin with the example `NAME`: "+strings.Join(examples.Names(), ", ")+
-		"; or with the images of a bake or Compose file")
+		"; or with the images of a Dockerfile, a bake or a Compose file")
 	var targets []string
 	c.Flags().StringSliceVar(&targets, "target", nil,
-		"convert the target, group or service `NAME` instead of the default ones; can be repeated")
+		"convert the stage, target, group or service `NAME` instead of the default ones; can be repeated")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		dir, gap := dirOf(args), ""
 		converts := bake.Reads(from)
+		if lone := loneDockerfile(dir); from == "" && lone != "" {
+			from = filepath.Join(dir, lone)
+		}
+		if isDockerfile(from) && !converts {
+			return a.proposeImage(ctx, f, from, dir, targets)
+		}
 		if targets != nil && !converts {
-			return a.fail(problem("Invalid flag value", "-target needs -from with a bake or Compose file."))
+			return a.fail(problem("Invalid flag value",
+				"-target needs -from with a Dockerfile, a bake or a Compose file."))
 		}
 		if from != "" {
 			gap = "\n" // after the list of written files

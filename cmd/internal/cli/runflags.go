@@ -223,6 +223,9 @@ func (a *app) open(ctx context.Context, h hostFlags, dir, operation string) (s *
 	}
 	o := a.sessionOptions(ctx, h, dir)
 	o.Bundle = from
+	if lone := loneDockerfile(dir); lone != "" && strings.HasPrefix(operation, "image ") {
+		o.Files = impliedFiles(dir, lone)
+	}
 	o.View = func(res *eval.Result) view.Run {
 		a.hide(res)
 		return a.newView(h, sourcesOf(res), operation)

@@ -20,7 +20,7 @@ import (
 
 const module = "github.com/clusterform/clusterform/"
 
-var sources = []*programs.Source{entrypoint.Renderer, entrypoint.Tester, onhost.Program}
+var sources = []*programs.Source{entrypoint.Renderer, entrypoint.Full, entrypoint.Tester, onhost.Program}
 
 func main() {
 	log.SetFlags(0)

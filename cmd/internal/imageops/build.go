@@ -8,6 +8,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/images"
+	"github.com/clusterform/clusterform/images/buildkit/solve"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"
@@ -170,4 +171,14 @@ func Reproduce(ctx context.Context, s *run.Session, list []*image.Handle) diag.L
 		}
 	}
 	return run.Ended(ctx, ds)
+}
+
+// Debug runs the steps of images, with their log in plain lines. A step that fails opens a shell.
+func Debug(ctx context.Context, s *run.Session, names []string, terminal *solve.Terminal, say func(string)) diag.List {
+	list, ds := Choose(s, names)
+	for i := 0; i < len(list) && ds == nil; i++ {
+		failure := s.Builders().Debug(ctx, list[i].Builder.Name, list[i].Product.Recipe, say, terminal)
+		ds = run.Ended(ctx, failed(failure, "Image could not be built"))
+	}
+	return ds
 }

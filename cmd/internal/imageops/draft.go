@@ -70,8 +70,11 @@ var (
 	notInNames = lazy.Compile(`^[^A-Za-z]+|[^\w-]+`)
 )
 
+// BlockName derives the name of a block from that of a directory or an image.
+func BlockName(text string) string { return cmp.Or(notInNames.ReplaceAllString(text, ""), "app") }
+
 func (d *Draft) setOriginal(original, name string) diag.List {
-	derived := func(text string) string { return cmp.Or(name, notInNames.ReplaceAllString(text, ""), "app") }
+	derived := func(text string) string { return cmp.Or(name, BlockName(text)) }
 	info, err := os.Stat(original)
 	switch label, isBlock := strings.CutPrefix(original, "image."); {
 	case err == nil:
@@ -138,14 +141,7 @@ func (d *Draft) setTests(s Shrinking) diag.List {
 		probes = []string{""}
 	}
 	for _, probe := range probes {
-		switch body := strings.TrimSpace(probe + "\n" + strings.Join(common, "\n")); {
-		case body == "":
-			d.tests = append(d.tests, "test {}\n")
-		case strings.Contains(body, "\n"):
-			d.tests = append(d.tests, "test {\n"+body+"\n}\n")
-		default:
-			d.tests = append(d.tests, "test { "+body+" }\n")
-		}
+		d.tests = append(d.tests, block("test", strings.TrimSpace(probe+"\n"+strings.Join(common, "\n")))+"\n")
 	}
 	return nil
 }
@@ -160,12 +156,12 @@ func needsShell(line string) bool {
 
 // Text returns the file. An empty survey gives the block that a survey needs.
 func (d *Draft) Text(survey *buildkit.Survey) []byte {
-	block, lines := "shrink", shrinkLines(survey.Outcome)
+	kind, lines := "shrink", shrinkLines(survey.Outcome)
 	if d.usedOnly {
 		step := cmp.Or(survey.Take, &take.Request{With: take.Names{List: []string{take.Config}}})
-		block, lines = "from = \"scratch\"\ntake", step.Lines()
+		kind, lines = "from = \"scratch\"\ntake", step.Lines()
 	}
-	body := fmt.Sprintf("%s%s {\nfrom = %s\n%s\n}\n\n%s", d.builder, block, d.from, strings.Join(lines, "\n"),
+	body := fmt.Sprintf("%s%s {\nfrom = %s\n%s\n}\n\n%s", d.builder, kind, d.from, strings.Join(lines, "\n"),
 		strings.Join(d.tests, ""))
 	text := fmt.Appendf(nil, "%simage %q {\n%s\n}\n", d.before, d.Name, strings.TrimSpace(body))
 	if formatted, ds := config.Format(text, d.File); !ds.HasErrors() {

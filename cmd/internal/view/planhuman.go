@@ -378,6 +378,12 @@ func (s *Stream) summaryLine(p *planfile.Outline, sum planfile.Summary, o PlanOp
 		if len(p.Passes) > 0 {
 			return s.paint(bold+yellow, "Nothing to do in this pass.") + " Other changes must be made on all hosts before the next pass."
 		}
+		isUnchecked := func(it planfile.OutlineItem) bool {
+			return it.Action == plan.Unknown && slices.Contains(p.NotHosts, it.Lane) && !it.Removal
+		}
+		if slices.ContainsFunc(p.Items, isUnchecked) {
+			return s.paint(bold+yellow, "No known differences.") + " Not everything could be checked; the notes say why."
+		}
 		if sum.Unknown > 0 {
 			return s.paint(bold+yellow, "Nothing to do now.") + fmt.Sprintf(" %s must wait; the notes say why.", plural(sum.Unknown, "removal"))
 		}

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
+	"github.com/distribution/reference"
 	"github.com/moby/buildkit/client"
 	"github.com/moby/buildkit/exporter/containerimage/exptypes"
 	gateway "github.com/moby/buildkit/frontend/gateway/client"
@@ -22,8 +24,24 @@ import (
 type Subject struct {
 	// Original describes its files and its configuration, without Accesses.
 	take.Original
-	ctx   context.Context
-	trial *trial
+	Config dockerspec.DockerOCIImageConfig
+	ctx    context.Context
+	trial  *trial
+	graph  *images.Graph
+}
+
+// Open returns the files of another image, by its reference. Those of "" and scratch are nil.
+func (s *Subject) Open(ref string) (take.Files, error) {
+	name, err := reference.ParseNormalizedNamed(ref)
+	if err != nil || ref == string(images.FromScratch) {
+		return nil, nil
+	}
+	from := images.Origin{Kind: images.FromRegistry, Name: reference.FamiliarString(reference.TagNameOnly(name))}
+	other, err := s.graph.Image(&images.Recipe{Stages: []*images.Stage{{From: from}}}, s.trial.image.Platform)
+	if err != nil {
+		return nil, err
+	}
+	return s.trial.open(s.ctx, other.State, other.Platform)
 }
 
 // Reply is what an app did in a probe.
@@ -31,13 +49,14 @@ type Reply struct {
 	// Failed is nil if the probe passed. Examine completes it with the reason and the app's output.
 	Failed error
 	// Answer is the answer to a URL, or the output of a program that ends.
-	Answer string
-	Trace  take.Trace
+	Answer       string
+	Trace        take.Trace
+	images.Start // of a watched test
 }
 
 // Probe runs a test, and traces it. With again, it doesn't accept the result of an earlier run.
 func (s *Subject) Probe(t images.Test, name string, again bool) (Reply, error) {
-	t.Traced, s.trial.graph.NoCache = true, again
+	t.Traced, t.Unstopped, s.trial.graph.NoCache = true, true, again
 	got, err := s.trial.complete(s.ctx, t, name, s.trial.files)
 	if failed, isVerdict := errors.AsType[*failedTest](err); isVerdict {
 		return Reply{Failed: failed}, nil
@@ -45,12 +64,12 @@ func (s *Subject) Probe(t images.Test, name string, again bool) (Reply, error) {
 	if t.Port == 0 {
 		got.answer = got.Output
 	}
-	return Reply{Answer: got.answer, Trace: got.trace}, err
+	return Reply{Answer: got.answer, Trace: got.trace, Start: got.Start}, err
 }
 
 // Examine makes the image of a recipe without a Dockerfile for the builder's own platform, and calls
-// use. It exports nothing.
-func (l *Solver) Examine(ctx context.Context, c *builder.Conn, m images.Make, say func(string),
+// use. It exports nothing. With a terminal, a command that fails opens a shell there.
+func (l *Solver) Examine(ctx context.Context, c *builder.Conn, m images.Make, say func(string), terminal *Terminal,
 	use func(*Subject) error) *Failure {
 	s, err := l.session(ctx, c, map[int]images.Make{0: m}, []int{0})
 	if err != nil {
@@ -61,12 +80,18 @@ func (l *Solver) Examine(ctx context.Context, c *builder.Conn, m images.Make, sa
 	log, p := newTrace(say), c.Native()
 	var refusal error // the builder returns errors as text
 	build := func(ctx context.Context, gw gateway.Client) (*gateway.Result, error) {
-		res, _, err := l.recipe(ctx, gw, &shared{bases: bases{dir: l.Bases}}, c, s, m, []ocispecs.Platform{p})
-		if err != nil {
-			return nil, err
+		g, subject := &shared{bases: bases{dir: l.Bases}}, &Subject{ctx: ctx}
+		res, _, err := l.recipe(ctx, gw, g, c, s, m, []ocispecs.Platform{p})
+		if err == nil {
+			subject.trial, err = l.newTrial(ctx, gw, c, res, p, false)
 		}
-		subject := &Subject{ctx: ctx}
-		if subject.trial, err = l.newTrial(ctx, gw, c, res, p, false); err != nil {
+		if err != nil && terminal != nil {
+			time.Sleep(300 * time.Millisecond) // the builder sends the step's last lines after its error
+			if problem := terminal.shell(ctx, gw, err); problem != nil {
+				say(problem.Error())
+			}
+		}
+		if err != nil {
 			return nil, err
 		}
 		files, err := subject.trial.open(ctx, subject.trial.files, p)
@@ -77,7 +102,7 @@ func (l *Solver) Examine(ctx context.Context, c *builder.Conn, m images.Make, sa
 		if err := json.Unmarshal(metaOf(res, exptypes.ExporterImageConfigKey, p), &image); err != nil {
 			return nil, err
 		}
-		subject.Original = images.Original(files, image)
+		subject.Original, subject.Config, subject.graph = images.Original(files, image), image.Config, g.graph
 		refusal = use(subject)
 		return gateway.NewResult(), nil
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -26,7 +27,7 @@ import (
 )
 
 // recipe solves a recipe for its platforms. The builder resolves the base images, pinned to the
-// digests that the plan saw. If the start check fails, it returns both the result and a *failedTest.
+// digests that the plan saw. If the start check fails, the error is a *failedTest.
 func (l *Solver) recipe(ctx stdcontext.Context, gw gateway.Client, g *shared, c *builder.Conn, s *buildSession, m images.Make, want []ocispecs.Platform) (*gateway.Result, images.Input, error) {
 	r, input, pins := m.Product.Recipe, m.Input, m.Input.Pins()
 	input.Bases = map[string]string{}
@@ -152,7 +153,10 @@ func (l *Solver) connectGraph(ctx stdcontext.Context, gw gateway.Client, g *shar
 	g.planned = planned
 	if g.graph == nil {
 		g.graph = images.NewGraph(c.Native(), nil, nil)
-		g.graph.Run, g.graph.FixedTimes = s.ID(), l.Env(epochVariable) != ""
+		g.graph.Run = s.ID()
+		if epoch, err := strconv.ParseInt(l.Env(epochVariable), 10, 64); err == nil {
+			g.graph.Epoch = &epoch
+		}
 		g.graph.NoCache, g.graph.Proxies = g.fresh, s.proxies
 	}
 	g.graph.Resolve, g.graph.Load, g.graph.Warn = resolve, l.loader(ctx), l.Warn

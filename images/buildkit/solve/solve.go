@@ -74,7 +74,7 @@ type Work struct {
 	Fresh bool
 	Say   func(int, string)
 	// Done gets the result of each image: its digest, or why there is none. An image that failed a
-	// test has both, and is in the store under the name Rejected.
+	// test and may lack files has both, and is in the store under the name Rejected.
 	Done func(int, string, *Failure)
 }
 
@@ -104,9 +104,15 @@ func (l *Solver) Build(ctx stdcontext.Context, c *builder.Conn, w Work) {
 		for _, k := range group {
 			solves.Go(func() {
 				t := newTrace(func(line string) { w.Say(k, line) })
-				digest, err := l.solve(ctx, c, s, graph, makes[k], t)
+				digest, err := l.solve(ctx, c, s, graph, makes[k], t, false)
 				if test, failed := errors.AsType[*failedTest](err); failed {
-					w.Done(k, digest, test.failure(t))
+					f := test.failure(t)
+					if test.cure == "" && lacksFiles.MatchString(f.Err.Error()+f.Output) {
+						// The failure stands without a cause.
+						digest, _ = l.solve(ctx, c, s, &shared{bases: bases{dir: l.Bases}}, makes[k],
+							newTrace(func(string) {}), true)
+					}
+					w.Done(k, digest, f)
 					return
 				}
 				if err != nil {
@@ -156,8 +162,17 @@ type shared struct {
 	triggered bool
 }
 
-// solve builds one image for all its platforms and takes it into the store.
-func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession, g *shared, m images.Make, t *trace) (string, error) {
+// lacksFiles matches the failure of a test whose cause may show in the files of the image.
+var lacksFiles = regexp.MustCompile(`(?i)status (12[67]|73)|no such file|not found|missing|can.?t (start|open|find)|` +
+	`cannot (start|open|find)|permission denied|cert|ssl|tls|x509|pkix|time ?zone`)
+
+// solve builds one image for all its platforms and takes it into the store. An image that was rejected is only
+// exported to look for the cause.
+func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession, g *shared, m images.Make, t *trace,
+	rejected bool) (string, error) {
+	if rejected {
+		m.Product = &images.Product{Recipe: m.Product.Recipe, Ignore: []string{images.Untested}}
+	}
 	p := m.Product
 	r := p.Recipe
 	want, err := c.Platforms(r)
@@ -234,12 +249,12 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 		} else {
 			res, input, err = l.recipe(ctx, gw, g, c, s, m, want)
 		}
-		if err == nil {
+		if err == nil && !rejected {
 			err = l.test(ctx, gw, c, g, p, res, want)
 		}
-		// A rejected image is only exported to look for the cause.
-		if err != nil && (!errors.As(err, &failed) || failed.cure != "") {
+		if err != nil {
 			errors.As(err, &placed)
+			errors.As(err, &failed)
 			return nil, err
 		}
 		if g.triggered {
@@ -269,7 +284,7 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	if placed != nil {
 		return "", placed
 	}
-	if err != nil && failed != nil {
+	if failed != nil {
 		return "", failed
 	}
 	if err != nil {
@@ -293,12 +308,9 @@ func (l *Solver) solve(ctx stdcontext.Context, c *builder.Conn, s *buildSession,
 	if err != nil {
 		return "", err
 	}
-	if failed != nil {
+	if rejected {
 		// Without its input, no later run takes the image for current.
-		if l.Store.Add(Rejected(m), images.Input{}, desc) != nil {
-			return "", failed
-		}
-		return desc.Digest.String(), failed
+		return desc.Digest.String(), l.Store.Add(Rejected(m), images.Input{}, desc)
 	}
 	if err := l.Store.Add(m.Name(), input, desc); err != nil {
 		return "", fmt.Errorf("the image cannot be kept: %w", err)

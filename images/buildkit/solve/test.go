@@ -96,7 +96,7 @@ func (l *Solver) test(ctx context.Context, gw gateway.Client, c *builder.Conn, g
 		if x.sources = sources; len(want) > 1 {
 			x.on = " on " + platforms.FormatAll(p)
 		}
-		if err := l.runTests(ctx, x, r); err != nil {
+		if err := l.runTests(ctx, x, product); err != nil {
 			return err
 		}
 	}
@@ -136,10 +136,11 @@ func (l *Solver) warnOfLostConfig(r *images.Recipe, sources []images.Source, con
 }
 
 // runTests runs the tests of an image for one platform, and warns of what the app has missed in them.
-func (l *Solver) runTests(ctx context.Context, x *trial, r *images.Recipe) error {
+func (l *Solver) runTests(ctx context.Context, x *trial, p *images.Product) error {
 	var runs []run
+	r := p.Recipe
 	for _, t := range r.Tests {
-		t.Traced = x.sources != nil
+		t.Traced, t.Unstopped = x.sources != nil, slices.Contains(p.Ignore, images.IgnoresStop)
 		got, err := x.pass(ctx, t, t.Describe()+x.on)
 		if err != nil {
 			return err
@@ -148,6 +149,9 @@ func (l *Solver) runTests(ctx context.Context, x *trial, r *images.Recipe) error
 			l.warn(diag.Warnf(t.At, "Script lacks programs", "%s passes its %s, but a script doesn't find these "+
 				"programs: %s. Add them to the image, or remove them from the script.",
 				r.Addr, got.name, strings.Join(missing, ", ")))
+		}
+		if got.stop != "" {
+			l.warnOfStop(r, t, x.image.Config, got.stop)
 		}
 		if got.trace.Gap != "" {
 			l.warn(diag.Warnf(t.At, "Test isn't traced", "%s passes its %s, but may lack files that the app looks "+
@@ -158,6 +162,21 @@ func (l *Solver) runTests(ctx context.Context, x *trial, r *images.Recipe) error
 	missed, err := x.missed(ctx, r.Addr, runs)
 	l.warn(missed)
 	return err
+}
+
+func (l *Solver) warnOfStop(r *images.Recipe, t images.Test, c ocispecs.ImageConfig, problem string) {
+	remedy := "Have the app end on this signal, or set stopsignal to the one that it expects"
+	switch {
+	case !strings.Contains(problem, "process 1"):
+	case r.Dockerfile != nil:
+		remedy = "Start the app with an init such as tini, or declare an image with from = " + r.Addr +
+			" and init = true"
+	default:
+		remedy = "Set init = true"
+	}
+	l.warn(diag.Warnf(t.At, "App doesn't stop", "Platforms stop %s with %s, but the app %s. So they kill it after its "+
+		"grace period.\n\n%s. Otherwise set allow = [%q].", r.Addr, cmp.Or(c.StopSignal, "SIGTERM"), problem, remedy,
+		images.IgnoresStop))
 }
 
 // finished builds the image of a result for one platform, so that a failing step isn't taken for a

@@ -43,6 +43,7 @@ type run struct {
 	name string
 	images.Start
 	answer string
+	stop   string // what is wrong with the end of a server
 	trace  take.Trace
 }
 
@@ -76,6 +77,9 @@ func (x *trial) run(ctx context.Context, t images.Test, name string, files llb.S
 	got := run{test: t, name: name, Output: textOf(ctx, ref, images.TestOutput)}
 	if t.URL != "" {
 		got.answer = textOf(ctx, ref, images.TestAnswer)
+	}
+	if t.Port != 0 {
+		got.stop = textOf(ctx, ref, images.TestStop)
 	}
 	if t.IsWatched() {
 		got.Start, err = images.ParseStart([]byte(textOf(ctx, ref, images.StartReport)))
@@ -193,7 +197,7 @@ func (x *trial) inStage(ctx context.Context, t images.Test, name string, source 
 			accounts[file] = []byte(strings.TrimSuffix(own, "\n") + "\n" + textOf(ctx, stage, file))
 		}
 	}
-	t.Traced = true
+	t.Traced, t.Unstopped = true, true
 	got, err := x.complete(ctx, t, name+" in "+source.Name, source.Under(x.files, accounts))
 	return got.trace.Accesses, err == nil && got.Status == 0 && !got.Unsettled
 }

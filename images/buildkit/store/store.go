@@ -290,6 +290,12 @@ func (s *Store) Recall(layer string) []byte {
 	return data
 }
 
+// Remembers reports whether Recall has something for a layer.
+func (s *Store) Remembers(layer string) bool {
+	_, err := os.Stat(filepath.Join(s.Dir, layersDir, encoded(layer)))
+	return err == nil
+}
+
 // Remember keeps what was found in a layer. If that fails, it will be found again.
 func (s *Store) Remember(layer string, data []byte) {
 	dir := filepath.Join(s.Dir, layersDir)

@@ -1,6 +1,10 @@
 package rules
 
-import "bytes"
+import (
+	"bytes"
+	"strconv"
+	"strings"
+)
 
 // header names the format. Another number is another format.
 const header = "clusterform templates 1"
@@ -8,6 +12,12 @@ const header = "clusterform templates 1"
 // Encode validates s and writes it as lines of a keyword and its text, for example
 //
 //	clusterform templates 1
+//	init false
+//	argument ${DATABASE}
+//	wait 60 ${DATABASE}
+//	before migrate
+//	word --all
+//	required DATABASE
 //	template server.properties
 //	source /.clusterform/0
 //	target /etc/app/server.properties
@@ -19,7 +29,7 @@ const header = "clusterform templates 1"
 //	quoting url
 //	from file
 //
-// After a variable, the lines quoting and from are about that variable. These two, mode and owner are left
+// After a variable, the lines quoting, from and split are about that variable. Lines are left
 // out where the defaults apply. Backslashes and newlines inside a text are escaped (\\ and \n); nothing else is.
 // The same Spec gives the same bytes.
 func (s Spec) Encode() ([]byte, error) {
@@ -41,6 +51,40 @@ func (s Spec) Encode() ([]byte, error) {
 		}
 		out = append(out, '\n')
 	}
+	variables := func(list []Variable) {
+		for _, v := range list {
+			if v.Default == nil {
+				line("required", v.Name)
+			} else {
+				line("default", v.Name+" "+*v.Default)
+			}
+			if v.Quoting != "" {
+				line("quoting", string(v.Quoting))
+			}
+			if v.File {
+				line("from", "file")
+			}
+			if v.Split {
+				line("split", "words")
+			}
+		}
+	}
+	if s.Init != nil {
+		line("init", strconv.FormatBool(*s.Init))
+	}
+	for _, text := range s.Arguments {
+		line("argument", text)
+	}
+	for _, w := range s.Waits {
+		line("wait", strconv.Itoa(w.Seconds)+" "+w.Address)
+	}
+	for _, command := range s.Before {
+		line("before", command[0])
+		for _, word := range command[1:] {
+			line("word", word)
+		}
+	}
+	variables(s.Variables)
 	for _, t := range s.Templates {
 		line("template", t.Name)
 		line("source", t.Source)
@@ -54,19 +98,10 @@ func (s Spec) Encode() ([]byte, error) {
 		if t.Quoting != "" {
 			line("quoting", string(t.Quoting))
 		}
-		for _, v := range t.Variables {
-			if v.Default == nil {
-				line("required", v.Name)
-			} else {
-				line("default", v.Name+" "+*v.Default)
-			}
-			if v.Quoting != "" {
-				line("quoting", string(v.Quoting))
-			}
-			if v.File {
-				line("from", "file")
-			}
+		if t.Syntax != "" {
+			line("syntax", t.Syntax)
 		}
+		variables(t.Variables)
 	}
 	return out, nil
 }
@@ -99,7 +134,7 @@ func (s *Spec) add(keyword, text string) bool {
 		return true
 	}
 	if len(s.Templates) == 0 {
-		return false
+		return s.Startup.add(keyword, text)
 	}
 	t := &s.Templates[len(s.Templates)-1]
 	switch keyword {
@@ -117,26 +152,55 @@ func (s *Spec) add(keyword, text string) bool {
 		return t.Mode != 0
 	case "owner":
 		t.Owner = text
-	case "quoting":
-		if n := len(t.Variables); n > 0 {
-			t.Variables[n-1].Quoting = Quoting(text)
-		} else {
-			t.Quoting = Quoting(text)
+	case "syntax":
+		t.Syntax = text
+		return text == Go
+	default:
+		if keyword != "quoting" || len(t.Variables) > 0 {
+			return addVariable(&t.Variables, keyword, text)
 		}
-	case "from":
-		if len(t.Variables) == 0 || text != "file" {
-			return false
-		}
-		t.Variables[len(t.Variables)-1].File = true
-	case "required":
-		t.Variables = append(t.Variables, Variable{Name: text})
-	case "default":
-		name := text[:identifier([]byte(text))]
-		if len(name) == len(text) || text[len(name)] != ' ' {
-			return false
-		}
-		value := text[len(name)+1:]
-		t.Variables = append(t.Variables, Variable{Name: name, Default: &value})
+		t.Quoting = Quoting(text)
+	}
+	return true
+}
+
+func (s *Startup) add(keyword, text string) bool {
+	switch last := len(s.Before) - 1; {
+	case keyword == "init":
+		s.Init = new(text == "true")
+	case keyword == "argument":
+		s.Arguments = append(s.Arguments, text)
+	case keyword == "wait":
+		limit, address, _ := strings.Cut(text, " ")
+		seconds, err := strconv.Atoi(limit)
+		s.Waits = append(s.Waits, Wait{address, seconds})
+		return err == nil
+	case keyword == "before":
+		s.Before = append(s.Before, []string{text})
+	case keyword == "word" && last >= 0:
+		s.Before[last] = append(s.Before[last], text)
+	default:
+		return addVariable(&s.Variables, keyword, text)
+	}
+	return true
+}
+
+func addVariable(list *[]Variable, keyword, text string) bool {
+	switch last := len(*list) - 1; {
+	case keyword == "required":
+		*list = append(*list, Variable{Name: text})
+	case keyword == "default":
+		name, value, found := strings.Cut(text, " ")
+		*list = append(*list, Variable{Name: name, Default: &value})
+		return found
+	case last < 0:
+		return false
+	case keyword == "quoting":
+		(*list)[last].Quoting = Quoting(text)
+	case keyword == "from" && text == "file":
+		(*list)[last].File = true
+	case keyword == "split" && text == "words":
+		(*list)[last].Split = true
 	default:
 		return false
 	}

@@ -1,8 +1,9 @@
 package rules
 
-import "slices"
-
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // FileSuffix follows the name of a variable in that of another one, which names a file with its value.
 const FileSuffix = "_FILE"
@@ -10,7 +11,7 @@ const FileSuffix = "_FILE"
 // Container is where a template gets its values.
 type Container struct {
 	Lookup func(name string) (value string, set bool)
-	Read   func(path string) ([]byte, error)
+	Read   func(path string) ([]byte, error) // nil reads no files
 }
 
 // Failure is why a template can't be rendered. Its text never contains a value.
@@ -30,7 +31,7 @@ func (t Template) Fill(text []byte, c Container) ([]byte, *Failure) {
 	for _, v := range t.Variables {
 		value, _ := c.Lookup(v.Name)
 		path, _ := c.Lookup(v.Name + FileSuffix)
-		if value != "" || path == "" || !v.File && !contains(missing, v.Name) {
+		if value != "" || path == "" || c.Read == nil || !v.File && !slices.Contains(missing, v.Name) {
 			continue
 		}
 		content, err := c.Read(path)
@@ -52,20 +53,8 @@ func (t Template) Fill(text []byte, c Container) ([]byte, *Failure) {
 		})
 	}
 	if missing != nil {
-		return nil, &Failure{StatusMissing, "not set and without a default: " + join(missing)}
+		text := "not set and without a default: " + strings.Join(missing, ", ")
+		return nil, &Failure{StatusMissing, strings.Join(append([]string{text}, d.demands...), "; ")}
 	}
 	return d.quoted(t.Quoting)
-}
-
-func contains(names []string, name string) bool {
-	return slices.Contains(names, name)
-}
-
-func join(names []string) string {
-	var s strings.Builder
-	s.WriteString(names[0])
-	for _, n := range names[1:] {
-		s.WriteString(", " + n)
-	}
-	return s.String()
 }

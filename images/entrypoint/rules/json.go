@@ -1,6 +1,9 @@
 package rules
 
-import "unicode/utf8"
+import (
+	"strings"
+	"unicode/utf8"
+)
 
 // json finds strings and other scalars (RFC 8259). A string ends with its line, so a variable can also have
 // this quoting in a file with similar strings and other comments, such as JavaScript.
@@ -57,6 +60,12 @@ func escaped(value string) (text, problem string) {
 		}
 	}
 	return string(out), ""
+}
+
+// JSONString returns a value in double quotes.
+func JSONString(value string) string {
+	text, _ := escaped(strings.ToValidUTF8(value, string(utf8.RuneError)))
+	return `"` + text + `"`
 }
 
 func appendEscape(out []byte, r rune) []byte {

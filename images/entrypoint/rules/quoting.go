@@ -97,6 +97,9 @@ func (d draft) quoted(template Quoting) ([]byte, *Failure) {
 			text = append(text, r.value...) // it may have quotes or brackets of its own
 			continue
 		}
+		if escapes := len(text) - len(bytes.TrimRight(text, `\`)); r.quoting == JavaScript && escapes%2 == 1 {
+			text = text[:len(text)-1] // bundlers write \${NAME} between backquotes
+		}
 		r.at = len(text)
 		text, gaps = append(text, gap), append(gaps, r)
 	}

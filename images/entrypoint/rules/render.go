@@ -1,6 +1,9 @@
 package rules
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // Render replaces the references to the listed variables in text and returns the
 // result, or the names of the variables that are missing, in listed order. lookup
@@ -19,12 +22,14 @@ import "bytes"
 //     is unset or empty. The default goes up to the brace that closes the
 //     reference, on the same line, and is itself a template: ${A:-${B:-c}}. With
 //     no such brace it is no reference. GNU envsubst leaves this form alone.
-//   - No other operator is one: ${NAME-default}, ${NAME:?text} stay as they are.
+//   - ${NAME:+text} is the text, another template, if NAME has a value, and else nothing.
+//   - ${NAME:?text} is the value. Without one NAME is missing, and the text says why.
+//   - No other operator is one: ${NAME-default} stays as it is.
 //   - The listed default is the variable's value when the environment does not set
 //     it or sets it to nothing, so it wins over one in the text.
 //   - A listed variable that is unset and has no listed default is missing, also
 //     when the text does not use it; but not when the text refers to it by
-//     ${NAME:-default} only.
+//     ${NAME:-default} or ${NAME:+text} only, or only in a text that is left out.
 //   - A variable set to nothing that has no default is replaced by nothing.
 func Render(text []byte, variables []Variable, lookup func(name string) (value string, set bool)) (rendered []byte, missing []string) {
 	d, missing := substitute(text, variables, lookup)
@@ -42,6 +47,8 @@ func Render(text []byte, variables []Variable, lookup func(name string) (value s
 type draft struct {
 	text       []byte
 	references []reference
+	// demands are the texts of ${NAME:?text}, for the names that have no value.
+	demands []string
 }
 
 // reference is a value, and its place in a text.
@@ -70,7 +77,19 @@ func substitute(text []byte, variables []Variable, lookup func(string) (string, 
 			missing = append(missing, v.Name)
 		}
 	}
-	return draft{r.out, r.references}, missing
+	return draft{r.out, r.references, r.demands}, missing
+}
+
+// Names returns each name that follows $ or ${ in a text, once.
+func Names(text []byte) (names []string) {
+	for _, rest := range bytes.Split(text, []byte("$"))[1:] {
+		rest = bytes.TrimPrefix(rest, []byte("{"))
+		if n := identifier(rest); n > 0 {
+			names = append(names, string(rest[:n]))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // state is what is known of a listed variable, and how the text refers to it.
@@ -84,6 +103,7 @@ type renderer struct {
 	text       []byte
 	out        []byte
 	references []reference
+	demands    []string
 	listed     map[string]*state
 	// closing holds where the defaults being rendered end, innermost last: a
 	// default is rendered in place, its closing brace is skipped.
@@ -127,21 +147,38 @@ func (r *renderer) dollar(at int) int {
 			return r.replace(s, after)
 		case len(rest) > 0 && rest[0] == '}':
 			return r.replace(s, after+1)
-		case len(rest) > 1 && rest[0] == ':' && rest[1] == '-':
+		case len(rest) > 1 && rest[0] == ':' && among(rest[1], "-+?"):
 			if end := closingBrace(rest[2:]); end >= 0 {
-				s.inline = true
-				end += after + 2
-				if s.value != "" {
-					r.insert(s.reference)
-					return end + 1
-				}
-				r.closing = append(r.closing, end)
-				return after + 2
+				return r.operate(s, rest[1], after+2, after+2+end)
 			}
 		}
 	}
 	r.out = append(r.out, '$')
 	return at + 1
+}
+
+// operate handles a reference with an operator, whose text lies between start and end.
+func (r *renderer) operate(s *state, operator byte, start, end int) int {
+	s.inline = true
+	switch hasValue := s.value != ""; {
+	case operator == '?' && !hasValue:
+		s.set, s.plain = false, true
+		if end > start {
+			r.demands = append(r.demands, string(r.text[start:end]))
+		}
+	case operator == '+' && !hasValue:
+		for _, name := range Names(r.text[start:end]) {
+			if other := r.listed[name]; other != nil {
+				other.inline = true
+			}
+		}
+	case operator == '+' || !hasValue:
+		r.closing = append(r.closing, end)
+		return start
+	default:
+		r.insert(s.reference)
+	}
+	return end + 1
 }
 
 func (r *renderer) replace(s *state, next int) int {

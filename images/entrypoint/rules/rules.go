@@ -5,9 +5,9 @@
 //
 // It is compiled into the entrypoint program, whose size is limited, so it
 // imports nothing but a few small packages of the standard library; in particular
-// not fmt, os or anything of this module.
+// not fmt or anything of this module.
 //
-// Start reading at Render, then Template.Fill.
+// Start reading at Render, then Template.Fill and Startup.
 package rules
 
 // Places in the image.
@@ -33,16 +33,21 @@ const (
 	StatusUsage         = 64  // there is no app to start
 	StatusSpec          = 65  // the encoded Spec is damaged or of another format
 	StatusUnreadable    = 66  // a template, the file of a variable or the Spec cannot be read
+	StatusUnavailable   = 69  // an address doesn't answer in time
 	StatusUnwritable    = 73  // a rendered file cannot be written
 	StatusMissing       = 78  // a variable is not set and has no default, or its value can't be quoted
 	StatusNotExecutable = 126 // the app is there and cannot be run
 	StatusNotFound      = 127 // the app, or the interpreter it names, is not there
 )
 
-// Spec lists the templates of an image in the order in which they are rendered.
+// Spec says what the entrypoint of an image does.
 type Spec struct {
-	Templates []Template
+	Startup
+	Templates []Template // in the order in which they are rendered
 }
+
+// Go is the Syntax of a template with the actions of Go's text/template.
+const Go = "go"
 
 // Template is one file to render.
 type Template struct {
@@ -59,6 +64,7 @@ type Template struct {
 	Variables []Variable
 	// Quoting is that of variables without their own; "" writes values unchanged.
 	Quoting Quoting
+	Syntax  string // "" or Go
 }
 
 // ModeFor returns the mode of the rendered file when this user renders it.
@@ -76,9 +82,10 @@ func (t Template) ModeFor(uid int) uint32 {
 // required: the app is not started while the environment does not set it.
 type Variable struct {
 	Name    string
-	Default *string // applies when the variable is unset or empty
-	Quoting Quoting
-	File    bool // the file that NAME_FILE names comes before defaults
+	Default *string `json:",omitempty"` // applies when the variable is unset or empty
+	Quoting Quoting `json:",omitempty"`
+	File    bool    `json:",omitempty"` // the file that NAME_FILE names comes before defaults
+	Split   bool    `json:",omitempty"` // an argument with it becomes as many as it has words
 }
 
 // Error is a mistake in a Spec, a full sentence without the final period.
@@ -101,6 +108,9 @@ func ValidName(name string) bool {
 // Validate reports the first mistake: an unusable name or path, a name listed
 // twice, two templates with one target, or a target that is its own source.
 func (s Spec) Validate() error {
+	if err := validVariables("", s.Variables); err != nil {
+		return err
+	}
 	targets := map[string]string{}
 	for _, t := range s.Templates {
 		in := "template \"" + t.Name + "\": "
@@ -128,20 +138,27 @@ func (s Spec) Validate() error {
 			return Error(in + "template \"" + other + "\" is rendered to " + t.Target + " too")
 		}
 		targets[t.Target] = t.Name
-		listed := map[string]bool{}
-		for _, v := range t.Variables {
-			switch {
-			case !ValidName(v.Name):
-				return Error(in + "\"" + v.Name + "\" cannot be the name of a variable")
-			case listed[v.Name]:
-				return Error(in + "variable " + v.Name + " is listed twice")
-			case !v.Quoting.valid():
-				return Error(in + "the quoting of " + v.Name + " is unknown")
-			case v.Default != nil && hasNUL(*v.Default):
-				return Error(in + "the default of " + v.Name + " has a NUL byte, which no variable can hold")
-			}
-			listed[v.Name] = true
+		if err := validVariables(in, t.Variables); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func validVariables(in string, variables []Variable) error {
+	listed := map[string]bool{}
+	for _, v := range variables {
+		switch {
+		case !ValidName(v.Name):
+			return Error(in + "\"" + v.Name + "\" cannot be the name of a variable")
+		case listed[v.Name]:
+			return Error(in + "variable " + v.Name + " is listed twice")
+		case !v.Quoting.valid():
+			return Error(in + "the quoting of " + v.Name + " is unknown")
+		case v.Default != nil && hasNUL(*v.Default):
+			return Error(in + "the default of " + v.Name + " has a NUL byte, which no variable can hold")
+		}
+		listed[v.Name] = true
 	}
 	return nil
 }

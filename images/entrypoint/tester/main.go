@@ -4,12 +4,15 @@
 // the image needs neither a shell nor a client.
 //
 //	tester [-user USER [-home DIRECTORY]] [-port PORT [-host HOST -path PATH]] [-contains TEXT] [-trace] -timeout TIME -- APP [ARGUMENT...]
+//	tester -retime SECONDS DIRECTORY
 //
 // It starts as root in a network of its own, and starts the app as a container engine would. Without
 // a port, the app must exit with status 0. If the test fails, the last line of the output says why.
 // If it passes, files beside the tester have the beginning of the app's "output", that of its "answer"
 // to the request, and with -trace the "trace" of the paths that it used. The exit status of a failed
 // test is 1, or 2 if tracing may have caused the failure.
+// A server then gets the signal of -stop, and the file "stop" says what is wrong with its end.
+// With -retime, it prepares Python's bytecode for a take step; see retime.go.
 // With -report FILE, it only records what the app does, or exits with 3 at the time limit; see watch.go.
 //
 // Start reading at test.run; start.go starts the app, ask.go is its client, and tracer.go follows it.
@@ -22,24 +25,27 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 )
 
 type test struct {
 	user, home, host, path, contains string
 	report                           string
-	port                             int
+	port, signal                     int
 	timeout, idle                    time.Duration
 	args                             []string
 	trace                            *trace // nil doesn't trace
-	answer                           *head
+	answer, stopped                  *head
 }
 
 func main() {
 	if os.Args[0] == launcher {
 		launch(os.Args[1], os.Args[2:])
 	}
-	t := test{answer: &head{}}
+	t := test{answer: &head{}, stopped: &head{}}
+	seconds := flag.Int64("retime", -1, "time that the sources in a directory will get")
+	flag.IntVar(&t.signal, "stop", 0, "number of the signal that stops a server")
 	traced := flag.Bool("trace", false, "record the paths that the app uses")
 	flag.StringVar(&t.user, "user", "", "user or user:group of the app")
 	flag.StringVar(&t.home, "home", "", "value of HOME; default: the home directory of the user")
@@ -51,13 +57,19 @@ func main() {
 	flag.StringVar(&t.report, "report", "", "file that gets the app's status and output, instead of a verdict")
 	flag.DurationVar(&t.idle, "idle", time.Second, "with -report, idle time after which the app counts as started")
 	flag.Parse()
-	t.args = flag.Args()
+	if t.args = flag.Args(); *seconds >= 0 {
+		if err := retime(flag.Arg(0), uint32(*seconds)); err != nil {
+			fmt.Println(err)
+			os.Exit(1)
+		}
+		return
+	}
 	if *traced {
 		t.trace = &trace{}
 	}
 	var output head
 	err := t.run(io.MultiWriter(os.Stdout, &output))
-	results := map[string][]byte{"output": output, "answer": *t.answer}
+	results := map[string][]byte{"output": output, "answer": *t.answer, "stop": *t.stopped}
 	if *traced {
 		results["trace"] = t.trace.encode()
 	}
@@ -93,7 +105,10 @@ func (t test) run(out io.Writer) error {
 	}
 	defer a.stop()
 	if t.port != 0 {
-		return t.awaitAnswer(a)
+		if err = t.awaitAnswer(a); err == nil && t.signal != 0 {
+			_, err = io.WriteString(t.stopped, a.end(syscall.Signal(t.signal), gracePeriod))
+		}
+		return err
 	}
 	select {
 	case <-a.ended:

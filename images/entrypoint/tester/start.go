@@ -117,6 +117,38 @@ func notStarted(program string, err error) error {
 	return fmt.Errorf("%s can't start: %w", program, cmp.Or(errors.Unwrap(err), err))
 }
 
+// gracePeriod is Docker's default.
+const gracePeriod = 10 * time.Second
+
+// end stops the app as a platform does. It says what is wrong with that, or returns "".
+func (a *app) end(signal syscall.Signal, limit time.Duration) string {
+	if !handles(a.pid, signal) {
+		return "has no handler for it, and process 1 then ignores a signal"
+	}
+	_ = syscall.Kill(a.pid, signal) // it may be gone
+	select {
+	case <-a.ended:
+		return ""
+	case <-time.After(limit):
+		return fmt.Sprintf("still runs %v later", limit)
+	}
+}
+
+// handles reports whether a process catches or blocks a signal. Source: proc_pid_status(5).
+func handles(pid int, signal syscall.Signal) bool {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	// A thread doesn't block the signals that it is waiting for.
+	waitsIn, _ := os.ReadFile(fmt.Sprintf("/proc/%d/wchan", pid))
+	for line := range strings.Lines(string(status)) {
+		name, text, _ := strings.Cut(line, ":")
+		mask, _ := strconv.ParseUint(strings.TrimSpace(text), 16, 64)
+		if (name == "SigCgt" || name == "SigBlk") && mask>>(signal-1)&1 != 0 {
+			return true
+		}
+	}
+	return err != nil || signal == syscall.SIGKILL || bytes.Contains(waitsIn, []byte("sigtimedwait"))
+}
+
 // stop kills the app with its children, and waits for the rest of their output.
 func (a *app) stop() {
 	_ = syscall.Kill(-a.pid, syscall.SIGKILL) // they may be gone

@@ -19,14 +19,15 @@ const unsettled = -1
 var errUnsettled = errors.New("the app is still busy at the time limit")
 
 // watch starts the app and writes what happens to the report, without a verdict. The first line is the
-// exit status, or 0 for an app that still runs. The end of the output follows.
+// exit status, or 0 for an app that still runs, and the ports that it listens on. The end of the output follows.
 func (t test) watch() error {
 	var output tail
-	status := 1
+	status, ports := 1, ""
 	if a, err := t.start(&output); err != nil {
 		fmt.Fprintln(&output, err)
 	} else {
 		status = t.settle(a, othersWork)
+		ports = strings.Join(listening(), " ")
 		a.stop()
 	}
 	if status == unsettled {
@@ -35,7 +36,8 @@ func (t test) watch() error {
 	if status != 0 && t.disturbed() {
 		return fmt.Errorf("the program ended with exit status %d", status)
 	}
-	return os.WriteFile(t.report, fmt.Appendf(nil, "%d\n%s", status, output), 0o644)
+	first := strings.TrimSpace(fmt.Sprint(status, " ", ports))
+	return os.WriteFile(t.report, fmt.Appendf(nil, "%s\n%s", first, output), 0o644)
 }
 
 // settle waits until the app ends or has been idle for long enough, and returns its status. A fixed

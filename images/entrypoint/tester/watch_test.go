@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 )
@@ -18,7 +19,8 @@ func TestReport(t *testing.T) {
 		if err := start.watch(); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := os.ReadFile(start.report); string(got) != want {
+		// Here the ports are those of this machine.
+		if got, err := os.ReadFile(start.report); regexp.MustCompile(` \d+`).ReplaceAllString(string(got), "") != want {
 			t.Errorf("%s: %q, %v", script, got, err)
 		}
 	}

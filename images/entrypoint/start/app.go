@@ -1,4 +1,6 @@
-package main
+//go:build linux
+
+package start
 
 import (
 	"bytes"
@@ -19,7 +21,7 @@ func become(app []string) {
 	err := syscall.ENOENT
 	found := "" // the last file that was there but did not start
 	if name != "" && bytes.IndexByte([]byte(name), '/') >= 0 {
-		err = start(name, app)
+		err = execute(name, app)
 		found = name
 	} else if name != "" {
 		path, set := syscall.Getenv("PATH")
@@ -37,7 +39,7 @@ func become(app []string) {
 			if len(dir) > 0 {
 				file = string(dir) + "/" + name
 			}
-			e := start(file, app)
+			e := execute(file, app)
 			if e == syscall.ENOENT && err == syscall.ENOENT && exists(file) {
 				found = file
 			}
@@ -66,9 +68,9 @@ func become(app []string) {
 	}
 }
 
-// start runs the file and returns only when that failed. A script without an
+// execute runs the file and returns only when that failed. A script without an
 // interpreter line is given to the shell, if there is one, as execvp does.
-func start(file string, app []string) syscall.Errno {
+func execute(file string, app []string) syscall.Errno {
 	err := errno(syscall.Exec(file, app, syscall.Environ()))
 	if err == syscall.ENOEXEC && isText(head(file)) {
 		args := append([]string{app[0], file}, app[1:]...)

@@ -1,7 +1,10 @@
-package main
+//go:build linux
+
+package start
 
 import (
 	"bytes"
+	"strconv"
 	"syscall"
 
 	"github.com/clusterform/clusterform/images/entrypoint/rules"
@@ -112,7 +115,8 @@ func create(dir string) (string, int, syscall.Errno) {
 	for {
 		var now syscall.Timeval
 		syscall.Gettimeofday(&now)
-		path := dir + "/.clusterform-" + decimal(syscall.Getpid()) + "-" + decimal(int(now.Usec)) + decimal(int(now.Sec)&0xffff)
+		path := dir + "/.clusterform-" + strconv.Itoa(syscall.Getpid()) + "-" +
+			strconv.Itoa(int(now.Usec)) + strconv.Itoa(int(now.Sec)&0xffff)
 		fd, err := again(func() (int, error) {
 			return syscall.Open(path, syscall.O_WRONLY|syscall.O_CREAT|syscall.O_EXCL|syscall.O_CLOEXEC, rules.FileMode)
 		})
