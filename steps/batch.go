@@ -41,8 +41,16 @@ func CompileBatch(b plan.Batch, paths Paths) (Message, func([]Result) []plan.Out
 		first = []int{0}
 	}
 	ops := make([]plan.Operation, len(m.Items)) // of the items
-	last := make([]int, len(b.Steps))           // item that ends a step; -1 for a step without operations
-	ends := make([][]int, len(b.Steps))
+	ends := make([][]int, len(b.Steps))         // what must have succeeded for each step
+	// all returns one item that stands for several.
+	all := func(items []int) []int {
+		if len(items) == 1 {
+			return items
+		}
+		m.Items = append(m.Items, Item{Script: ":", Test: true, After: items, Name: "all of them", Step: -1, Op: -1})
+		ops = append(ops, nil)
+		return []int{len(m.Items) - 1}
+	}
 	for s, st := range b.Steps {
 		after := append([]int(nil), first...)
 		for _, a := range st.After {
@@ -51,7 +59,7 @@ func CompileBatch(b plan.Batch, paths Paths) (Message, func([]Result) []plan.Out
 			}
 			after = append(after, ends[a]...)
 		}
-		last[s] = -1
+		var abreast []int // the latest items, which don't wait for each other
 		for o, op := range st.Ops {
 			script, err := CompileOp(op)
 			switch {
@@ -63,23 +71,28 @@ func CompileBatch(b plan.Batch, paths Paths) (Message, func([]Result) []plan.Out
 			case toTheEnd(op):
 				script = unheard(op, script)
 			}
-			if last[s] >= 0 {
-				after = []int{last[s]}
+			if abreast != nil && !unordered(op) {
+				after, abreast = all(abreast), nil
 			}
 			m.Items = append(m.Items, Item{Script: script, After: after, Name: st.Key + ": " + st.Ops[o].Describe(), Step: s, Op: o})
 			ops = append(ops, op)
-			last[s] = len(m.Items) - 1
+			abreast = append(abreast, len(m.Items)-1)
 		}
 		// What depends on a step without operations depends on that step's own dependencies.
-		ends[s] = []int{last[s]}
-		if last[s] < 0 {
-			ends[s] = after
+		if ends[s] = after; abreast != nil {
+			ends[s] = all(abreast)
 		}
 	}
 	m, by := together(m, ops)
 	m.Keep = outputBytes
 	items := m.Items
 	return m, func(rs []Result) []plan.Outcome { return outcomes(b, items, by, rs) }, nil
+}
+
+func unordered(op plan.Operation) bool {
+	write, _ := op.(WriteFile)
+	dir, _ := op.(MakeDir)
+	return write.Unordered || dir.Unordered
 }
 
 // toTheEnd reports whether an operation must not end half way because the connection

@@ -8,6 +8,12 @@ import (
 
 // anyFile is a fact about a path, whatever was asked of it; one with a digest if there is any.
 func anyFile(p string, facts plan.Facts) (FileFact, bool) {
+	if f, ok := (File{Path: p, Digest: true}).In(facts); ok {
+		return f, true
+	}
+	if f, ok := (File{Path: p}).In(facts); ok && f.Kind != Regular {
+		return f, true
+	}
 	var best FileFact
 	found := false
 	for k, v := range facts {

@@ -34,6 +34,8 @@ type WriteFile struct {
 	Validate string
 	// Backup keeps a copy of the replaced file, so that it can be restored.
 	Backup bool
+	// Unordered: it needn't wait for the operation before it, so it may happen although that one fails.
+	Unordered bool
 }
 
 // Upload is a local file, or a part of one, to bring to a host.
@@ -123,6 +125,7 @@ type MakeDir struct {
 	Path         string
 	Mode         fs.FileMode
 	Owner, Group string
+	Unordered    bool // as in WriteFile
 }
 
 func (o MakeDir) Describe() string { return "make directory " + o.Path }

@@ -85,6 +85,9 @@ func (r *reader) compileFiles() {
 		}
 		for _, q := range files {
 			out.Facts[q.Key()] = fileFact(q, got[q.Path], contents[q.Path])
+			if q.Digest && q.Content > 0 { // so that anyFile needn't search
+				out.Facts[File{Path: q.Path, Digest: true}.Key()] = got[q.Path]
+			}
 		}
 		return nil
 	}

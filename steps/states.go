@@ -31,10 +31,10 @@ const Gone = "absent"
 // is brought only to be removed again isn't listed.
 func States(ops []plan.Operation, facts plan.Facts) []plan.ReplacedObject {
 	var out []plan.ReplacedObject
+	index := map[[2]string]int{}
 	add := func(t plan.ReplacedObject) {
-		i := slices.IndexFunc(out, func(x plan.ReplacedObject) bool { return x.Kind == t.Kind && x.ID == t.ID })
-		if i < 0 {
-			out = append(out, t)
+		if i, listed := index[[2]string{t.Kind, t.ID}]; !listed {
+			index[[2]string{t.Kind, t.ID}], out = len(out), append(out, t)
 		} else {
 			out[i].Kept = out[i].Kept || t.Kept
 		}

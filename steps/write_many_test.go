@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,16 +38,18 @@ func TestTogether(t *testing.T) {
 	for i, it := range got.Items {
 		lines = append(lines, fmt.Sprintf("%d %s: %s %v %v", i, it.Name, strings.ReplaceAll(it.Script, "\n", ";"), it.After, by[i]))
 	}
-	own := `; cf_own root:root "$cf_t" || cf_undone 'its owner cannot be set'; fi;`
+	write := func(p, text string) string {
+		return "if cf_within " + p + "; then printf %s '" + text + `' >"$cf_t" || cf_full; fi;`
+	}
 	want := []string{
 		"0 ledger:  [] {-1 -1}", "1 : old /a [0] {-1 -1}", "2 : old /b [0] {-1 -1}", "3 : old /x [0] {-1 -1}",
-		`4 3 files: cf_k=0 cf_n= cf_w=;trap 'eval "rm -rf -- $cf_n $cf_w"; exit 143' HUP INT TERM;cf_rooms '';` +
-			`if cf_within /c; then umask 0137; printf %s '3' >"$cf_t" || cf_full` + own +
-			`if cf_ahead /d; then umask 0137; printf %s '4' >"$cf_t" || cf_full` + own +
-			`if cf_within /e; then umask 0137; printf %s '' >"$cf_t" || cf_full` + own + "cf_flush_all [0] {-1 -1}",
-		"5 2 files of /: cf_j=0;case $cf_r0 in 0) cf_move '' c e ;; esac;exit $cf_j [4] {4 -1}",
-		`6 : cf_moved "$cf_r5" '' c [0 4] {4 5}`, `7 : cf_moved "$cf_r5" '' e [0 4] {4 5}`,
-		"8 : cf_put /d [0 6 4] {4 -1}", "9 clearing up: cf_leave '';cf_clear /c /d /e [] {-1 -1}", "10 : old /c [0] {-1 -1}", "11 : last [6 10] {-1 -1}"}
+		`4 3 files: trap 'cf_clear '\'''\''; exit 143' HUP INT TERM;cf_rooms '';umask 0137;` +
+			write("/c", "3") + write("/d", "4") + write("/e", "") + "cf_settle 0640 root:root; [0] {-1 -1}",
+		"5 renaming files: cf_j=0;cf_move '' 0$cf_r0 c;exit $cf_j [4] {4 -1}",
+		`6 : [ "$cf_r5" = 0 ] || cf_moved /c [0 4] {4 5}`,
+		"7 renaming files: cf_j=0;cf_move '' 0$cf_r0$cf_r6 d 0$cf_r0 e;exit $cf_j [4] {4 -1}",
+		`8 : [ "$cf_r7" = 0 ] || cf_moved /d [0 6 4] {4 7}`, `9 : [ "$cf_r7" = 0 ] || cf_moved /e [0 4] {4 7}`,
+		"10 clearing up: cf_clear '' [] {-1 -1}", "11 : old /c [0] {-1 -1}", "12 : last [6 11] {-1 -1}"}
 	if a, b := strings.Join(lines, "\n"), strings.Join(want, "\n"); a != b {
 		t.Errorf("got\n%s\nwant\n%s", a, b)
 	}
@@ -143,6 +146,53 @@ func TestManyFiles(t *testing.T) {
 		must(t, do(t, sh, dir, Restore{Path: p("it's b")}))
 		if mustRead(t, p("it's b")) != "old" {
 			t.Error("not put back")
+		}
+	})
+}
+
+// Files that make their own directories share processes, whatever their modes are. Their steps keep their order.
+func TestManyFilesWithParents(t *testing.T) {
+	needRoot(t)
+	eachShell(t, func(t *testing.T, sh []string) {
+		dir := t.TempDir()
+		b := plan.Batch{Steps: []plan.Step{{Ops: []plan.Operation{Command{Label: "fail", Script: "exit 1"}}}}}
+		name := func(i int) string { return fmt.Sprintf("%s/top/d%d/f", dir, i) }
+		for i := 1; i <= 9; i++ {
+			b.Steps = append(b.Steps, plan.Step{Ops: []plan.Operation{MakeDir{Path: filepath.Dir(name(i))},
+				WriteFile{Path: name(i), Content: []byte("x"), Mode: 0o640 + fs.FileMode(i%2)*0o4110, Owner: "nobody"}}})
+		}
+		b.Steps[9].After = []int{0}
+		m, _, err := CompileBatch(b, testPaths(dir))
+		processes := slices.DeleteFunc(m.Items, func(it Item) bool { return it.Test })
+		if err != nil || len(processes) != 5 {
+			t.Errorf("%d items start processes; want the command, directories, content, renames, clearing up: %v",
+				len(processes), err)
+		}
+		out := batch(t, sh, dir, b)
+		for i := 1; i < 9; i++ {
+			f, _ := File{Path: name(i)}.In(ask(t, sh, File{Path: name(i)}).Facts)
+			if out[i].Failed != -1 || f.Owner != "nobody" || f.Mode != 0o640+uint32(i%2)*0o4110 {
+				t.Errorf("%d: %+v %+v", i, out[i], f)
+			}
+		}
+		if got := names(t, dir+"/top"); !out[9].Skipped || strings.Contains(got, "d9") {
+			t.Errorf("the step after a failure: %+v; %s", out[9], got)
+		}
+	})
+}
+
+// A step fails with any of its unordered operations, and the others happen.
+func TestUnorderedOperations(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh []string) {
+		dir := t.TempDir()
+		var ops []plan.Operation
+		for _, name := range []string{"a", "none/b", "c"} {
+			ops = append(ops, WriteFile{Path: dir + "/" + name, Content: []byte("x"), Mode: 0o644, Unordered: true})
+		}
+		touch := []plan.Operation{Command{Label: "touch", Script: "touch " + dir + "/later"}}
+		out := batch(t, sh, dir, plan.Batch{Steps: []plan.Step{{Ops: ops}, {Ops: touch, After: []int{0}}}})
+		if got := names(t, dir); out[0].Failed != 1 || !out[1].Skipped || got != "a c" {
+			t.Errorf("%+v; %s", out, got)
 		}
 	})
 }

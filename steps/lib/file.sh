@@ -39,12 +39,15 @@ cf_full() {
   cf_undone "writing to $cf_d failed"
 }
 
-# cf_own OWNER:GROUP FILE: changes the owner, unless a new file of root's has it already.
+# cf_own OWNER:GROUP FILE...: changes the owner, unless new files of root's have it already.
 cf_own() {
-  case $1 in
-  root:root | root:) if [ -O / ] && [ -G / ] && [ -O "$2" ] && [ -G "$2" ]; then return 0; fi ;;
-  esac
-  chown -h -- "$1" "$2"
+  cf_whom=$1
+  shift
+  for cf_y; do
+    case $cf_whom in root:root | root:) [ -O / ] && [ -G / ] && [ -O "$cf_y" ] && [ -G "$cf_y" ] && continue ;; esac
+    chown -h -- "$cf_whom" "$@"
+    return
+  done
 }
 
 # cf_keep_private PATH: sets cf_bits and cf_account to the mode and owner of a file that not everybody may read.
@@ -101,6 +104,12 @@ cf_keep() {
   umask 022
 }
 
+# cf_keep_one PATH NAME: cf_keep for one of many, which doesn't end the item. Most need no more than a second name.
+cf_keep_one() {
+  cf_keepable "$2" || return 0
+  { [ -f "$1" ] && ! [ -L "$1" ] && [ -d "${cf_b%/*}" ] && ln -- "$1" "$cf_b" 2>/dev/null; } || ( cf_keep "$1" "$2" )
+}
+
 # cf_remove {PATH NAME}...: removes files, each after a copy of it is kept as NAME, unless
 # that is empty.
 cf_remove() {
@@ -108,11 +117,7 @@ cf_remove() {
   while [ "$cf_h" -lt $# ]; do
     cf_h=$((cf_h + 2))
     eval "cf_p=\${$((cf_h - 1))} cf_e=\${$cf_h}"
-    if [ -n "$cf_e" ] && cf_keepable "$cf_e"; then
-      # Most of them need no more than a second name.
-      { [ -f "$cf_p" ] && ! [ -L "$cf_p" ] && [ -d "${cf_b%/*}" ] && ln -- "$cf_p" "$cf_b" 2>/dev/null; } ||
-        ( cf_keep "$cf_p" "$cf_e" ) || { cf_j=1; continue; }
-    fi
+    [ -z "$cf_e" ] || cf_keep_one "$cf_p" "$cf_e" || { cf_j=1; continue; }
     cf_n="$cf_n \"\${$((cf_h - 1))}\""
   done
   [ -z "$cf_n" ] || eval "rm -f -- $cf_n" || cf_j=1
@@ -217,33 +222,6 @@ cf_dir() {
   chmod "0$2" -- "$1"
 }
 
-# cf_dirs MODE OWNER:GROUP PATH...: makes plain directories, each as cf_dir does, as
-# far as that is possible. OWNER is root or nothing.
-cf_dirs() {
-  cf_h=$1 cf_u=$2 cf_j=0
-  shift 2
-  for cf_p; do
-    shift
-    if [ -d "$cf_p" ]; then
-      ( cf_dir "$cf_p" "$cf_h" "$cf_u" ) || cf_j=1
-    elif [ -e "$cf_p" ] || [ -L "$cf_p" ]; then
-      printf '%s\n' "$cf_p exists and is not a directory." >&2
-      cf_j=1
-    else
-      set -- "$@" "$cf_p"
-    fi
-  done
-  [ $# = 0 ] || { mkdir -m "$cf_h" -- "$@" 2>/dev/null && cf_label "$@"; } || for cf_p; do
-    # One within another, one whose parent is missing, one that cannot be made.
-    if [ -d "$cf_p" ]; then cf_label "$cf_p"; else ( cf_dir "$cf_p" "$cf_h" "$cf_u" ) || cf_j=1; fi
-  done
-  for cf_p; do
-    [ "$cf_u" = : ] || ! [ -d "$cf_p" ] || cf_own "$cf_u" "$cf_p" || cf_j=1
-    ! [ -g "$cf_p" ] || chmod "0$cf_h" -- "$cf_p" || cf_j=1
-  done
-  exit "$cf_j"
-}
-
 # cf_sweep DIR NAME...: removes all entries but these.
 cf_sweep() {
   cf_d=$1
@@ -262,136 +240,4 @@ cf_link() {
   cf_begin "$1"
   ln -s -- "$2" "$cf_t" || cf_undone "the link cannot be made"
   cf_rename
-}
-
-# Many small files are written together: all of their content and one flush first
-# (cf_ahead or cf_within, cf_flush_all), then a rename for each (cf_put) or for those
-# of a directory (cf_move), then cf_clear for those that were not wanted in the end.
-#
-# What is renamed at once waits, under its own name, in a directory within the one
-# it belongs to: the room. Its name has the configuration in it, whose lock says
-# that no other run is at work in its rooms.
-
-# cf_stale DIR: clears rooms there that a killed run left. One of prod-eu is none of
-# prod.
-cf_stale() {
-  for cf_o in "$1/.clusterform-tmp-${cf_state##*/}-"*; do
-    if [ -d "$cf_o" ] && [ "${cf_o%-*}" = "$1/.clusterform-tmp-${cf_state##*/}" ] && [ "${cf_o##*-}" != "$cf_x" ]; then
-      rm -rf -- "$cf_o"
-    fi
-  done
-}
-
-# cf_rooms DIR...: makes a room in each that exists.
-cf_rooms() {
-  cf_w= cf_k=0
-  for cf_d; do
-    [ -d "$cf_d/" ] || continue
-    cf_stale "$cf_d"
-    cf_k=$((cf_k + 1))
-    eval "cf_e$cf_k=\$cf_d/.clusterform-tmp-\${cf_state##*/}-\$cf_x"
-    cf_w="$cf_w \"\$cf_e$cf_k\""
-  done
-  umask 077
-  [ -z "$cf_w" ] || eval "mkdir -- $cf_w" || cf_die "Nothing can be written there."
-  cf_k=0
-}
-
-# cf_ahead PATH: begins a file whose place will be checked by cf_put; fails when
-# there is no directory for it.
-cf_ahead() {
-  [ -d "${1%/*}/" ] || return 1
-  cf_place "$1"
-  cf_note
-}
-
-# cf_within PATH: begins a file in its room; fails when there is none.
-cf_within() {
-  [ -d "${1%/*}/.clusterform-tmp-${cf_state##*/}-$cf_x" ] || return 1
-  cf_place "$1"
-  cf_t=${1%/*}/.clusterform-tmp-${cf_state##*/}-$cf_x/${1##*/}
-  cf_note
-}
-
-# cf_note: remembers the temporary file for cf_flush_all.
-cf_note() {
-  cf_n="$cf_n \"\${cf_f$cf_k}\""
-  eval "cf_f$cf_k=\$cf_t"
-  cf_k=$((cf_k + 1))
-}
-
-# cf_flush_all: brings all of them to the disk. An old sync flushes everything.
-cf_flush_all() { [ "$cf_k" = 0 ] || eval "sync $cf_n 2>/dev/null" || cf_die "They couldn't be flushed to disk."; }
-
-# cf_put PATH: renames what was written ahead.
-cf_put() {
-  cf_t=${1%/*}/.${1##*/}.clusterform-tmp-$cf_x
-  if [ -d "$1" ]; then
-    if [ -L "$1" ]; then rm -f -- "$1"; else cf_die "$1 cannot be written: it is a directory."; fi
-  fi
-  [ -e "$cf_t" ] || cf_die "$1 cannot be written: the directory ${1%/*} does not exist."
-  cf_acl "$cf_t" "$1" || cf_die "$1 cannot be written: its ACL cannot be kept."
-  cf_labels || exec mv -f -- "$cf_t" "$1"
-  mv -f -- "$cf_t" "$1" && cf_label "$1"
-}
-
-# cf_move DIR NAME...: renames files of a room into their directory, all that can be;
-# sets cf_j to 1 when one cannot.
-cf_move() {
-  cf_d=$1 cf_t=$1/.clusterform-tmp-${cf_state##*/}-$cf_x
-  shift
-  if ! [ -d "$cf_t" ]; then
-    printf '%s\n' "Nothing can be written to $cf_d: the directory $cf_d does not exist." >&2
-    cf_j=1
-    return
-  fi
-  cf_n= cf_k=0
-  for cf_o; do
-    cf_k=$((cf_k + 1))
-    if [ -d "$cf_d/$cf_o" ]; then
-      if ! [ -L "$cf_d/$cf_o" ]; then
-        printf '%s\n' "$cf_d/$cf_o cannot be written: it is a directory." >&2
-        cf_j=1
-        continue
-      fi
-      rm -f -- "$cf_d/$cf_o"
-    fi
-    cf_acl "$cf_t/$cf_o" "$cf_d/$cf_o" || { cf_j=1; continue; }
-    cf_n="$cf_n \"\$cf_t/\${$cf_k}\""
-  done
-  [ -n "$cf_n" ] || return 0
-  eval "mv -f -- $cf_n \"\$cf_d/\"" || cf_j=1
-  if cf_labels; then
-    for cf_o; do shift; set -- "$@" "$cf_d/$cf_o"; done
-    cf_label "$@"
-  fi
-}
-
-# cf_moved STATUS DIR NAME: whether cf_move, which ended like that, renamed the file.
-# It runs in the shell of the message.
-cf_moved() {
-  [ "$1" = 0 ] && return
-  [ -d "$2/.clusterform-tmp-${cf_state##*/}-$cf_x" ] && ! [ -e "$2/.clusterform-tmp-${cf_state##*/}-$cf_x/$3" ]
-}
-
-# cf_leave DIR...: removes the rooms there that are empty, as they are when all went
-# well.
-cf_leave() {
-  for cf_o; do
-    shift
-    cf_o=$cf_o/.clusterform-tmp-${cf_state##*/}-$cf_x
-    if [ -d "$cf_o" ]; then set -- "$@" "$cf_o"; fi
-  done
-  [ $# = 0 ] || rmdir -- "$@" 2>/dev/null
-  :
-}
-
-# cf_clear PATH...
-cf_clear() {
-  for cf_p; do
-    cf_o=${cf_p%/*}/.${cf_p##*/}.clusterform-tmp-$cf_x
-    if [ -e "$cf_o" ]; then rm -f -- "$cf_o"; fi
-    cf_o=${cf_p%/*}/.clusterform-tmp-${cf_state##*/}-$cf_x
-    if [ -e "$cf_o" ]; then rm -rf -- "$cf_o"; fi
-  done
 }

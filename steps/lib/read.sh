@@ -58,9 +58,11 @@ cf_regular() {
 
 # cf_absences PATH...: the number of each absent path and an empty text, each ended by NUL.
 cf_absences() {
-  cf_k=0
+  cf_k=0 cf_none=
   for cf_o; do
-    if cf_absent "$cf_o"; then printf '%s\000\000' "$cf_k"; fi
+    # Nothing is below a directory that is missing.
+    case $cf_o in "${cf_none:-//}"/*) ;; *) cf_absent "$cf_o" && if [ "$cf_links" = 0 ]; then cf_none=$cf_way; fi ;; esac &&
+      printf '%s\000\000' "$cf_k"
     cf_k=$((cf_k + 1))
   done
 }

@@ -84,7 +84,8 @@ func (h *lane) relay(ctx context.Context, b plan.Batch, on func(step int, text s
 				op, err = h.all.relayed(ctx, o)
 			case steps.WriteFile:
 				if steps.ProgramOf(o) == nil {
-					continue
+					op, err = steps.Inlined(o), nil
+					break
 				}
 				o.Upload, err = o.Upload.Built(ctx, func(text string) { on(i, text) })
 				op = o

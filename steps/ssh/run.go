@@ -12,6 +12,9 @@ import (
 	"github.com/clusterform/clusterform/steps/api"
 )
 
+// heaviest is the steps.Weight at which a message ends. The host's shell holds all of it in memory.
+const heaviest = 8 << 20
+
 // run is a running batch.
 type run struct {
 	*api.Batch
@@ -32,12 +35,13 @@ func (h *lane) Run(ctx context.Context, b plan.Batch, on func(plan.Progress)) ([
 func (r *run) parts(ctx context.Context) error {
 	ledger := r.Ledger
 	var part []api.Spot
+	weight := 0
 	send := func() error {
 		if len(part) == 0 && ledger == nil {
 			return nil
 		}
 		err := r.message(ctx, ledger, part)
-		ledger, part = nil, nil
+		ledger, part, weight = nil, nil, 0
 		return err
 	}
 	for s, st := range r.Steps {
@@ -53,6 +57,11 @@ func (r *run) parts(ctx context.Context) error {
 			pipes = pipes && r.h.machine == nil
 			if !waits && !calls && !tunnels && !reboots && !delegates && !pipes {
 				part = append(part, api.Spot{Step: s, Op: o})
+				if weight += steps.Weight(op); weight > heaviest {
+					if err := send(); err != nil {
+						return err
+					}
+				}
 				continue
 			}
 			if r.Finished[s] > o { // made together with another call

@@ -55,6 +55,7 @@ func (h *Host) do(op plan.Operation) error {
 			n.Content = o.Secret.Reveal()
 		case o.Content == nil && o.Upload != nil:
 			n.Digest, n.Size = o.Upload.Digest, o.Upload.Size
+			n.Content = string(steps.Inlined(o).(steps.WriteFile).Content)
 		}
 		if old := h.Files[o.Path]; o.KeepsPrivate && old.Kind == steps.Regular && old.Mode&0o004 == 0 {
 			n.Mode, o.Owner, o.Group = old.Mode, old.Owner, old.Group
