@@ -55,21 +55,79 @@ func File(name string, content []byte) bool {
 	if PrivateKey(content) || netrc.find(text) != nil { // these have several lines
 		return true
 	}
+	if slices.Contains(codeExtensions, path.Ext(name)) {
+		return slices.ContainsFunc(strings.Split(text, "\n"), inCode)
+	}
 	for line := range strings.Lines(text) {
-		verdict, known := lineVerdicts.Load(line)
-		if !known {
-			verdict = Text(noValue.ReplaceAllString(line, ""))
-			lineVerdicts.Store(strings.Clone(line), verdict)
-		}
-		if verdict.(bool) {
+		if lineVerdicts.of(line, func() bool { return Text(noValue.ReplaceAllString(line, "")) }) {
 			return true
 		}
 	}
 	return false
 }
 
-// lineVerdicts remembers the lines of files: those of a template are mostly the same on all hosts.
-var lineVerdicts sync.Map
+// FileInTree is File for one that came with its directory and its mode. It knows only keys and files of variables:
+// code, documents and translations often speak of passwords.
+func FileInTree(name string, content []byte) bool {
+	if ext := path.Ext(name); ext == ".env" || strings.HasPrefix(path.Base(name), ".env.") ||
+		slices.Contains(keyStores, ext) {
+		return File(name, content)
+	}
+	return PrivateKey(content)
+}
+
+// codeExtensions are those of programming languages, in which only a string can be a secret.
+var codeExtensions = []string{".py", ".rb", ".php", ".js", ".mjs", ".cjs", ".ts", ".go", ".java", ".pl", ".pm", ".lua"}
+
+// stringSetting matches a name that gets a string of one word.
+var stringSetting = lazy.Compile(`(\w+)["']?\]?[ \t]*(?:=>?|:)[ \t]*["']([^"'\s]{6,})["']`)
+
+// inCode is Text for a line of a program.
+func inCode(line string) bool {
+	if !strings.ContainsAny(line, `"'`) {
+		return false
+	}
+	return slices.ContainsFunc(forms, func(f form) bool { return f.find(line) != nil }) ||
+		slices.ContainsFunc(stringSetting.FindAllStringSubmatch(line, -1), func(m []string) bool {
+			return byName(m[1], m[2])
+		})
+}
+
+// settingLine matches NAME=VALUE, and "NAME": "VALUE" of JSON.
+var settingLine = lazy.Compile(`(?m)^[ \t]*(?:([\w.-]+)=["']?|"([\w.-]+)": ")(.*?)["']?,?$`)
+
+var secretSettings memo[string]
+
+// SecretSetting returns the name of the first Setting in a daemon's file that looks like a secret; "" for none.
+func SecretSetting(text string) (name string) {
+	for line := range strings.Lines(text) {
+		name = secretSettings.of(line, func() string {
+			if m := settingLine.FindStringSubmatch(line); m != nil && Setting(m[1]+m[2], m[3]) {
+				return m[1] + m[2]
+			}
+			return ""
+		})
+		if name != "" {
+			break
+		}
+	}
+	return name
+}
+
+// memo remembers answers about short texts. The lines of a template and the names of settings are mostly the same on
+// all hosts.
+type memo[T any] struct{ answers sync.Map }
+
+func (m *memo[T]) of(text string, answer func() T) T {
+	known, is := m.answers.Load(text)
+	if !is {
+		known = answer()
+		m.answers.Store(strings.Clone(text), known) // the text may be part of a large file
+	}
+	return known.(T)
+}
+
+var lineVerdicts memo[bool]
 
 // noValue matches a separator that a sentence, code or HTML follows. A plan can afford to hide such a text, but a file
 // that is closed for it locks its readers out.

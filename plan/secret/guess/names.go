@@ -2,7 +2,6 @@ package guess
 
 import (
 	"strings"
-	"sync"
 	"unicode"
 
 	"github.com/clusterform/clusterform/plan/lazy"
@@ -47,10 +46,10 @@ var publicNames = anyOf(
 var loginLabel = anyOf(`(?i)HAPROXY_\d+_(AUTH|USERLIST_HEAD)|` +
 	`traefik\.\S*(auth\.(basic|digest)|(basic|digest)auth\.users)|com\.df\.users\b|caddy(_\d+)?\.\S*basic_?auth`)
 
-// namePattern remembers its answers, because these patterns are slow and all hosts have the same few names.
+// namePattern remembers its answers, because these patterns are slow.
 type namePattern struct {
 	rows    *lazy.Regexp
-	answers sync.Map
+	answers memo[bool]
 }
 
 func anyOf(rows ...string) *namePattern {
@@ -58,12 +57,7 @@ func anyOf(rows ...string) *namePattern {
 }
 
 func (p *namePattern) MatchString(name string) bool {
-	if answer, known := p.answers.Load(name); known {
-		return answer.(bool)
-	}
-	answer := p.rows.MatchString(name)
-	p.answers.Store(strings.Clone(name), answer) // the name may be part of a large file
-	return answer
+	return p.answers.of(name, func() bool { return p.rows.MatchString(name) })
 }
 
 // byName reports whether a setting has the name of a secret, and a value that can be one.

@@ -18,7 +18,21 @@ func inShell(text string) bool {
 	if err != nil {
 		return amongWords(wordsOf(text))
 	}
-	for node := range syntax.Preorder(script) {
+	inComment := func(c syntax.Comment) bool { return inNode(&c, text) }
+	return slices.ContainsFunc(script.Last, inComment) || slices.ContainsFunc(script.Stmts, func(s *syntax.Stmt) bool {
+		// The text of a statement has neither its comments nor its here-documents.
+		if len(s.Comments) > 0 || strings.Contains(text, "<<") {
+			return inNode(s, text)
+		}
+		return statements.of(text[s.Pos().Offset():s.End().Offset()], func() bool { return inNode(s, text) })
+	})
+}
+
+var statements memo[bool]
+
+// inNode is inShell for a part of the script text.
+func inNode(part syntax.Node, text string) bool {
+	for node := range syntax.Preorder(part) {
 		found := false
 		switch n := node.(type) {
 		case *syntax.Comment:

@@ -64,6 +64,8 @@ var forms = []form{
 	{`"auth"`, lazy.Compile(`"auth"\s*:\s*"([\w+/=]{8,})"`)},
 	// An element of XML, as in Maven's settings.xml.
 	{"</", lazy.Compile(`(?i)<[\w.-]*(?:password|passphrase|secret|token)>\s*([^<\s]+)\s*</`)},
+	// A constant of PHP, as in WordPress' wp-config.php.
+	{"define", lazy.Compile(`define\s*\(\s*["']\w*(?:PASSWORD|SECRET|_KEY|_SALT)["']\s*,\s*["']([^"']+)`)},
 	// The log of Marathon: the variables of a definition and of docker inspect, and its own flags.
 	{"EnvVarString(", lazy.Compile(`EnvVarString\((.*?)\)[,)]`)},
 	{`\"Env\"`, lazy.Compile(`\\"Env\\": \[(.*?)\\n *\]`)},
@@ -125,9 +127,17 @@ var (
 
 // assigned returns the values that a text assigns to the names of secrets.
 func assigned(text string) (found []string) {
-	if !strings.ContainsAny(text, "=:") {
-		return nil
+	for line := range strings.Lines(text) {
+		if strings.ContainsAny(line, "=:") {
+			found = append(found, assignments.of(line, func() []string { return assignedIn(line) })...)
+		}
 	}
+	return found
+}
+
+var assignments memo[[]string]
+
+func assignedIn(text string) (found []string) {
 	for _, at := range assignedName.FindAllStringSubmatchIndex(text, -1) {
 		name := text[max(at[2], at[4]):max(at[3], at[5])]
 		if !secretName(name) {
