@@ -25,6 +25,7 @@ func hosts(ctx context.Context, args []string) (err error) {
 	delay := flags.Duration("delay", 0, "delay of each packet in each direction; there and back takes twice as long")
 	ansible := flags.Bool("ansible", false, "measure ansible-playbook too, once (installed by apt where it is missing)")
 	upload := flags.Int("upload", 0, "measure the upload of this many megabytes instead, against scp")
+	tree := flags.Int("tree", 0, "measure this many small files instead, against tar and rsync")
 	binary := flags.String("binary", "", "clusterform to measure; it is built from the sources by default")
 	keep := flags.Bool("keep", false, "leave the hosts for the next run")
 	name := flags.String("name", "bench", "name of the lab")
@@ -65,6 +66,9 @@ func hosts(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.dir.Path)
+	if *tree > 0 {
+		return b.tree(ctx, *runs, *tree)
+	}
 	if *upload > 0 {
 		return b.upload(ctx, *runs, *upload)
 	}

@@ -5,6 +5,7 @@
 //	go run ./acceptance/bench hosts -hosts 50 -ansible
 //	go run ./acceptance/bench hosts -hosts 1 -delay 50ms   100 ms there and back
 //	go run ./acceptance/bench hosts -hosts 1 -upload 200   a file of 200 MB, against scp
+//	go run ./acceptance/bench hosts -hosts 5 -tree 1000    small files, against tar and rsync
 //	go run ./acceptance/bench offline                 no hosts, against Terraform where it is installed
 //	go run ./acceptance/bench platform                1,000 simulated agents and 2,000 apps, against a tenth
 //	go run ./acceptance/bench images                  builds, against buildctl with the same graph

@@ -29,6 +29,7 @@ type config struct {
 	apps                                            map[string]app
 	jobs                                            map[string]job
 
+	tree    int    // m2 has the directory of the release before this number; 0 for none yet
 	hooks   bool   // commands note each turn of an agent
 	proxy   bool   // m1 runs the proxy "edge"
 	names   bool   // it has a name server
@@ -107,6 +108,10 @@ func (c config) expected(s world.Site) snapshot {
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
 		out[key{fileOf, "m2", "/opt/site/" + name}] = when(n == c.files, name)
+		if c.tree > 0 {
+			out[key{fileOf, "m2", "/opt/tree/" + name}] = when(n+1 == c.tree, name)
+			out[key{fileOf, "m2", "/opt/tree/index"}] = fmt.Sprint("release-", c.tree-1)
+		}
 	}
 	for _, r := range routeNames {
 		out[key{routeOf, "m2", r}] = ""
@@ -309,6 +314,16 @@ file "other" {
 }
 `
 
+const treeHCL = `
+directory "tree" {
+  on             = host.m2
+  path           = "/opt/tree"
+  source         = %q
+  exclusive      = true
+  remove_unknown = true
+}
+`
+
 var packageFiles = regexp.MustCompile(`source += package_source\.(mesos|marathon)`)
 
 func (c config) hcl(s world.Site) string {
@@ -350,6 +365,9 @@ func (c config) hcl(s world.Site) string {
 	}
 	if c.adopted != "" {
 		cluster = edited(c.adopted, cluster)
+	}
+	if c.tree > 0 {
+		cluster += fmt.Sprintf(treeHCL, s.Archives[c.tree-1]+unpacked)
 	}
 	cluster += when(c.proxy, fmt.Sprintf(proxyHCL, when(c.names, nameServerHCL)))
 	return s.HCL(append([]string{"m1", "m2"}, c.agents...)) + s.Sources + cluster + blocks.String() + c.secretBlock()

@@ -47,6 +47,7 @@ var changes = []change{
 		c.editApp(n, func(a *app) { a.version = t.fresh() })
 	}, succeeds},
 	{"archive", 2, func(_ *trial, c *config, n int) { c.files = next(c.files, releases, n) }, succeeds},
+	{"tree", 1, func(_ *trial, c *config, n int) { c.tree = 1 + next(c.tree+releases-1, releases, n) }, succeeds},
 	{"scale", 2, func(_ *trial, c *config, n int) {
 		web := c.apps["web"]
 		web.instances = 2 + next(web.instances-2, 3, n)
@@ -211,7 +212,7 @@ func killedIfOdd(n int) cut {
 
 // harmless selects changes that the released version makes without its known faults.
 func harmless(c change) bool {
-	return slices.Contains([]string{"banner", "timeout", "archive", "version", "job"}, c.name)
+	return slices.Contains([]string{"banner", "timeout", "archive", "tree", "version", "job"}, c.name)
 }
 
 // begin makes or adopts the cluster, with the bystanders.
@@ -465,7 +466,7 @@ func (t *trial) closeRollout() {
 // applyReleased makes a change with the released version.
 func (t *trial) applyReleased(c change, n int) {
 	t.repair()
-	tooNew := t.declared.apps["web"].moving || t.declared.proxy || t.declared.adopted != ""
+	tooNew := t.declared.apps["web"].moving || t.declared.proxy || t.declared.tree > 0 || t.declared.adopted != ""
 	if why := cmp.Or(t.w.Site().NoRelease, when(tooNew, "it can't read this configuration")); why != "" {
 		t.log("    the released version is skipped: %s", why)
 		t.change(c, n, cut{})

@@ -3,6 +3,7 @@ package histories
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -12,14 +13,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/clusterform/clusterform/acceptance/world"
 )
 
 var observedPaths = append([]string{"/etc/mesos", "/etc/mesos-master", "/etc/mesos-slave", "/etc/default/mesos",
 	"/etc/default/mesos-master", "/etc/default/mesos-slave", "/etc/default/marathon", "/etc/banner",
-	"/etc/other.conf", "/opt/site", teamsDir, world.VolumesDir, removedDir + "/volumes", world.ZooCfg, world.ProxyCfg,
-	secretFile, world.BrokenCurl}, foreignFiles...)
+	"/etc/other.conf", "/opt/site", "/opt/tree", teamsDir, world.VolumesDir, removedDir + "/volumes", world.ZooCfg,
+	world.ProxyCfg, secretFile, world.BrokenCurl}, foreignFiles...)
 
 // snapshot is what can be seen of a cluster. Whatever doesn't exist has the value "".
 type snapshot map[key]string
@@ -219,13 +221,19 @@ func get(w world.World, url string, into any) bool {
 	return status == http.StatusOK && json.Unmarshal(answer, into) == nil
 }
 
+// unpacked follows the path of an archive in that of a directory with the same release.
+const unpacked = ".d"
+
 // writeArchives writes the releases of the site, and returns their paths.
 func writeArchives(t *testing.T) (paths []string) {
 	dir := t.TempDir()
 	for n := range releases {
 		name := fmt.Sprint("release-", n)
 		paths = append(paths, filepath.Join(dir, name+".tar.gz"))
-		if err := os.WriteFile(paths[n], world.ArchiveOf(name, name), 0o644); err != nil {
+		tree := fstest.MapFS{name: {Data: []byte(name)}, "index": {Data: []byte(name)}}
+		err := errors.Join(os.WriteFile(paths[n], world.ArchiveOf(name, name), 0o644),
+			os.CopyFS(paths[n]+unpacked, tree))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

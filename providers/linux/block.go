@@ -15,6 +15,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -169,7 +170,12 @@ func checkDigest(a providers.Attr[string]) diag.List {
 // LocalFile digests a file on the workstation; a relative path starts at dir, a
 // leading "~/" at the user's home.
 func LocalFile(dir, file string) (*steps.Upload, error) {
-	p := file
+	up, _, err := readLocal(dir, file, 0)
+	return up, err
+}
+
+// localPath is where a path of the configuration is on the workstation.
+func localPath(dir, p string) string {
 	if rest, ok := strings.CutPrefix(p, "~/"); ok {
 		if home, err := os.UserHomeDir(); err == nil {
 			p = filepath.Join(home, rest)
@@ -178,20 +184,38 @@ func LocalFile(dir, file string) (*steps.Upload, error) {
 	if !filepath.IsAbs(p) {
 		p = filepath.Join(dir, p)
 	}
-	if st, err := os.Stat(p); err == nil && !st.Mode().IsRegular() { // opening a named pipe would wait for a writer
-		return nil, fmt.Errorf("%s isn't a regular file", file)
+	return p
+}
+
+// readLocal is LocalFile, and also returns the content if it has at most so many bytes.
+func readLocal(dir, file string, most int64) (up *steps.Upload, content []byte, err error) {
+	up = &steps.Upload{Local: localPath(dir, file)}
+	st, err := os.Stat(up.Local)
+	switch {
+	case err != nil:
+	case !st.Mode().IsRegular(): // opening a named pipe would wait for a writer
+		return nil, nil, fmt.Errorf("%s isn't a regular file", file)
+	case st.Size() <= most:
+		content, err = limits.ReadSmall(up.Local)
+		up.Digest, up.Size = plan.Hash(content), int64(len(content))
+	default:
+		up.Digest, up.Size, err = digestOf(up.Local)
 	}
-	f, err := os.Open(p)
 	if err != nil {
-		return nil, unreadable(file, err)
+		return nil, nil, unreadable(file, err)
+	}
+	return up, content, nil
+}
+
+func digestOf(file string) (digest string, size int64, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return "", 0, err
 	}
 	defer f.Close()
 	h := sha256.New()
-	n, err := io.Copy(h, f)
-	if err != nil {
-		return nil, unreadable(file, err)
-	}
-	return &steps.Upload{Local: p, Digest: hex.EncodeToString(h.Sum(nil)), Size: n}, nil
+	size, err = io.Copy(h, f)
+	return hex.EncodeToString(h.Sum(nil)), size, err
 }
 
 func unreadable(file string, err error) error {
@@ -205,10 +229,14 @@ func unreadable(file string, err error) error {
 func localAttr(in *providers.Instance, a providers.Attr[string]) (*steps.Upload, diag.List) {
 	up, err := LocalFile(in.World.Dir, a.V)
 	if err != nil {
-		return nil, diag.Errorf(a.At, "Local file cannot be read",
-			"%s. The file must be on this workstation; a relative path starts at the module's directory.", err)
+		return nil, unreadableAttr(a.At, err)
 	}
 	return up, nil
+}
+
+func unreadableAttr(at diag.Range, err error) diag.List {
+	return diag.Errorf(at, "Local file cannot be read",
+		"%s. The file must be on this workstation; a relative path starts at the module's directory.", err)
 }
 
 // verifiedAttr is localAttr for a file whose digest may be declared.

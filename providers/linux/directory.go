@@ -28,13 +28,28 @@ type Directory struct {
 	RemoveAll bool
 	// Keeps says that it is for the data of a member of a group (plan.Claim).
 	Keeps bool
+	// Tree is what a source puts into it; nil for none. Entries may then be paths below it.
+	Tree *Tree `json:",omitempty"`
 	// block says that the user wrote these settings, in a directory block.
 	block bool
+	// excluded are the patterns of the tree that it is part of.
+	excluded *excludes
 }
 
 func (s Directory) mode() fs.FileMode { return Bits(s.Mode, 0o755) }
 
+// paths returns its path, and those of the directories in its tree.
+func (s Directory) paths() []string {
+	if s.Tree == nil {
+		return []string{s.Path}
+	}
+	return append(providers.Map(s.Tree.dirs, func(d Directory) string { return d.Path }), s.Path)
+}
+
 func (s Directory) Queries() []plan.Query {
+	if s.Tree != nil {
+		return s.treeQueries()
+	}
 	qs := []plan.Query{steps.File{Path: s.Path}, steps.Login{}}
 	if s.Exclusive {
 		qs = append(qs, steps.Listing{Path: s.Path})
@@ -42,16 +57,30 @@ func (s Directory) Queries() []plan.Query {
 	return qs
 }
 
+// excludeKey begins the key of a claim that has the patterns of a tree. As a value they would stay as they are in
+// the ledger until the directory changes, but a key that goes is always recorded.
+const excludeKey = "exclude "
+
 func (s Directory) Claim() plan.Claim {
 	c := plan.Claim{Kind: "directory", ID: s.Path, HoldsData: s.Keeps,
 		Declared: plan.Declared{Owner: s.Owner, Group: s.Group}}
 	if s.RemoveAll {
 		c.Data = map[string]string{"all": "true"}
 	}
+	if s.Tree != nil {
+		c.Data = kept(map[string]string{"all": c.Data["all"], "source": s.Tree.Digest})
+		c.Declared.Places = s.Tree.paths
+		if s.RemoveAll {
+			c.Data[excludeKey+strings.Join(s.Tree.excludes.patterns, "\n")] = "true"
+		}
+	}
 	return c
 }
 
 func (s Directory) Diff(in plan.Input) plan.Change {
+	if s.Tree != nil {
+		return s.treeDiff(in)
+	}
 	have, ok := steps.File{Path: s.Path}.In(in.Facts)
 	if !ok {
 		return unread()
@@ -95,6 +124,8 @@ func (s Directory) Diff(in plan.Input) plan.Change {
 	return c
 }
 
+const sweepNote = "undeclared files that "
+
 // sweep removes undeclared entries that earlier steps of the same plan may bring, such as the
 // files of a package that contains the directory.
 func (s Directory) sweep(in plan.Input, c *plan.Change) {
@@ -102,7 +133,7 @@ func (s Directory) sweep(in plan.Input, c *plan.Change) {
 		c.Ops = append(c.Ops, steps.Sweep{Path: s.Path, Keep: s.Entries})
 		if s.block { // others belong to a daemon, and have no files of users
 			names := strings.Join(providers.Map(in.Earlier, laneless), ", ")
-			c.Notes = append(c.Notes, "undeclared files that "+names+" may put there are removed")
+			c.Notes = append(c.Notes, sweepNote+names+" may put there are removed")
 		}
 	}
 }
@@ -123,7 +154,9 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 		known[e] = true
 	}
 	list, _ := steps.Listing{Path: s.Path}.In(f)
-	unknown := providers.Filter(list.Entries, func(e steps.Entry) bool { return !known[e.Name] })
+	unknown := providers.Filter(list.Entries, func(e steps.Entry) bool {
+		return !known[e.Name] && !s.excluded.has(s.Path+"/"+e.Name, e.Kind == steps.Dir)
+	})
 	if len(unknown) == 0 {
 		return
 	}
@@ -145,6 +178,9 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 			// The contents are unknown, and the next rollout removes the backup.
 			c.Risk, c.Ends = plan.Risk{Level: plan.Irreversible}, append(c.Ends, deletes(p)...)
 			c.Finders = append(c.Finders, deletion{dir: p, unasked: !s.block})
+			if s.excluded != nil {
+				c.Finders = append(c.Finders, excludedBelow{p, s.excluded})
+			}
 		} else {
 			c.Effects = append(c.Effects, unknownFileGoes.On(p, "", ""))
 		}
@@ -161,6 +197,16 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 		have, _ := dir.In(f)
 		left, _ := list.In(f)
 		empty := []plan.Operation{steps.Remove{Path: c.ID, OnlyEmpty: true}}
+		whole := func(d deletion) plan.Change {
+			change := d.change()
+			for key := range c.Data {
+				if patterns, is := strings.CutPrefix(key, excludeKey); is {
+					x := &excludes{c.ID, strings.Split(patterns, "\n")}
+					change.Finders = append(change.Finders, excludedBelow{c.ID, x})
+				}
+			}
+			return change
+		}
 		switch {
 		case have.Kind != steps.Dir:
 			return plan.NoChange()
@@ -171,9 +217,9 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 			}
 			return stays
 		case c.Data["all"] == "true" && !c.Leaving.Moved && c.Leaving.Part() == "":
-			return deletion{dir: c.ID, of: c.Leaving.Addr}.change()
+			return whole(deletion{dir: c.ID, of: c.Leaving.Addr})
 		case c.Data["all"] == "true" && !c.Leaving.Moved:
-			return deletion{dir: c.ID}.change()
+			return whole(deletion{dir: c.ID})
 		case len(left.Entries) > 0:
 			// The contents may be removed later in the same run, or be somebody's data. The
 			// directory leaves the ledger, and is removed only if nothing is left in it.
@@ -190,8 +236,11 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 
 type directoryBlock struct {
 	Path          providers.Attr[string]         `cf:"path,required" doc:"path on the host"`
-	Mode          providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits; default: those of an existing directory, or \"0755\""`
-	Owner         providers.Attr[string]         `cf:"owner" doc:"owner; default: that of an existing directory, or root"`
+	Source        providers.Attr[string]         `cf:"source" doc:"a directory on the workstation, whose contents are copied into it"`
+	Exclude       providers.Attr[[]string]       `cf:"exclude" doc:"patterns of paths that are neither copied nor removed"`
+	FileMode      providers.Attr[providers.Mode] `cf:"file_mode" doc:"permission bits of the copied files; default: those in the source"`
+	Mode          providers.Attr[providers.Mode] `cf:"mode" doc:"permission bits, also of the copied directories; default: those of an existing directory, or \"0755\""`
+	Owner         providers.Attr[string]         `cf:"owner" doc:"owner, also of what is copied; default: that of an existing path, or root"`
 	Group         providers.Attr[string]         `cf:"group" doc:"group"`
 	Exclusive     providers.Attr[bool]           `cf:"exclusive" doc:"report undeclared entries"`
 	Entries       providers.Attr[providers.Refs] `cf:"entries,loose" doc:"other blocks and paths allowed in an exclusive directory"`
@@ -215,10 +264,12 @@ func expandDirectory(in *providers.Instance, b *directoryBlock) (providers.Expan
 			ds = append(ds, diag.Errorf(b.Entries.At, "Entry of another directory", "%s isn't directly inside %s.", p, b.Path.V)...)
 		}
 	}
-	return forHosts(in, ds, func(m *maker, lane string) {
+	tree, more := b.readTree(in.World.Dir)
+	return forHosts(in, append(ds, more...), func(m *maker, lane string) {
 		s := Directory{
 			Path: b.Path.V, Mode: Mode(b.Mode), Owner: b.Owner.V, Group: b.Group.V,
-			Exclusive: b.Exclusive.V, RemoveUnknown: b.RemoveUnknown.V, RemoveAll: b.RemoveAll.V, block: true,
+			Exclusive: b.Exclusive.V, RemoveUnknown: b.RemoveUnknown.V, RemoveAll: b.RemoveAll.V,
+			Tree: tree, block: true,
 		}
 		for _, p := range Resolve(in, lane, b.Entries.V).Paths {
 			if path.Dir(p) == s.Path {

@@ -28,11 +28,14 @@ func disturbs(q *plan.Inquiry, p plan.Planned, part plan.Claim) bool {
 // replacesPath reports whether a change replaces what is at a path: under another name, or by changing a link to one
 // of its directories.
 func replacesPath(q *plan.Inquiry, p plan.Planned, part string) bool {
+	if p.Change.Action == plan.Create {
+		return false
+	}
 	changed := placeOf(p.Spec)
 	link := changed.Kind == "symlink"
 	// Following links costs a round trip, so a file must at least have the same name.
 	candidate := link || path.IsAbs(changed.ID) && path.Base(changed.ID) == path.Base(part)
-	if !candidate || p.Change.Action == plan.Create {
+	if !candidate {
 		return false
 	}
 	replaced, used := resolvePath(q, p.Lane, changed.ID), resolvePath(q, p.Lane, part)

@@ -14,6 +14,9 @@ func wordsOf(spec plan.Spec) plan.Words {
 	case Command:
 		return plan.Words{Verb: "run", Explain: explainCommand}
 	case File, Directory, Symlink:
+		if dir, _ := s.(Directory); dir.Tree != nil {
+			return treeWords
+		}
 		return plan.Words{Undo: pathUndo{spec, "path", "content"}.explainer}
 	case User:
 		return plan.Words{Compared: []string{"name", "uid", "group", "groups", "comment", "home", "shell"}}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/providers"
@@ -60,6 +59,8 @@ type File struct {
 	block bool
 	// keepsPrivate is that of its steps.WriteFile.
 	keepsPrivate bool
+	// executable: whoever may read it may also run it, whatever its mode says.
+	executable bool
 }
 
 // FormerContent stays on the hosts where it works, so that a new release restarts no daemon.
@@ -110,7 +111,8 @@ func (s File) text() (content []byte, ok bool) {
 // CR as part of each line.
 func (s File) windowsLines(have steps.FileFact) []string {
 	text, ok := s.text()
-	if !ok || !bytes.Contains(text, []byte("\r\n")) || bytes.Contains(have.Content, []byte("\r\n")) {
+	if !ok || slices.Contains([]string{".bat", ".cmd", ".ps1"}, path.Ext(s.Path)) ||
+		!bytes.Contains(text, []byte("\r\n")) || bytes.Contains(have.Content, []byte("\r\n")) {
 		return nil
 	}
 	return []string{"its lines end with CRLF: scripts fail, and many programs read the CR as part of a value. Save the file with LF line ends"}
@@ -377,10 +379,21 @@ type fileBlock struct {
 }
 
 // guessFrom notes whether a block without a mode has a secret that nobody marked.
-func (s *File) guessFrom(content []byte) {
-	if s.Mode == 0 && guess.File(s.Path, content) {
+func (s *File) guessFrom(content []byte, isSecret func(name string, content []byte) bool) {
+	if s.Mode == 0 && isSecret(s.Path, content) {
 		s.Unmarked = "its content"
 	}
+}
+
+// readSource takes the content from a file on the workstation; see LocalFile.
+func (s *File) readSource(dir, name string, isSecret func(string, []byte) bool) (err error) {
+	var small []byte
+	if s.Source, small, err = readLocal(dir, name, guess.MostBytes); small != nil {
+		if s.guessFrom(small, isSecret); len(small) <= shownContent && isText(small) {
+			s.Shown = small
+		}
+	}
+	return err
 }
 
 // decode turns content_base64 into content.
@@ -412,15 +425,10 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 	case b.Content.Set && b.Source.Set:
 		ds = append(ds, diag.Errorf(b.Source.At, "Two contents for one file", "content and source are mutually exclusive. Remove one of them.")...)
 	case b.Source.Set:
-		up, more := localAttr(in, b.Source)
-		s.Source, ds = up, append(ds, more...)
-		if up != nil && up.Size <= guess.MostBytes {
-			text, _ := limits.ReadSmall(up.Local) // its digest was just read
-			if s.guessFrom(text); up.Size <= shownContent && isText(text) {
-				s.Shown = text
-				ds = append(ds, providers.WarnOfPublishedKey(b.Source.At, string(text))...)
-			}
+		if err := s.readSource(in.World.Dir, b.Source.V, guess.File); err != nil {
+			ds = append(ds, unreadableAttr(b.Source.At, err)...)
 		}
+		ds = append(ds, providers.WarnOfPublishedKey(b.Source.At, string(s.Shown))...)
 		if b.Sensitive.V {
 			ds = append(ds, diag.Errorf(b.Sensitive.At, "Sensitive content from a source", "Plans show the digest of a source file. For a secret, set content = sensitive(file(...)) instead.")...)
 		}
@@ -437,7 +445,7 @@ func expandFile(in *providers.Instance, b *fileBlock) (providers.Expansion, diag
 		}
 	default:
 		s.Content = []byte(b.Content.V.Reveal())
-		s.guessFrom(s.Content)
+		s.guessFrom(s.Content, guess.File)
 	}
 	if b.Validate.Set && !strings.Contains(b.Validate.V, "%s") {
 		ds = append(ds, diag.Errorf(b.Validate.At, "Validation without a path", "The command must contain %%s, which is replaced by the path of the new content. Without it, the command would check the old file.")...)

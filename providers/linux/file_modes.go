@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -69,7 +68,9 @@ func (s File) forHost(have steps.FileFact, in plan.Input) File {
 	if reader := cmp.Or(s.Group, s.Reader); m.mode == 0 && s.Unmarked != "" && reader != "" {
 		m.mode, m.group = 0o640, reader
 	}
-	s.Mode = m.mode
+	if s.Mode = m.mode; s.executable {
+		s.Mode |= s.mode() | s.mode()&0o444>>2
+	}
 	s.Owner, s.Group = Ownership(m.owner, m.group, in.Facts)
 	if have.Kind == steps.Regular {
 		s.Mode, s.Owner, s.Group = keptMeta(in, have, s.Mode, s.Owner, s.Group)
@@ -105,9 +106,6 @@ func (s File) explainClosing(c *plan.Change, have steps.FileFact, in plan.Input)
 	}
 }
 
-// settingLine matches NAME=VALUE, and "NAME": "VALUE" of JSON.
-var settingLine = lazy.Compile(`(?m)^[ \t]*(?:([\w.-]+)=["']?|"([\w.-]+)": ")(.*?)["']?,?$`)
-
 // OfDaemon returns the file as one of a daemon in the named configuration. Such settings can have secrets that aren't
 // marked as sensitive, and their blocks have no argument for the mode.
 func (s File) OfDaemon(config string) File {
@@ -115,11 +113,8 @@ func (s File) OfDaemon(config string) File {
 	if s.mode() != 0o644 {
 		return s
 	}
-	for _, m := range settingLine.FindAllStringSubmatch(string(s.Content), -1) {
-		if name := m[1] + m[2]; guess.Setting(name, m[3]) {
-			s.Mode, s.Unmarked = 0, name
-			break
-		}
+	if name := guess.SecretSetting(string(s.Content)); name != "" {
+		s.Mode, s.Unmarked = 0, name
 	}
 	return s
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/secret"
+	"github.com/clusterform/clusterform/plan/secret/guess"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -13,7 +14,7 @@ func TestModesOfFiles(t *testing.T) {
 	const password, public = "PORT=1\nSTORE_TOKEN='sesame'\n", "PORT=1\n"
 	block := func(content string, mode fs.FileMode) File {
 		f := File{Path: "/etc/store.conf", Content: []byte(content), Mode: mode, block: true}
-		f.guessFrom(f.Content)
+		f.guessFrom(f.Content, guess.File)
 		return f
 	}
 	ofDaemon := File{Path: "/etc/default/store", Content: []byte(password), Mode: 0o644}.OfDaemon("test")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 )
 
 // object is something declared on a lane: the path of a directory, or the name of
@@ -25,7 +26,9 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 	for _, r := range rs {
 		switch s := r.Spec.(type) {
 		case Directory:
-			made[object{r.Lane, s.Path}] = r
+			for _, dir := range s.paths() {
+				made[object{r.Lane, dir}] = r
+			}
 			exclusive[r.Lane] = exclusive[r.Lane] || s.Exclusive
 		case File:
 			if dir := (object{r.Lane, "parents " + path.Dir(s.Path)}); s.Parents && made[dir] == nil && !systemDirs[path.Dir(s.Path)] {
@@ -49,9 +52,10 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 	if len(made) == 0 {
 		return ds
 	}
+	entries := map[*plan.Resource][]string{}
 	for _, r := range rs {
 		if exclusive[r.Lane] {
-			ds = append(ds, belongs(made, r)...)
+			ds = append(ds, belongs(made, r, entries)...)
 		}
 		if r.Group != "" {
 			continue
@@ -73,6 +77,9 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 			}
 		}
 		c := placeOf(r.Spec)
+		if _, isDir := r.Spec.(Directory); isDir {
+			c.Declared.Places = nil // they are within it
+		}
 		for _, p := range c.Paths() {
 			for p != "/" && p != "." {
 				// A file that makes its directory also removes it, which only works after the rest.
@@ -87,6 +94,11 @@ func settle(rs []*plan.Resource) (ds diag.List) {
 		if c.Declared.Group != "" {
 			after("group " + c.Declared.Group)
 		}
+	}
+	for r, names := range entries {
+		dir := r.Spec.(Directory)
+		dir.Entries = providers.SortedSet(append(names, dir.Entries...))
+		r.Spec = dir
 	}
 	return ds
 }
@@ -142,7 +154,7 @@ func tools(s plan.Spec) (names []string) {
 
 // belongs adds the paths of r to the entries of the exclusive directories around it. The
 // contents of an archive aren't known, so they can't be told from undeclared files.
-func belongs(made map[object]*plan.Resource, r *plan.Resource) diag.List {
+func belongs(made map[object]*plan.Resource, r *plan.Resource, entries map[*plan.Resource][]string) diag.List {
 	if a, ok := r.Spec.(Archive); ok {
 		if dir := made[object{r.Lane, a.Dir}]; dir != nil && dir.Spec.(Directory).RemoveUnknown {
 			return diag.Errorf(dir.Source, "Archive in an exclusive directory",
@@ -152,14 +164,10 @@ func belongs(made map[object]*plan.Resource, r *plan.Resource) diag.List {
 	c := r.Spec.Claim()
 	for _, p := range slices.AppendSeq([]string{c.ID}, maps.Values(c.Data)) {
 		for strings.HasPrefix(p, "/") && p != "/" {
-			name := path.Base(p)
+			entry := p
 			p = path.Dir(p)
-			if dir := made[object{r.Lane, p}]; dir != nil {
-				if d := dir.Spec.(Directory); d.Exclusive && !slices.Contains(d.Entries, name) {
-					d.Entries = append(d.Entries[:len(d.Entries):len(d.Entries)], name)
-					slices.Sort(d.Entries)
-					dir.Spec = d
-				}
+			if dir := made[object{r.Lane, p}]; dir != nil && dir.Spec.(Directory).Exclusive {
+				entries[dir] = append(entries[dir], strings.TrimPrefix(entry[len(dir.Spec.(Directory).Path):], "/"))
 			}
 		}
 	}

@@ -41,10 +41,13 @@ func (s *Service) Unwatch(path string) {
 func (s Service) packages() []string { return union(s.WatchPackages, s.started.Packages) }
 
 func union(a, b []string) []string {
-	out := a[:len(a):len(a)]
+	out, has := slices.Clip(a), make(map[string]bool, len(a))
+	for _, x := range a {
+		has[x] = true
+	}
 	for _, x := range b {
-		if !slices.Contains(out, x) {
-			out = append(out, x)
+		if !has[x] {
+			out, has[x] = append(out, x), true
 		}
 	}
 	return out
@@ -175,6 +178,8 @@ func started(rs []*plan.Resource) {
 			} else if is(s.Running) { // members of groups list their own units
 				*s = s.ofMember(r, foreign[r])
 			}
+			var all Traces
+			var quiet []string
 			for _, k := range r.Triggers {
 				from := by[k]
 				if from == nil || from.Lane != r.Lane || slices.Contains(s.ReloadOn, k) {
@@ -182,13 +187,15 @@ func started(rs []*plan.Resource) {
 				}
 				t := traces(from)
 				if slices.Contains(s.Quiet, k) {
-					s.quietPaths = union(s.quietPaths, t.Paths)
+					quiet = append(quiet, t.Paths...)
 					continue
 				}
-				s.started.Paths = union(s.started.Paths, t.Paths)
-				s.started.Packages = union(s.started.Packages, t.Packages)
-				r.RecordedTriggers = union(r.RecordedTriggers, t.Unseen)
+				all.Paths, all.Packages = append(all.Paths, t.Paths...), append(all.Packages, t.Packages...)
+				all.Unseen = append(all.Unseen, t.Unseen...)
 			}
+			s.quietPaths, r.RecordedTriggers = union(s.quietPaths, quiet), union(r.RecordedTriggers, all.Unseen)
+			s.started.Paths = union(s.started.Paths, all.Paths)
+			s.started.Packages = union(s.started.Packages, all.Packages)
 		})
 	}
 }

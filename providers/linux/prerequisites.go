@@ -42,7 +42,9 @@ func (g *provided) add(r *plan.Resource) {
 		g.dir("/etc/apt/keyrings", r)
 	case Directory:
 		g.dir(path.Dir(s.Path), r)
-		g.dirs[s.Path] = r
+		for _, dir := range s.paths() {
+			g.dirs[dir] = r
+		}
 	case Symlink:
 		g.dirs[s.Path] = r
 	case Archive:
