@@ -12,7 +12,7 @@ const (
 	// Limit is the time of a shard, and so the most that one suite may take.
 	Limit = 12 * time.Minute
 	// Budget is the time for the suites in a run of CI.
-	Budget = 9 * time.Minute
+	Budget = 8 * time.Minute
 )
 
 // overlap is how many parallel suites finish in the time of one: they mostly wait.
