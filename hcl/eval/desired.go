@@ -59,13 +59,14 @@ func (r *run) desired() *plan.Desired {
 			d.Sequences = append(d.Sequences, p.Sequences(r.resources)...)
 		}
 	}
-	for _, n := range r.members() {
-		d.Members[n] = member(r.hosts[n])
-	}
+	groups := map[string][]string{}
 	for _, res := range r.resources {
-		if ref, ok := d.Members[res.Lane]; ok && res.Group != "" {
-			d.Members[res.Lane] = ref.In(res.Group)
+		if last := groups[res.Lane]; res.Group != "" && (last == nil || last[len(last)-1] != res.Group) {
+			groups[res.Lane] = append(last, res.Group)
 		}
+	}
+	for _, n := range r.members() {
+		d.Members[n] = member(r.hosts[n]).In(groups[n]...)
 	}
 	if len(r.gone) > 0 {
 		d.Gone = func(host string, ref plan.MemberRef) (out []*plan.Resource) {

@@ -25,6 +25,7 @@ type editor struct {
 	removals    map[*plan.Resource]*planner.Item
 	facts       map[plan.Addr][]plan.Delta // see written
 	layouts     map[plan.Addr]layout
+	detailed    map[partKey]bool // by instance and lane
 	guessed     planner.Guesses
 	// explainedRemovals has the files in plan.Edit.Removes.
 	explainedRemovals map[hostPath]bool
@@ -72,7 +73,8 @@ func (v *overview) edits() (out []planfile.Block) {
 	e := &editor{overview: v, blocks: map[plan.Addr]*block{}, causes: map[string]*line{},
 		successors: map[string]*line{}, formerPaths: map[string]*planner.Item{},
 		removals: map[*plan.Resource]*planner.Item{}, layouts: map[plan.Addr]layout{},
-		facts: map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}, explainedRemovals: map[hostPath]bool{}}
+		detailed: map[partKey]bool{},
+		facts:    map[plan.Addr][]plan.Delta{}, guessed: planner.Guesses{}, explainedRemovals: map[hostPath]bool{}}
 	running := v.running()
 	for _, x := range v.changes {
 		if x.Change.IsChange() {

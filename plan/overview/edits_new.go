@@ -80,7 +80,13 @@ func (e *editor) mainFacts(instance plan.Addr) string { return e.layoutOf(instan
 
 // detailBlock adds the facts of a new block that don't fit on its line, and the content of a file.
 func (e *editor) detailBlock(b *block, x *shownItem) {
-	for _, d := range e.layoutOf(x.share.instance).apart {
+	// All changes of a host have the same facts, so only its first change is on each of their lines.
+	apart, key := e.layoutOf(x.share.instance).apart, partKey{x.share.instance, x.share.lane}
+	if e.detailed[key] {
+		apart = apart[max(0, len(apart)-1):]
+	}
+	e.detailed[key] = true
+	for _, d := range apart {
 		e.add(b, x, lineText{action: plan.Create, Delta: d})
 	}
 	if x.name() == "" && x.Path() != "" {

@@ -112,11 +112,12 @@ func (p *draft) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart)
 			continue
 		}
 		claim, change := it.Object(), plan.Planned{Resource: it.Resource, Change: it.Change}
+		block := it.Addr.Block()
 		for _, part := range parts[it.Lane] {
 			same := claim.Kind == part.Kind && claim.ID == part.ID
 			isPath, restarts := strings.HasPrefix(part.ID, "/"), it.Change.Risk.Level >= plan.Restart
 			// A link that the configuration has made is its own, wherever it leads.
-			if p.rolls(it, part, same) || isPath && !same && it.made() {
+			if part.owner == "" && part.block == block || p.rolls(it, part, same) || isPath && !same && it.made() {
 				continue
 			}
 			inData := part.HoldsData && strings.HasPrefix(claim.ID, part.ID+"/") && it.Change.Action != plan.Create
@@ -134,8 +135,7 @@ func (p *draft) findDisturbances(q *plan.Inquiry, parts map[string][]memberPart)
 func (p *draft) rolls(it *Item, part memberPart, same bool) bool {
 	if part.owner == "" {
 		// Removals and maintenance are ordered by the groups that their hosts leave or have.
-		return same || it.Removal || p.Options.Maintenance != "" ||
-			slices.Contains(it.Groups(), part.group) || it.Addr.Block() == part.block
+		return same || it.Removal || p.Options.Maintenance != "" || slices.Contains(it.Groups(), part.group)
 	}
 	// Both ledgers may list a member. A later one doesn't lock out the configuration that made the object.
 	if it.Group != "" && it.made() && it.Entry.Kind == part.Kind {

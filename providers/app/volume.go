@@ -98,7 +98,10 @@ func (s *Spec) checkVolume(v Volume) diag.List {
 }
 
 func (s *Spec) checkAliases(v Volume) diag.List {
-	if v.Aliases.Set && (!v.Size.Set || len(s.Containers) > 0) {
+	if !v.Aliases.Set {
+		return nil
+	}
+	if !v.Size.Set || len(s.Containers) > 0 {
 		return diag.Errorf(v.Aliases.At, "Volume can't have aliases", "aliases is for a volume with size, in an app "+
 			"without container blocks. For a directory of the host, write another volume block.")
 	}

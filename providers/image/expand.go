@@ -32,6 +32,8 @@ type expander struct {
 	r  *images.Recipe
 	p  *images.Product
 	ds diag.List
+
+	names []string // see stageNames
 }
 
 func (x *expander) errorf(at diag.Range, summary, format string, args ...any) {
@@ -229,8 +231,11 @@ func ignoreMade(r *images.Recipe, p *images.Product) {
 // ignore excludes a file or a directory from the context of r, unless a step uses exactly that
 // path. With always, it is excluded even then.
 func ignore(r *images.Recipe, file string, always bool) {
+	if file == "" {
+		return
+	}
 	abs, err := filepath.Abs(file)
-	if file == "" || err != nil {
+	if err != nil {
 		return
 	}
 	rel, err := filepath.Rel(r.Context.Dir, abs)
@@ -260,7 +265,10 @@ func (x *expander) secrets() {
 }
 
 func (x *expander) stageNames() []string {
-	return providers.SortedSet(providers.Map(x.b.Stages, func(s stageBlock) string { return s.Name }))
+	if x.names == nil {
+		x.names = providers.SortedSet(providers.Map(x.b.Stages, func(s stageBlock) string { return s.Name }))
+	}
+	return x.names
 }
 
 func (x *expander) stages() {

@@ -175,7 +175,8 @@ func (c *Cluster) connect(in *providers.Instance, b *block) (providers.Expansion
 			"of kubectl, which may be another cluster. Set context to a name from: kubectl config get-contexts")
 	}
 	for _, handle := range in.World.Handles {
-		if other, ok := handle.(*Cluster); ok && reflect.DeepEqual(other.access, c.access) {
+		other, ok := handle.(*Cluster)
+		if ok && other.access.Context == c.access.Context && reflect.DeepEqual(other.access, c.access) {
 			ds = diag.Errorf(in.Range, "Cluster is declared twice", "%s has the same context and namespace, so "+
 				"both would use one ledger. Remove one block, or set another namespace.", other.Lane)
 		}

@@ -228,10 +228,14 @@ type view struct {
 func (s *Swarm) view(lanes map[string]plan.Facts) view {
 	var v view
 	var serving []string
+	info := s.local("/info").Key()
 	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(lanes)), s.declaresManager)
 	for _, host := range slices.Concat(s.Managers, hosts) {
+		if _, asked := lanes[host][info]; !asked {
+			continue
+		}
 		own, _ := s.engine(host, lanes[host])
-		if _, asked := s.local("/info").In(lanes[host]); !asked || own.state() == inactive {
+		if own.state() == inactive {
 			continue
 		}
 		// A host that is no longer declared may be in another swarm by now.

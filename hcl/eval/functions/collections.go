@@ -148,18 +148,17 @@ var matchKeysFunc = function.New(&function.Spec{
 		if err := cmp.Or(errKeys, errWanted); err != nil {
 			return cty.UnknownVal(typ), err
 		}
+		if !keyList.IsWhollyKnown() || !wantedList.IsWhollyKnown() {
+			return cty.UnknownVal(typ), nil
+		}
 		var out []cty.Value
-		keys, wanted := keyList.AsValueSlice(), wantedList.AsValueSlice()
+		keys, wanted := keyList.AsValueSlice(), cty.NewValueSet(key.ElementType())
+		for _, w := range wantedList.AsValueSlice() {
+			wanted.Add(w)
+		}
 		for i, v := range args[0].AsValueSlice() {
-			for _, w := range wanted {
-				eq, err := stdlib.Equal(keys[i], w)
-				if err != nil || !eq.IsKnown() {
-					return cty.UnknownVal(typ), err
-				}
-				if eq.True() {
-					out = append(out, v)
-					break
-				}
+			if wanted.Has(keys[i]) {
+				out = append(out, v)
 			}
 		}
 		if len(out) == 0 {

@@ -2,7 +2,6 @@ package framework
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -138,13 +137,13 @@ func (f *Framework) forgotten(q *plan.Inquiry, lane, place, remedy string) []pla
 // refusePast refuses a change of the principal, and changes that the framework's Former
 // refuses.
 func (f *Framework) refusePast(facts map[string]plan.Facts) *plan.Refusal {
-	for _, host := range slices.Sorted(maps.Keys(facts)) {
+	for _, host := range slices.Sorted(slices.Values(f.Hosts())) {
 		was := f.past(facts[host])
 		unit, _ := steps.Service{Name: f.Name}.In(facts[host])
 		_, hasPrincipal := was["mesos_authentication_principal"]
 		env, _ := pastFile(f.EnvironmentPath()).In(facts[host])
 		purged := !unit.Running() && !hasPrincipal && env.Kind == steps.Absent && !f.directory()
-		if !slices.Contains(f.Hosts(), host) || was == nil || purged || f.beginsAnew(facts[host]) {
+		if was == nil || purged || f.beginsAnew(facts[host]) {
 			continue
 		}
 		if p := was["mesos_authentication_principal"]; p != f.principal {

@@ -67,8 +67,10 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	a.spec = s
 	a.agents, a.declared = agentsOf(in, s)
 	a.overlaps, a.listening = s.Overlap.V, w.listeningChecks()
+	mounts := mountsOf(w.Def)
 	for _, v := range s.Volumes {
-		mount, found := mountOf(w.Def, v)
+		at := app.InTask(v.Path)
+		mount, found := providers.First(mounts, func(m app.Mount) bool { return m.Path == at })
 		if v.Annotates() && !found {
 			w.Diags = append(w.Diags, v.Unmatched()...)
 		}

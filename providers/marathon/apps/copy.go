@@ -41,11 +41,6 @@ func mountsOf(def object) (mounts []app.Mount) {
 	return mounts
 }
 
-// mountOf returns what a definition has at the path of a volume block.
-func mountOf(def object, v app.Volume) (app.Mount, bool) {
-	return providers.First(mountsOf(def), func(m app.Mount) bool { return m.Path == app.InTask(v.Path) })
-}
-
 // Locate implements app.Source.
 func (a App) Locate(ask app.Ask, m app.Mount) (host []string, dir string, err error) {
 	now, err := a.deployed(ask)

@@ -77,7 +77,8 @@ const (
 	keep    = "keep"
 )
 
-func (c Cluster) newReservations(in *providers.Instance, b *Parts, r *reservationBlock) ([]reservation, diag.List) {
+func (c Cluster) newReservations(in *providers.Instance, b *Parts, r *reservationBlock,
+	before reserved) ([]reservation, diag.List) {
 	var ds diag.List
 	errorf := func(at diag.Range, summary, detail string, args ...any) {
 		ds = append(ds, diag.Errorf(at, summary, detail, args...)...)
@@ -125,7 +126,7 @@ func (c Cluster) newReservations(in *providers.Instance, b *Parts, r *reservatio
 		out = append(out, one)
 	}
 	ds = append(ds, c.alike(b, r)...)
-	return out, append(ds, c.fits(b, r, want)...)
+	return out, append(ds, c.fits(before, r, want)...)
 }
 
 // alike refuses a reservation, or a volume, that Mesos could not tell from an earlier one.

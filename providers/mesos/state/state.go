@@ -137,9 +137,10 @@ func (c Cluster) Expand(in *providers.Instance, b Parts, x *providers.Expansion)
 			add(sub+".quota", q, r.Quota.Range, needs...)
 		}
 	}
+	taken := reserved{}
 	for i := range b.Reservations {
 		r := &b.Reservations[i]
-		list, more := c.newReservations(in, &b, r)
+		list, more := c.newReservations(in, &b, r, taken)
 		ds = append(ds, more...)
 		for _, s := range list {
 			consent[s.ID] = s.consent()

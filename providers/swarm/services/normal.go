@@ -70,7 +70,7 @@ func set(o object, path string, v any) {
 	}
 }
 
-func add(o object, path string, v any) { set(o, path, append(list(o, path), v)) }
+func add(o object, path string, v any) { paths.Set(o, path, append(list(o, path), as[any](v))) }
 
 func nano(cpus float64) float64 { return math.Round(cpus * 1e9) }
 
