@@ -47,6 +47,7 @@ var layers = []struct {
 	{"plan/graph", 5},
 	{"plan/lazy", 5},
 	{"plan/limits", 5},
+	{"plan/codec", 5},
 	{"plan/programs", 5},
 	{"plan/diag", 5},
 	{"plan/debuglog", 5},

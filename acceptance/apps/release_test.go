@@ -13,7 +13,6 @@ import (
 	"github.com/clusterform/clusterform/acceptance/harness/mesostest"
 	"github.com/clusterform/clusterform/acceptance/harness/suite"
 	"github.com/clusterform/clusterform/acceptance/harness/traffic"
-	"github.com/clusterform/clusterform/plan/sample"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -74,56 +73,17 @@ func upgrade(t *testing.T, s *lab.State, d harness.Dir) string {
 	return out
 }
 
-// TestAcceptanceAfterEarlyRelease continues the clusters of the releases that had no proxies.
-func TestAcceptanceAfterEarlyRelease(t *testing.T) {
-	t.Parallel()
-	withoutMarathon, _, _ := strings.Cut(mesostest.AppsClusterHCL, `marathon "main"`)
-	for commit, cluster := range map[string]string{
-		"fbaaa79": withoutMarathon,
-		"e5a773d5": mesostest.AppsClusterHCL + `app "web" {
-  platform = marathon.main
-  command  = "exec perl -e sleep"
-  memory   = "16MiB"
-}`,
-	} {
-		t.Run(commit, func(t *testing.T) {
-			suite.InTurn(t)
-			released := buildRelease(t, commit)
-			s := suite.NewLabFrom(t, suite.LabSpec(t, "acc"+commit, suite.JavaBase, lab.HostSpec{Name: "m1"}))
-			mesos, marathon := mesostest.StandIns(t)
-			d := suite.NewDir(t, map[string]string{
-				"hosts.cf.hcl": harness.HostsHCL(s, lab.UserOps, true),
-				"main.cf.hcl":  fmt.Sprintf(harness.WithoutOpen(cluster), mesos, marathon),
-			})
-			suite.Must(t, harness.Dir{Binary: released, Path: d.Path}, 0, "apply", "-auto-approve")
-			upgrade(t, s, d)
-		})
-	}
-}
+// lastRelease is the commit of the release that users upgrade from.
+const lastRelease = "e6e87127"
 
-// TestAcceptanceAfterRelease continues the platforms of the later releases, while clients use them. Each release must
-// be compiled, so the short form takes only the last one.
+// TestAcceptanceAfterRelease continues the platforms of the last release, while clients use them.
 func TestAcceptanceAfterRelease(t *testing.T) {
 	suite.AskForResources(t)
 	t.Parallel()
-	changes := map[string]string{"e6e87127": `follower`}
-	if sample.Long() {
-		changes["4193f4ea"] = `follower`
-		changes["d9cf4485"] = `follower`
-		changes["a40d71ae"] = `its\s+tasks\s+leave\s+clusterform-tasks`
-		changes["c452f354"] = `follower`
-	}
-	for commit, change := range changes {
-		t.Run(commit, func(t *testing.T) { afterRelease(t, commit, change) })
-	}
-}
-
-// afterRelease wants the pattern change in the first apply of today's program.
-func afterRelease(t *testing.T, commit, change string) {
 	suite.InTurn(t)
-	released := buildRelease(t, commit)
+	released := buildRelease(t, lastRelease)
 	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}
-	s := suite.NewLabFrom(t, suite.LabSpec(t, "acc"+commit, suite.JavaBase, hosts...))
+	s := suite.NewLabFrom(t, suite.LabSpec(t, "acc"+lastRelease, suite.JavaBase, hosts...))
 	mesos, marathon := mesostest.StandIns(t)
 	image := fixture.ShellImage(t, s)
 	registry, _, _ := strings.Cut(image, "/")
@@ -144,7 +104,7 @@ func afterRelease(t *testing.T, commit, change string) {
 	for _, name := range []string{"web", "labelled", "service"} {
 		clients[name] = askRoute(t, suite.Address(t, s, "p"), name+".example.com")
 	}
-	suite.Want(t, upgrade(t, s, d), change)
+	suite.Want(t, upgrade(t, s, d), `follower`)
 	for name, client := range clients {
 		client.Saw(t, "the upgrade", name+"-1")
 	}

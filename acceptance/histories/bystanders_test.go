@@ -168,7 +168,7 @@ func (o *outcome) declaredThings(s snapshot) observer.Snapshot {
 func allNamed(t *trial, o *outcome) string {
 	before, after := o.bystanders(o.before), o.bystanders(o.after)
 	decidesLate := !o.before.runs("m1", "marathon") // the plan shows its apps with a question mark
-	if o.exit == 0 && !t.unfinished && !o.Released && !decidesLate {
+	if o.exit == 0 && !t.unfinished && !decidesLate {
 		maps.Copy(before, o.declaredThings(o.before))
 		maps.Copy(after, o.declaredThings(o.after))
 	}

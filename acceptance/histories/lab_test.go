@@ -4,7 +4,6 @@ package histories
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -28,9 +27,6 @@ import (
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
-// releasedCommit is the version whose ledgers, backups and apps are on the hosts of users.
-const releasedCommit = "e5a773d5"
-
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if *replayed != "" { // a child of TestPlatform, outside the checkout
@@ -43,11 +39,11 @@ func TestMain(m *testing.M) {
 // Mesos and Marathon replace the stand-ins if the environment names them.
 func TestAcceptanceHistories(t *testing.T) {
 	p := buildPrograms(t)
-	// The histories of every CI run are short. One adopts, and one continues what the released version has begun.
+	// The histories of every CI run are short. One adopts a cluster, and one makes it.
 	short := amount{histories: 2, steps: 1, begin: suite.InTurn, first: [2]history{
 		{adoption, {"outage", "", 0}, {"apply", "proxy", 0}, {"restore", "", 0}, {"apply", "zookeeper", 0},
 			{"leave", "", 0}},
-		{{"released", "timeout", 0}, {"kill", "version", 250}, {"rollback", "", 0}, {"namesake", "", 0},
+		{{"apply", "timeout", 0}, {"kill", "version", 250}, {"rollback", "", 0}, {"namesake", "", 0},
 			{"break-host", "", 0}},
 	}}
 	runHistories(t, short, func(t *testing.T, h history, log func(string, ...any)) (*violation, history) {
@@ -59,11 +55,10 @@ func TestAcceptanceHistories(t *testing.T) {
 
 // programs are what all histories share.
 type programs struct {
-	released string
-	at       world.Site
-	base     lab.BaseSpec
-	debs     map[string]string // files by the names of their packages
-	labs     *atomic.Int32     // counts them, for their names
+	at   world.Site
+	base lab.BaseSpec
+	debs map[string]string // files by the names of their packages
+	labs *atomic.Int32     // counts them, for their names
 }
 
 const debSource = "package_source %q {\n  deb { file = %q }\n}\n"
@@ -88,13 +83,6 @@ func buildPrograms(t *testing.T) (p programs) {
 	p.labs = new(atomic.Int32)
 	p.at = world.Site{Archives: writeArchives(t), Startup: 3 * time.Second, Interval: time.Second,
 		Limit: 30 * time.Second}
-
-	released, err := harness.BuildRelease(t.Context(), suite.InProject("."), releasedCommit)
-	if errors.Is(err, harness.ErrNoCommit) {
-		p.at.NoRelease = err.Error()
-	} else {
-		p.released = must(released, err)
-	}
 
 	mesos, marathon := mesostest.Packages(t)
 	p.at.Mesos = mesos.Version
@@ -159,9 +147,6 @@ func (w *labHosts) Site() world.Site { return w.at }
 
 func (w *labHosts) Run(c world.Command, signals <-chan os.Signal, out io.Writer) int {
 	d := harness.Dir{Binary: suite.Binary}
-	if c.Released {
-		d.Binary, c.HCL = w.released, harness.WithoutOpen(c.HCL)
-	}
 	d.Path = w.at.Directory(w.t, c)
 	if c.Debugs {
 		d.Env = []string{"CLUSTERFORM_DEBUG=-"}

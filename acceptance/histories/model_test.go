@@ -41,8 +41,8 @@ var invariants = []struct {
 	{"no run leaves a file on the workstation", noStateFile},
 	{"exactly the tasks of the apps run", noOrphans},
 	{"a second plan is empty", func(t *trial, o *outcome) string {
-		// The modules of the released version write other files. After a restore, ledgers still list newer apps.
-		if !o.complete || o.Released || o.restores {
+		// After a restore, ledgers still list newer apps.
+		if !o.complete || o.restores {
 			return ""
 		}
 		out, elsewhere := &output{}, t.command("plan", "-detailed-exitcode")
@@ -195,7 +195,7 @@ func daemonsStay(t *trial, o *outcome) string {
 		case o.before[k] == "", o.moves(k.of), slices.Contains(o.allows(k), o.after[k]):
 		case o.after[k] == "" && (o.exit == 0 || o.exit == 1):
 			return fmt.Sprintf("%s on %s no longer runs", k.name, k.of)
-		case !t.restarts(o, k) && !t.unfinished && !o.Released:
+		case !t.restarts(o, k) && !t.unfinished:
 			return fmt.Sprintf("%s on %s was restarted or stopped", k.name, k.of)
 		}
 	}
@@ -221,7 +221,7 @@ func tasksStay(t *trial, o *outcome) string {
 		switch {
 		case o.after[k] != "" && o.complete && o.after[version] != o.before[version]:
 			return fmt.Sprintf("%s has another version, and its task %s is still there", k.of, k.name)
-		case o.after[k] != "", o.Released, o.before[version] == world.Broken, t.stopped != key{}:
+		case o.after[k] != "", o.before[version] == world.Broken, t.stopped != key{}:
 		case o.mayChange(func(x key) bool { return x == version }),
 			t.declared.apps[appName(k.of)].version == world.Broken:
 		case slices.Contains(o.reverts, appName(k.of)):
@@ -268,7 +268,7 @@ func budgets(_ *trial, o *outcome) string {
 		if slices.Contains(o.reverts, name) {
 			continue
 		}
-		if least := min(served, (o.instances(name)+1)/2); o.fewest[name] < least && !o.Released {
+		if least := min(served, (o.instances(name)+1)/2); o.fewest[name] < least {
 			return fmt.Sprintf("%d tasks of %s answered at the worst moment, want %d; before the run, %d did",
 				o.fewest[name], name, least, served)
 		}
@@ -277,7 +277,7 @@ func budgets(_ *trial, o *outcome) string {
 }
 
 func servesAtExit(t *trial, o *outcome) string {
-	if o.exit != 0 || o.Released {
+	if o.exit != 0 {
 		return ""
 	}
 	for name, served := range o.served {
@@ -299,7 +299,7 @@ func noneDrained(t *trial, o *outcome) string {
 		}
 	}
 	at := t.w.Site().Addresses
-	if !o.complete || o.Released || !get(t.w, "http://"+at["m1"]+":5050/slaves", &list) {
+	if !o.complete || !get(t.w, "http://"+at["m1"]+":5050/slaves", &list) {
 		return ""
 	}
 	for _, a := range list.Slaves {

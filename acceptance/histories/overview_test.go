@@ -12,7 +12,7 @@ import (
 // overviewIsComplete finds each change of a plan or an apply in an edit, and each member that got a new process in
 // the order.
 func overviewIsComplete(t *trial, o *outcome) string {
-	if o.Released || o.Args[0] != "plan" && o.Args[0] != "apply" {
+	if o.Args[0] != "plan" && o.Args[0] != "apply" {
 		return ""
 	}
 	type resource struct{ Addr, Host string }

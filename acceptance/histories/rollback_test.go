@@ -48,8 +48,8 @@ func (t *trial) record(o *outcome) {
 	case t.unfinished || o.exit != 0: // it may have begun a rollout
 		r.ways = append(r.ways, replaced)
 	}
-	r.mayRefuse = r.mayRefuse || o.Released || slices.ContainsFunc(agents, o.moves)
-	r.keepsApps = r.keepsApps || o.Released || !o.before.runs("m1", "marathon")
+	r.mayRefuse = r.mayRefuse || slices.ContainsFunc(agents, o.moves)
+	r.keepsApps = r.keepsApps || !o.before.runs("m1", "marathon")
 	t.unfinished = !o.complete
 	// The proxy's host is a member that joins or leaves.
 	r.mayRefuse = r.mayRefuse || strings.Contains(o.said.json(), `"addr":"proxy.edge.follower"`)

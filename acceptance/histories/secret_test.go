@@ -60,7 +60,7 @@ func (c config) secretContent() string { return when(c.greeting != "", "greeting
 // secretsStayHidden searches what a run said. If the file has changed or should, it also searches the next plan and
 // that of a rollback, with their saved forms, their pages and their debug logs, and the logs of the file's host.
 func secretsStayHidden(t *trial, o *outcome) string {
-	if !o.Released && strings.Contains(o.said.json(), secretPrefix) {
+	if strings.Contains(o.said.json(), secretPrefix) {
 		return "the run printed a secret"
 	}
 	if now := o.after[secretKey]; now == o.before[secretKey] && now == t.declared.secretContent() {

@@ -200,7 +200,6 @@ var actions = []action{
 	{"drop", 1, nil, func(t *trial, _ change, n int) { t.dropSetting(n) }},
 	{"adopted-app", 1, nil, func(t *trial, _ change, n int) { t.changeAdoptedApp(n) }},
 	{"hand-over", 1, nil, func(t *trial, _ change, _ int) { t.handOver() }},
-	{"released", 1, harmless, func(t *trial, c change, n int) { t.applyReleased(c, n) }},
 }
 
 func killedIfOdd(n int) cut {
@@ -208,11 +207,6 @@ func killedIfOdd(n int) cut {
 		return cut{}
 	}
 	return cutAt(os.Kill, n)
-}
-
-// harmless selects changes that the released version makes without its known faults.
-func harmless(c change) bool {
-	return slices.Contains([]string{"banner", "timeout", "archive", "tree", "version", "job"}, c.name)
 }
 
 // begin makes or adopts the cluster, with the bystanders.
@@ -461,21 +455,4 @@ func (t *trial) handOver() {
 // closeRollout makes a small change, so that a later rollback doesn't undo the step before it.
 func (t *trial) closeRollout() {
 	t.change(changeNamed("banner"), 0, cut{})
-}
-
-// applyReleased makes a change with the released version.
-func (t *trial) applyReleased(c change, n int) {
-	t.repair()
-	tooNew := t.declared.apps["web"].moving || t.declared.proxy || t.declared.tree > 0 || t.declared.adopted != ""
-	if why := cmp.Or(t.w.Site().NoRelease, when(tooNew, "it can't read this configuration")); why != "" {
-		t.log("    the released version is skipped: %s", why)
-		t.change(c, n, cut{})
-		return
-	}
-	before := t.declared
-	t.edit(func(declared *config) { c.edit(t, declared, n) })
-	old := t.command("apply")
-	old.Released = true
-	t.applyWith(old, succeeds, cut{})
-	t.earlier = before
 }

@@ -73,7 +73,7 @@ func NewMemory(t *testing.T, hosts, archives []string) *Memory {
 	w := &Memory{t: t, machines: map[string]*machine{}, byAddress: map[string]*machine{},
 		disks: map[string]conformance.Hosts{"test": {}, "other": {}, "deploy": {}, "hardening": {}}}
 	w.At = Site{Addresses: map[string]string{}, Sources: fmt.Sprintf(memorySources, 1, 2, 3), Mesos: "1.11.0",
-		Archives: archives, NoRelease: "it needs hosts", Startup: 20 * time.Second, Interval: 5 * time.Second,
+		Archives: archives, Startup: 20 * time.Second, Interval: 5 * time.Second,
 		Limit: 90 * time.Second, Backups: t.TempDir(), Configurations: t.TempDir(), Repositories: true}
 	w.mesos = newMesos(w)
 	w.archives = map[string][]string{fmt.Sprintf("%064d", 3): {"bin/metronome"}}

@@ -58,7 +58,6 @@ type Site struct {
 	Backups   string // a directory
 	NoJobs    bool   // there is no Metronome
 	NoLimits  bool   // a real agent drops tasks with limits, because it has no cgroups isolators here
-	NoRelease string // why the released binary can't run, "" if it can
 	// inventory is an ssh_config file with all hosts, and Configurations has a directory for each command's name.
 	Inventory, Configurations string
 	// Repositories says that World.Install takes Mesos and Marathon from repositories, not from the sources.
@@ -92,7 +91,6 @@ func (s Site) HCL(hosts []string) string {
 type Command struct {
 	Name, HCL string
 	Args      []string
-	Released  bool
 	// OnLaptop runs it in a new copy of the configuration's directory, as on another workstation.
 	OnLaptop bool
 	// Debugs adds the debug log to the output. Hosts in memory have no connections or messages for it.

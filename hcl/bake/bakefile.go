@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/guard"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/limits"
 )
@@ -49,7 +50,7 @@ func readBake(files []string) (*source, diag.List) {
 		if err != nil {
 			return nil, unreadable(file, err)
 		}
-		body, ds := parse(text, file)
+		body, ds := parse(codec.Text(text), file)
 		if !ds.HasErrors() {
 			ds = f.add(body, s)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/limits"
@@ -62,7 +63,7 @@ func readEnv(file string) (map[string]string, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	text = codec.Text(text)
 	if expandedSize(text) > limits.MostBytes {
 		return nil, fmt.Errorf("its variables expand to more than the limit of %d MB", limits.MostBytes>>20)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/limits"
 )
 
@@ -186,7 +187,7 @@ func (p *project) read(file string) (model map[string]any, err error) {
 		return nil, err
 	}
 	var root yaml.Node
-	if err := yaml.Unmarshal(content, &root); err != nil {
+	if err := yaml.Unmarshal(codec.Text(content), &root); err != nil {
 		return nil, err
 	}
 	prepare(&root)

@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
 	"github.com/clusterform/clusterform/hcl/guard"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -13,13 +14,14 @@ import (
 // result again gives the same bytes. A file that does not parse is returned
 // unchanged, with its errors.
 func Format(src []byte, name string) ([]byte, diag.List) {
-	if _, ds := Text(src, name); ds.HasErrors() {
+	text, ds := Text(src, name)
+	if ds.HasErrors() {
 		return src, ds
 	}
-	if _, ds := guard.Config(src, name); ds.HasErrors() {
+	if _, ds := guard.Config(text, name); ds.HasErrors() {
 		return src, Diags(ds)
 	}
-	out := hclwrite.Format(src)
+	out := hclwrite.Format(text)
 	// One pass may leave spaces that the next one aligns differently.
 	for range 4 {
 		again := hclwrite.Format(out)
@@ -28,5 +30,5 @@ func Format(src []byte, name string) ([]byte, diag.List) {
 		}
 		out = again
 	}
-	return out, nil
+	return codec.EndingAs(src, out), nil
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/clusterform/clusterform/plan/diag"
+	"golang.org/x/text/encoding/unicode"
 )
 
 // Files that were edited on other systems mean the same, or are rejected with the reason.
@@ -15,8 +15,11 @@ func TestText(t *testing.T) {
 		{"as it should be", want, "", ""},
 		{"byte order mark", "\ufeff" + want, "", ""},
 		{"Windows line ends", strings.ReplaceAll(want, "\n", "\r\n"), "", ""},
-		{"UTF-16", "\xff\xfel\x00o\x00", "", "is UTF-16"},
-		{"Latin-1", strings.ReplaceAll(want, "é", "\xe9"), "main.cf.hcl:4,1", "it looks like Windows-1252 or Latin-1"},
+		{"CR alone, after a comment", strings.ReplaceAll("# a\n"+want, "\n", "\r"), "", ""},
+		{"converted twice", strings.ReplaceAll(want, "\n", "\r\r\n"), "", ""},
+		{"UTF-16", asUTF16(unicode.LittleEndian, strings.ReplaceAll(want, "\n", "\r\n")), "", ""},
+		{"UTF-16, big-endian", asUTF16(unicode.BigEndian, want), "", ""},
+		{"Latin-1", strings.ReplaceAll(want, "é", "\xe9"), "main.cf.hcl:4,1", "Save it as UTF-8"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m, ds := Load(Source{FS: fstest.MapFS{"main.cf.hcl": {Data: []byte(tt.src)}}}, Kinds{})
@@ -39,31 +42,20 @@ func TestText(t *testing.T) {
 	}
 }
 
-// A comment ends only at LF, so one at the beginning of a file with CR line ends would hide the whole file.
-func TestCarriageReturns(t *testing.T) {
-	readers := map[string]func(src []byte) diag.List{
-		"configuration": func(src []byte) diag.List {
-			_, ds := Load(Source{FS: fstest.MapFS{"main.cf.hcl": {Data: src}}}, Kinds{})
-			return ds
-		},
-		"variables": func(src []byte) diag.List { _, ds := ParseVars(src, "a.cfvars.hcl"); return ds },
-		"test":      func(src []byte) diag.List { _, ds := ParseTest(src, "a.cftest.hcl"); return ds },
-		"fmt":       func(src []byte) diag.List { _, ds := Format(src, "main.cf.hcl"); return ds },
-	}
-	for src, line := range map[string]int{
-		"# hosts\rlocals {\r}\r":      1,
-		"// hosts\rlocals {\r}\n":     1,
-		"locals {\r}\r":               1,
-		"# one\n# two\rlocals {}\n":   2,
-		"# one\r\n# two\r\r\n# end\r": 0,
-		"/* one\rtwo */\n":            0,
+func asUTF16(order unicode.Endianness, text string) string {
+	out, _ := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(text)
+	return out
+}
+
+// Of all that editors do to a file, fmt keeps only CRLF.
+func TestFormatOfSavedFiles(t *testing.T) {
+	const lf, crlf = "# a\nb = 1\n", "# a\r\nb = 1\r\n"
+	for src, want := range map[string]string{
+		"# a\rb=1\r": lf, "\ufeff# a\nb=1\n": lf, "# a\r\nb=1\r\n": crlf, crlf: crlf,
+		asUTF16(unicode.LittleEndian, crlf): crlf,
 	} {
-		for name, read := range readers {
-			ds := read([]byte(src))
-			refused := len(ds) == 1 && ds[0].Summary == "Unsupported line ends" && ds[0].Subject.Start.Line == line
-			if line == 0 && ds != nil || line > 0 && !refused {
-				t.Errorf("%s, %q: %v", name, src, ds)
-			}
+		if got, ds := Format([]byte(src), "main.cf.hcl"); string(got) != want || ds != nil {
+			t.Errorf("%q becomes %q: %v", src, got, ds)
 		}
 	}
 }

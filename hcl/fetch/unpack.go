@@ -4,7 +4,7 @@ import (
 	"archive/tar"
 	"archive/zip"
 	"bufio"
-	"compress/gzip"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,9 +12,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 
-	"github.com/ulikunitz/xz"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // bounds are far above what a module is made of, and far below what fills a disk.
@@ -57,35 +56,29 @@ func unpack(dir string, l bounds, read func(*unpacker) error) error {
 
 // archive reads an archive of any kind, which its first bytes tell.
 func (u *unpacker) archive(f *os.File) error {
-	r := bufio.NewReader(f)
-	head, _ := r.Peek(265) // a shorter file isn't an archive, except perhaps an empty one
-	switch h := string(head); {
-	case strings.HasPrefix(h, "PK"):
-		size, err := f.Seek(0, io.SeekEnd)
-		if err != nil {
-			return err
-		}
-		z, err := zip.NewReader(f, size)
-		if err != nil {
-			return err
-		}
-		return u.zip(z)
-	case strings.HasPrefix(h, "\x1f\x8b"):
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return err
-		}
-		return u.tar(z)
-	case strings.HasPrefix(h, "\xfd7zXZ\x00"):
-		z, err := xz.NewReader(r)
-		if err != nil {
-			return err
-		}
-		return u.tar(z)
-	case len(h) == 265 && h[257:262] == "ustar":
-		return u.tar(r)
+	plain, err := codec.Decompress(f)
+	if err != nil {
+		return err
 	}
-	return errNoArchive
+	r, uncompressed := plain.(*bufio.Reader)
+	if !uncompressed {
+		return u.tar(plain)
+	}
+	switch head, err := r.Peek(265); { // a shorter file isn't an archive, except perhaps an empty one
+	case err == nil && string(head[257:262]) == "ustar":
+		return u.tar(r)
+	case !bytes.HasPrefix(head, []byte("PK")):
+		return errNoArchive
+	}
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	z, err := zip.NewReader(f, size)
+	if err != nil {
+		return err
+	}
+	return u.zip(z)
 }
 
 func (u *unpacker) tar(r io.Reader) error {

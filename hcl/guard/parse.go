@@ -71,9 +71,6 @@ func Config(src []byte, name string) (*hclsyntax.Body, hcl.Diagnostics) {
 	if ds := nesting(src, name, hclsyntax.LexConfig); ds != nil {
 		return &hclsyntax.Body{}, ds
 	}
-	if ds := lineEnds(src, name); ds != nil {
-		return &hclsyntax.Body{}, ds
-	}
 	f, ds := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
 	return f.Body.(*hclsyntax.Body), heredocSpace(src, ds)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -31,14 +32,14 @@ func Amend(files map[string][]byte, edits []Edit) (changed []File, ds diag.List)
 	w := &writer{inline: true}
 	parsed := map[string]*hclsyntax.Body{}
 	for name, text := range files {
-		if f, bad := hclsyntax.ParseConfig(text, name, hcl.InitialPos); !bad.HasErrors() {
+		if f, bad := hclsyntax.ParseConfig(codec.Text(text), name, hcl.InitialPos); !bad.HasErrors() {
 			parsed[name] = f.Body.(*hclsyntax.Body)
 			w.reserveVariables(parsed[name])
 		}
 	}
 	existing := len(w.variables)
 	for _, name := range slices.Sorted(maps.Keys(parsed)) {
-		a, known := &amendment{writer: w, text: files[name]}, len(w.variables)
+		a, known := &amendment{writer: w, text: codec.Text(files[name])}, len(w.variables)
 		for _, b := range parsed[name].Blocks {
 			at := slices.IndexFunc(edits, func(e Edit) bool {
 				return e.At.File == name && e.At.Start.Byte == b.TypeRange.Start.Byte
@@ -51,12 +52,14 @@ func Amend(files map[string][]byte, edits []Edit) (changed []File, ds diag.List)
 		}
 		if a.splices != nil {
 			text, more := config.Format([]byte(a.result()+declarations(w.variables[known:])), name)
+			text = codec.EndingAs(files[name], text)
 			changed, ds = append(changed, File{Name: name, Content: string(text)}), append(ds, more...)
 		}
 	}
 	if len(w.variables) > existing {
+		secrets := endingLine(cmp.Or(string(codec.UTF8(files[SecretsFile])), secretsHead))
 		changed = append(changed, File{Name: SecretsFile, Secret: true,
-			Content: endingLine(cmp.Or(string(files[SecretsFile]), secretsHead)) + values(w.variables[existing:])})
+			Content: secrets + values(w.variables[existing:])})
 		if ignored := string(files[IgnoreFile]); !slices.Contains(strings.Fields(ignored), SecretsFile) {
 			changed = append(changed, File{Name: IgnoreFile, Content: endingLine(ignored) + SecretsFile + "\n"})
 		}

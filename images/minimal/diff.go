@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // Action is what has happened to a part of an image.
@@ -177,7 +179,7 @@ func (n *node) describe() string {
 	case n.content == nil:
 		return "special file, " + text
 	}
-	return fmt.Sprintf("%s, %s, checksum %016x", Bytes(n.content.size), text, n.content.sum)
+	return fmt.Sprintf("%s, %s, checksum %016x", codec.Size(n.content.size), text, n.content.sum)
 }
 
 // versions names the packages of the distribution as it does, and others as ECOSYSTEM/NAME.
@@ -195,13 +197,7 @@ func (t *tree) versions() map[string]string {
 // settings are named as the instructions of a Dockerfile.
 func (t *tree) settings() map[string]string {
 	out := map[string]string{}
-	set := func(name string, value any) {
-		var text strings.Builder
-		e := json.NewEncoder(&text)
-		e.SetEscapeHTML(false)
-		_ = e.Encode(value) // it came from JSON
-		out[name] = strings.TrimSpace(text.String())
-	}
+	set := func(name string, value any) { out[name] = codec.JSON(value) }
 	c := t.config.Config
 	for name, value := range map[string]any{"ENTRYPOINT": c.Entrypoint, "CMD": c.Cmd, "USER": c.User, "SHELL": c.Shell,
 		"WORKDIR": cmp.Or(c.WorkingDir, "/"), "STOPSIGNAL": c.StopSignal, "HEALTHCHECK": c.Healthcheck,

@@ -9,6 +9,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/lazy"
 )
 
@@ -50,7 +51,7 @@ func unreadEcosystem(file string) string {
 
 // fromJSON returns the zero value for a file of another form.
 func fromJSON[T any](data []byte) (v T) {
-	_ = json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &v)
+	_ = json.Unmarshal(codec.UTF8(data), &v)
 	return v
 }
 

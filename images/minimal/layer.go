@@ -15,10 +15,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/klauspost/compress/gzip"
 	"golang.org/x/sync/errgroup"
 
 	templates "github.com/clusterform/clusterform/images/entrypoint/rules"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // member is what a check needs to know of one entry of a layer. It can be kept: a layer of
@@ -125,19 +125,13 @@ func membersOf(ctx context.Context, l v1.Layer, digest string, memory Memory) ([
 	return out, nil
 }
 
-// uncompressed is the archive of a layer. The usual compression is undone here, in half
-// the time that the layer itself takes.
+// uncompressed is the archive of a layer, in half the time that the layer itself takes.
 func uncompressed(l v1.Layer) (io.ReadCloser, error) {
 	raw, err := l.Compressed()
 	if err != nil {
 		return nil, err
 	}
-	b := bufio.NewReaderSize(raw, 1<<16)
-	if magic, err := b.Peek(2); err != nil || magic[0] != 0x1f || magic[1] != 0x8b {
-		raw.Close()
-		return l.Uncompressed()
-	}
-	z, err := gzip.NewReader(b)
+	z, err := codec.Decompress(raw)
 	if err != nil {
 		raw.Close()
 		return nil, err

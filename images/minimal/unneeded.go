@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/images/entrypoint"
+	"github.com/clusterform/clusterform/plan/codec"
 
 	"github.com/bmatcuk/doublestar/v4"
 )
@@ -139,7 +140,7 @@ func (g group) largest(n int) string {
 	for _, i := range order[:min(n, len(order))] {
 		name := g.paths[i]
 		if g.sizes[i] > 0 {
-			name += " (" + Bytes(g.sizes[i]) + ")"
+			name += " (" + codec.Size(g.sizes[i]) + ")"
 		}
 		names = append(names, name)
 	}
@@ -236,13 +237,13 @@ func (t *tree) tooLarge(r Report) []Finding {
 	slices.SortStableFunc(layers, func(a, b Layer) int { return cmp.Compare(b.Size, a.Size) })
 	var parts []string
 	for _, l := range layers[:min(3, len(layers))] {
-		parts = append(parts, fmt.Sprintf("layer %d with %s", l.Number, Bytes(l.Size)))
+		parts = append(parts, fmt.Sprintf("layer %d with %s", l.Number, codec.Size(l.Size)))
 	}
 	for _, p := range r.Paths[:min(3, len(r.Paths))] {
-		parts = append(parts, fmt.Sprintf("%s with %s", p.Path, Bytes(p.Size)))
+		parts = append(parts, fmt.Sprintf("%s with %s", p.Path, codec.Size(p.Size)))
 	}
 	return []Finding{{Rule: "max-size", Kind: Size, Severity: Error, Size: r.Size - r.MaxSize,
-		Why: fmt.Sprintf("All layers take %s; the limit is %s (%d bytes). The largest parts are %s.", Bytes(r.Size), Bytes(r.MaxSize), r.MaxSize, strings.Join(parts, ", ")),
+		Why: fmt.Sprintf("All layers take %s; the limit is %s (%d bytes). The largest parts are %s.", codec.Size(r.Size), codec.Size(r.MaxSize), r.MaxSize, strings.Join(parts, ", ")),
 		Do:  "Remove what the other findings list, or raise the limit."}}
 }
 
@@ -281,17 +282,4 @@ func (t *tree) ignores(rule, file string) bool {
 		ok, err := doublestar.Match(glob, file)
 		return !below || ok && err == nil
 	})
-}
-
-// Bytes is a size for people, in the decimal units that registries and docker use.
-func Bytes(n int64) string {
-	for _, u := range []struct {
-		size int64
-		name string
-	}{{1e9, "GB"}, {1e6, "MB"}, {1e3, "kB"}} {
-		if n >= u.size {
-			return fmt.Sprintf("%.1f %s", float64(n)/float64(u.size), u.name)
-		}
-	}
-	return fmt.Sprintf("%d B", n)
 }

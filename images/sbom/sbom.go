@@ -4,8 +4,7 @@
 package sbom
 
 import (
-	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/package-url/packageurl-go"
 
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // Formats are the forms of a bill.
@@ -48,12 +48,7 @@ func Write(format string, img Image, s minimal.Software) ([]byte, error) {
 	default:
 		return nil, fmt.Errorf("the format of a software bill of materials must be one of %v, not %q", Formats, format)
 	}
-	var b bytes.Buffer
-	out := json.NewEncoder(&b)
-	out.SetIndent("", "  ")
-	out.SetEscapeHTML(false) // people search for URLs
-	err := out.Encode(doc)
-	return b.Bytes(), err
+	return []byte(codec.JSON(doc, jsontext.WithIndent("  ")) + "\n"), nil
 }
 
 type object = map[string]any

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // This file finds what somebody added to a distribution. It was added on purpose, even if no probe uses it.
@@ -99,9 +100,9 @@ type Omission struct {
 
 func (o Omission) String() string {
 	if path.IsAbs(o.Name) {
-		return fmt.Sprintf("%s (%s)", o.Name, minimal.Bytes(o.Size))
+		return fmt.Sprintf("%s (%s)", o.Name, codec.Size(o.Size))
 	}
-	return fmt.Sprintf("the package %s (%s)", o.Name, minimal.Bytes(o.Size))
+	return fmt.Sprintf("the package %s (%s)", o.Name, codec.Size(o.Size))
 }
 
 // omitted leaves out the tools of a build, and what the step excludes.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // This file tells the user of a shrink block what it risks, and what would do better.
@@ -23,10 +23,10 @@ func (s *subtraction) advice(o *Outcome, used []*node) (lines []string) {
 	switch all, added := s.spare(used); {
 	case added > o.Small.Size/much:
 		lines = append(lines, fmt.Sprintf("The app isn't seen to use %s of packages that a slim base lacks. To leave "+
-			"them out, copy the app to a second stage with a slim base.", minimal.Bytes(added)))
+			"them out, copy the app to a second stage with a slim base.", codec.Size(added)))
 	case all > o.Small.Size/much:
 		lines = append(lines, fmt.Sprintf("The app isn't seen to use %s of packages. A take block leaves them out.",
-			minimal.Bytes(all)))
+			codec.Size(all)))
 	}
 	return lines
 }

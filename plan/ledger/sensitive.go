@@ -46,7 +46,7 @@ func claimed(c plan.Claim) Fields {
 		return Fields{everyField}
 	case names != "": // the variables of an app or a job
 		return strings.Fields(names)
-	case (c.Kind == "file" || c.Kind == "added_file") && c.Data["sha256"] == "":
+	case c.Kind == "file" && c.Data["sha256"] == "":
 		return Fields{"content", "source"}
 	}
 	return nil

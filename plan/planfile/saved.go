@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sort"
 	"strings"
 
@@ -80,7 +79,6 @@ func (s *Outline) Options() plan.Options {
 func (s *Outline) Fingerprints() Fingerprints {
 	p := NewFingerprints(s.ConfigDigest)
 	p.Clusters = s.Clusters
-	p.lacksEffects = s.Program == ""
 	for _, it := range s.Items {
 		if it.Digest != "" {
 			p.Add(plan.Key(it.Addr, it.Lane), it.Digest, it.Risk, it.Effects)
@@ -97,9 +95,7 @@ type Fingerprints struct {
 	Risks  map[string]plan.Risk `json:"-"` // by key
 	// Effects are by key, too. They aren't in the digests: a plan that loses less isn't stale.
 	Effects map[string][]plan.Effect `json:"-"`
-	// lacksEffects is set for plans of the first releases.
-	lacksEffects bool
-	// clusterOf has Change.Cluster by key. Plans of the first releases lack it.
+	// clusterOf has Change.Cluster by key.
 	clusterOf map[string]string
 	// Clusters are by lane.
 	Clusters map[string]plan.Identity `json:"-"`
@@ -203,7 +199,7 @@ func ChangedSincePlanned(then, now Fingerprints) []string {
 func (p Fingerprints) unannounced(key string, now []plan.Effect) []plan.Effect {
 	out := plan.Unannounced(p.Effects[key], now)
 	for _, e := range plan.Unshown(p.Effects[key], now) {
-		if e.Kind == plan.Deletes && e.Needs == "" && !p.lacksEffects {
+		if e.Kind == plan.Deletes && e.Needs == "" {
 			out = append(out, e)
 		}
 	}
@@ -234,9 +230,6 @@ func Digest(key string, c plan.Change) string {
 		Risk   plan.Risk
 	}
 	s := shown{Key: key, Action: c.Action, Deltas: c.Deltas, Risk: c.Risk}
-	if uncounted := func(d plan.Delta) bool { return d.Uncounted }; slices.ContainsFunc(c.Deltas, uncounted) {
-		s.Deltas = slices.DeleteFunc(slices.Clone(c.Deltas), uncounted)
-	}
 	if s.Risk.Level == plan.Drains || s.Risk.Level == plan.Kills {
 		s.Risk = plan.Risk{Level: plan.Restart}
 	}

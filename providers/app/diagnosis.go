@@ -217,7 +217,7 @@ func (d *diagnosis) quoted(why Reason, task Instance) Reason {
 
 func (d *diagnosis) explained(f Failure) Reason {
 	if f.Advice == "" && d.block != nil {
-		f.Advice = "Read its output: clusterform app logs -failed -stderr " + shellescape.Quote(d.name)
+		f.Advice = "Read its output: clusterform logs -failed -stderr " + shellescape.Quote(d.name)
 	}
 	if f.Daemons != nil { // the host failed to start it
 		f.Lacks = append(slices.Clip(f.Lacks), daemon.Engine(d.Host(f.Task.Host)))
@@ -261,7 +261,7 @@ func (d *diagnosis) finding(state string, why Reason, differs bool) plan.Finding
 	case d.block == nil:
 		found.Remedy = cmp.Or(found.Remedy, "Tell its owner")
 	case found.Remedy == "":
-		found.Remedy = "Read the logs of its tasks: clusterform app logs " + shellescape.Quote(d.name)
+		found.Remedy = "Read the logs of its tasks: clusterform logs " + shellescape.Quote(d.name)
 	}
 	if d.seen.Backoff > time.Minute && d.block != nil {
 		found.Remedy += "\nOnce the cause is gone, end the delay: clusterform app restart " + shellescape.Quote(d.name)

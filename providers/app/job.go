@@ -154,7 +154,7 @@ func (r JobResource) Status(in plan.Input) []plan.Report {
 		out.Findings = []plan.Finding{{Problem: s.Problem(), Remedy: "clusterform apply"}}
 	case s.History.Failing:
 		out.Findings = []plan.Finding{{Problem: "its last run failed", Symptom: plan.Advisory,
-			Remedy: "clusterform job logs " + name + " -failed -stderr"}}
+			Remedy: "clusterform logs " + name + " -failed -stderr"}}
 	}
 	return []plan.Report{out}
 }

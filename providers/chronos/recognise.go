@@ -1,12 +1,13 @@
 package chronos
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/kit/definition"
 	"github.com/clusterform/clusterform/providers/mesos/survey"
@@ -99,13 +100,8 @@ func blockOf(def object, at string) (b providers.Body) {
 		return rest["schedule"] == def["schedule"] && rest["epsilon"] == def["epsilon"] &&
 			!slices.ContainsFunc(differing(rest, def), func(field string) bool { return field != "env" })
 	})
-	var file strings.Builder
-	e := json.NewEncoder(&file)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	_ = e.Encode(rest) // it was read from JSON
 	var own providers.Body
-	own.SetText("json", file.String(), at)
+	own.SetText("json", codec.JSON(rest, jsontext.WithIndent("  "))+"\n", at)
 	b.Block(blockName, own)
 	return b
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 )
 
@@ -120,7 +121,7 @@ func (s Image) Diff(in plan.Input) plan.Change {
 			After: images.ShortDigest(input.Bases[ref])})
 	}
 	if f.Files > 0 {
-		c.Deltas = append(c.Deltas, plan.Delta{Field: "context", After: filesText(f.Files) + ", " + bytesText(f.Bytes)})
+		c.Deltas = append(c.Deltas, plan.Delta{Field: "context", After: filesText(f.Files) + ", " + codec.Size(f.Bytes)})
 	}
 	// An image that is built already is only delivered to the outputs that lack it.
 	if current == "" {
@@ -207,18 +208,6 @@ func filesText(n int) string {
 		return "1 file"
 	}
 	return fmt.Sprintf("%d files", n)
-}
-
-func bytesText(n int64) string {
-	switch {
-	case n < 1000:
-		return fmt.Sprintf("%d bytes", n)
-	case n < 1000*1000:
-		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
-	case n < 1000*1000*1000:
-		return fmt.Sprintf("%.1f MB", float64(n)/1e6)
-	}
-	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
 }
 
 // DigestOf returns the digest of an image as far as it is known: that of the first output that

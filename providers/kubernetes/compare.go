@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/kube"
@@ -180,11 +181,7 @@ func flatten(into map[string]string, path string, v any) map[string]string {
 	case isText:
 		into[path] = text
 	default:
-		var encoded strings.Builder
-		e := json.NewEncoder(&encoded)
-		e.SetEscapeHTML(false)
-		_ = e.Encode(v) // it was decoded from JSON
-		into[path] = strings.TrimSpace(encoded.String())
+		into[path] = codec.JSON(v)
 	}
 	return into
 }

@@ -53,29 +53,12 @@ type File struct {
 	Original string
 	// Risk of replacing the content; the zero Risk is Safe.
 	Risk plan.Risk
-	// Former is what earlier releases wrote for the same configuration; nil if that is the same.
-	Former *FormerContent `json:"-"`
 	// block says that the user wrote these settings, in a file block.
 	block bool
 	// keepsPrivate is that of its steps.WriteFile.
 	keepsPrivate bool
 	// executable: whoever may read it may also run it, whatever its mode says.
 	executable bool
-}
-
-// FormerContent stays on the hosts where it works, so that a new release restarts no daemon.
-type FormerContent struct {
-	Content []byte
-	Secret  secret.Text
-	// Stays reports whether the host has the former content, and works with it. Asks are its queries.
-	Stays func(plan.Input) bool
-	Asks  []plan.Query
-}
-
-// former returns the file with its former content.
-func (s File) former() File {
-	s.Content, s.Secret, s.Former = s.Former.Content, s.Former.Secret, nil
-	return s
 }
 
 // OriginalPath is where the configuration named config keeps the file that was at p before it
@@ -133,9 +116,6 @@ func (s File) Queries() []plan.Query {
 	if s.Parents {
 		qs = append(qs, steps.File{Path: path.Dir(s.Path)})
 	}
-	if s.Former != nil {
-		qs = append(append(qs, s.former().query()), s.Former.Asks...)
-	}
 	return qs
 }
 
@@ -165,9 +145,6 @@ func placeOf(s plan.Spec) plan.Claim {
 }
 
 func (s File) Diff(in plan.Input) plan.Change {
-	if s.Former != nil && s.Former.Stays(in) {
-		s = s.former()
-	}
 	have, ok := s.query().In(in.Facts)
 	if !ok {
 		return unread()

@@ -3,7 +3,6 @@ package linux
 import (
 	"archive/tar"
 	"bufio"
-	"compress/gzip"
 	"errors"
 	"io"
 	"os"
@@ -11,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/cavaliergopher/cpio"
-	"github.com/klauspost/compress/zstd"
-	"github.com/ulikunitz/xz"
+
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // contentMost is how much of a package is looked through: scripts come early,
@@ -33,7 +32,7 @@ func PackageFileContent(file, name string) ([]byte, error) {
 		if _, err := readRPM(r); err != nil {
 			return nil, err
 		}
-		plain, err := decompressAny(r)
+		plain, err := codec.Decompress(r)
 		if err != nil {
 			return nil, err
 		}
@@ -59,21 +58,4 @@ func find[H any](name string, r io.Reader, next func() (H, error), nameOf func(H
 			return io.ReadAll(io.LimitReader(r, 1<<20))
 		}
 	}
-}
-
-// decompressAny tells the compression by how the data begins.
-func decompressAny(r *bufio.Reader) (io.Reader, error) {
-	head, err := r.Peek(4)
-	if err != nil {
-		return nil, err
-	}
-	switch {
-	case head[0] == 0x1f && head[1] == 0x8b:
-		return gzip.NewReader(r)
-	case string(head) == "\xfd7zX":
-		return xz.NewReader(r)
-	case string(head) == "\x28\xb5\x2f\xfd":
-		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-	}
-	return nil, errors.New("its files have an unknown compression")
 }

@@ -4,8 +4,6 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
-	"compress/bzip2"
-	"compress/gzip"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,10 +14,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/clusterform/clusterform/providers"
-	"github.com/klauspost/compress/zstd"
-	"github.com/ulikunitz/xz"
 	"pault.ag/go/debian/deb"
+
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // PackageMeta is what a package file says about itself; Version is as the
@@ -88,8 +85,10 @@ func readDeb(f io.ReaderAt) (PackageMeta, error) {
 		return PackageMeta{}, errors.New("it has no control file")
 	}
 	m := PackageMeta{Control: strings.TrimSuffix(string(parts["control"]), "\n") + "\n"}
-	fields, _ := providers.First(stanzas(m.Control), func(f map[string]string) bool { return f != nil })
-	m.Name, m.Version, m.Arch = fields["package"], fields["version"], fields["architecture"]
+	for fields := range codec.Stanzas(strings.NewReader(m.Control)) { // the caller misses the name of a damaged one
+		m.Name, m.Version, m.Arch = fields["package"], fields["version"], fields["architecture"]
+		break
+	}
 	m.Contents = debContents(parts, f)
 	return m, nil
 }
@@ -118,7 +117,7 @@ func plainMember(f io.ReaderAt, prefix string) (io.Reader, error) {
 		case !isWhole(m):
 			return nil, errCutOff
 		case strings.HasPrefix(m.Name, prefix):
-			return decompress(m.Name, bufio.NewReader(m.Data))
+			return codec.Decompress(m.Data)
 		}
 	}
 }
@@ -126,22 +125,6 @@ func plainMember(f io.ReaderAt, prefix string) (io.Reader, error) {
 func isWhole(m *deb.ArEntry) bool {
 	n, _ := m.Data.ReadAt(make([]byte, 1), m.Size-1)
 	return n == 1 || m.Size == 0
-}
-
-func decompress(name string, r io.Reader) (io.Reader, error) {
-	switch path.Ext(name) {
-	case ".gz", ".tgz":
-		return gzip.NewReader(r)
-	case ".bz2":
-		return bzip2.NewReader(r), nil
-	case ".xz":
-		return xz.NewReader(bufio.NewReader(r))
-	case ".zst":
-		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-	case ".tar":
-		return r, nil
-	}
-	return nil, fmt.Errorf("%s has an unknown compression", name)
 }
 
 // The tags of an RPM header that name the package (rpm's lib/rpmtag.h).

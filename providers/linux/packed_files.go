@@ -9,6 +9,8 @@ import (
 	"path"
 
 	"github.com/cavaliergopher/cpio"
+
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // PackedFile is an entry of a package or an archive. Its Reader has the content.
@@ -51,7 +53,7 @@ func packedFiles(f *os.File, file string) (next func() (PackedFile, error), err 
 	case ".deb":
 		plain, err = plainMember(f, "data.tar")
 	default:
-		plain, err = decompress(file, bufio.NewReader(f))
+		plain, err = codec.Decompress(f)
 	}
 	if err != nil {
 		return nil, err
@@ -73,7 +75,7 @@ func rpmFiles(r *bufio.Reader) (next func() (PackedFile, error), err error) {
 	if _, err := readRPM(r); err != nil {
 		return nil, err
 	}
-	plain, err := decompressAny(r)
+	plain, err := codec.Decompress(r)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -42,7 +43,7 @@ func aptEntries(file, text string) []aptEntry {
 		}
 	}
 	if path.Ext(file) == ".sources" {
-		for _, f := range stanzas(text) {
+		for f := range codec.Stanzas(strings.NewReader(text)) { // apt refuses a damaged file too
 			if aptBool(f["enabled"]) == "no" {
 				continue
 			}
@@ -76,32 +77,6 @@ func aptBool(word string) string {
 		return "yes"
 	}
 	return ""
-}
-
-// stanzas are the fields of each paragraph of a deb822 text, by their names in small
-// letters. A value over several lines keeps them.
-func stanzas(text string) []map[string]string {
-	var out []map[string]string
-	name := ""
-	for line := range strings.SplitSeq(text, "\n") {
-		switch k, v, isField := strings.Cut(line, ":"); {
-		case strings.TrimSpace(line) == "":
-			name = ""
-			out = append(out, nil)
-		case line[0] == '#':
-		case line[0] == ' ' || line[0] == '\t':
-			if name != "" {
-				out[len(out)-1][name] += "\n" + strings.TrimSpace(line)
-			}
-		case isField:
-			if len(out) == 0 || out[len(out)-1] == nil {
-				out = append(out, map[string]string{})
-			}
-			name = strings.ToLower(k)
-			out[len(out)-1][name] = strings.TrimSpace(v)
-		}
-	}
-	return out
 }
 
 // aptAddress is an address as apt compares it: the files of its lists are named after

@@ -146,22 +146,6 @@ func TestDownloadedLibraryIsVerified(t *testing.T) {
 	}
 }
 
-// Earlier releases pointed all instances to /usr/lib. One that works there isn't restarted.
-func TestUsualLibraryStays(t *testing.T) {
-	installed := nestedBlock("package_source", "mesos", nil, nestedBlock("installed", "", args{"prefix": str("/opt/m")}))
-	_, all := good(t, 1, clusterOf("1.11.0", installed), block(1, "1.10.26", args{"mesos": "mesos.prod"}))
-	file := resourceAt(t, all, environmentOfM1).Spec.(linux.File)
-	for bindings, changed := range map[source.Bindings]bool{source.WithJava: false, source.NoFile: true} {
-		h := conformance.NewHost()
-		h.Files[file.Path] = conformance.Node{Kind: steps.Regular, Mode: 0o644, Owner: "root", Group: "root",
-			Content: string(file.Former.Content)}
-		hasLibrary(h, framework.Library, bindings)
-		if c := file.Diff(plan.Input{Facts: factsOn(h, "m1", all)["m1"]}); c.IsChange() != changed {
-			t.Errorf("%s: %+v", bindings, c)
-		}
-	}
-}
-
 // An instance restarts with its old settings whenever the masters do, so its library must outlive them.
 func TestOwnLibraryIsRemovedLast(t *testing.T) {
 	m := newMarathons(t, 1, "1.10.26")

@@ -81,10 +81,10 @@ func (s routes) remedyOfErrors(r table.RouteStatus, failing []table.Answers) str
 		}
 	}
 	if hosts := s.hostsOf(failing); hosts != nil && rest.Serves() {
-		return fmt.Sprintf("Its other tasks work. Read its output (clusterform app logs %s), and test the host: "+
+		return fmt.Sprintf("Its other tasks work. Read its output (clusterform logs %s), and test the host: "+
 			"clusterform verify %s", name, hosts[0])
 	}
-	return fmt.Sprintf("Read its output: clusterform app logs %s. To undo its last deployment: "+
+	return fmt.Sprintf("Read its output: clusterform logs %s. To undo its last deployment: "+
 		"clusterform app rollback %[1]s", name)
 }
 

@@ -75,7 +75,7 @@ func (s Certificate) authority(above string) string {
 	case s.Signer != nil:
 		return s.Signer.Addr
 	case s.CA != nil:
-		return "the declared authority"
+		return "the declared CA"
 	}
 	return "itself"
 }

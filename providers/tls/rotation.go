@@ -203,7 +203,7 @@ func (s Certificate) hold(in plan.Input, have steps.FileFact, outputs []output) 
 	}
 	c := s.keep(have, slices.DeleteFunc(outputs, func(o output) bool { return o.path == s.Authorities }), "", false)
 	c.Action, c.Why = plan.Update, append(c.Why, "peers are about to get certificates of a new CA")
-	c.Deltas = append(c.Deltas, plan.Delta{Field: "ca_path", Before: "the old authority", After: "both authorities"})
+	c.Deltas = append(c.Deltas, plan.Delta{Field: "ca_path", Before: "the old CA", After: "both CAs"})
 	if s.Parents {
 		c.Ops = append(c.Ops, steps.MakeDir{Path: path.Dir(s.Authorities)})
 	}
@@ -216,7 +216,7 @@ type Trust struct{ Certificate Certificate }
 
 var _ steps.Borrower = Trust{}
 
-func (o Trust) Describe() string { return "add the new authority to " + o.Certificate.Authorities }
+func (o Trust) Describe() string { return "add the new CA to " + o.Certificate.Authorities }
 
 // Replaces implements steps.Replacer.
 func (o Trust) Replaces() []string { return []string{o.Certificate.Authorities} }

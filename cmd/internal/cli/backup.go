@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clusterform/clusterform/cmd/internal/view"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers/backup"
 	"github.com/clusterform/clusterform/steps/backupfile"
@@ -148,7 +148,7 @@ func (a *app) openBackup(ctx context.Context, name string, keys keyFlags) (*back
 	}
 	file, err := backupfile.Open(name, identities, func(e backupfile.Entry) error {
 		if e.Kind == backupfile.Data {
-			a.err.Live([]string{fmt.Sprintf("Verifying %q, %s", e.Name, view.Bytes(e.Size))})
+			a.err.Live([]string{fmt.Sprintf("Verifying %q, %s", e.Name, codec.Size(e.Size))})
 		}
 		return ctx.Err()
 	})

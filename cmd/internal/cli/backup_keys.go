@@ -8,6 +8,7 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/pflag"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/limits"
 )
@@ -103,7 +104,7 @@ func readKeys[K any](files []string, parse func(io.Reader) ([]K, error), kind st
 		if err != nil {
 			return nil, fileProblem(name, "Keys can't be read", err)
 		}
-		keys, err := parse(bytes.NewReader(content))
+		keys, err := parse(bytes.NewReader(codec.Text(content)))
 		if err != nil {
 			return nil, problem("Invalid key", "%s must contain one or more %s.", name, kind)
 		}

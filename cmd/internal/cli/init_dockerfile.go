@@ -15,7 +15,7 @@ import (
 
 	"github.com/clusterform/clusterform/cmd/internal/imageops"
 	"github.com/clusterform/clusterform/hcl/config"
-	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 )
 
@@ -97,7 +97,7 @@ func (a *app) proposeImage(ctx context.Context, l loadFlags, dockerfile, dir str
 			verdict = "Both give the same result in the test."
 		}
 		a.out.Print(fmt.Sprintf("\n%s has %s, and the Dockerfile's image %s. %s\n\nNext:\n%s", result.Addr,
-			minimal.Bytes(result.Size), minimal.Bytes(result.OriginalSize), verdict, nextCommands(dir, true)))
+			codec.Size(result.Size), codec.Size(result.OriginalSize), verdict, nextCommands(dir, true)))
 		return exitOK
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/fetch"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps/bundle"
@@ -73,7 +74,7 @@ func Bundle(ctx context.Context, opened *run.Session, o Request) ([]view.BundleI
 	if err != nil {
 		return nil, append(ds, run.Ended(ctx, run.Problems(err, "Bundle can't be written"))...)
 	}
-	s.View().Say(fmt.Sprintf("Wrote %s, %s, SHA-256 %s; downloaded %s. To use it: clusterform apply -bundle=%s", o.File, view.Bytes(saved.Size), saved.Digest, view.Bytes(m.Got()), path.Base(o.File)))
+	s.View().Say(fmt.Sprintf("Wrote %s, %s, SHA-256 %s; downloaded %s. To use it: clusterform apply -bundle=%s", o.File, codec.Size(saved.Size), saved.Digest, codec.Size(m.Got()), path.Base(o.File)))
 	b, err := bundle.Open(o.File)
 	if err != nil {
 		return nil, append(ds, run.Problems(err, "Bundle can't be read")...)
@@ -87,7 +88,7 @@ func (s *session) downloading(m *bundle.Maker) (end func()) {
 	var last int64
 	return view.Every(10*time.Second, func() {
 		if n := m.Got(); n != last {
-			s.View().Say("Downloaded " + view.Bytes(n) + " so far")
+			s.View().Say("Downloaded " + codec.Size(n) + " so far")
 			last = n
 		}
 	})

@@ -1,7 +1,6 @@
 package from
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/limits"
 )
@@ -33,10 +33,10 @@ func (s source) program(names ...string) string {
 // run is runBytes for a program that prints text.
 func (s source) run(ctx context.Context, line []string, env ...string) ([]byte, diag.List) {
 	out, ds := s.runBytes(ctx, line, env...)
-	if !utf8.Valid(out) {
+	if out = codec.UTF8(out); !utf8.Valid(out) { // a secret keeps its line ends
 		return nil, s.errorf("The output of %s isn't UTF-8 text. %s", line[0], useBase64)
 	}
-	return bytes.TrimPrefix(out, []byte("\ufeff")), ds
+	return out, ds
 }
 
 // runBytes returns the standard output of a program. The block's environment overrides env.

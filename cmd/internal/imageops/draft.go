@@ -16,8 +16,8 @@ import (
 	"github.com/clusterform/clusterform/hcl/config"
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/images/buildkit"
-	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/take"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/steps"
@@ -181,7 +181,7 @@ func shrinkLines(o take.Outcome) []string {
 	}
 	lines = append(lines, "", "# No probe uses these. Uncomment those that the app never needs.", "remove = [")
 	for _, p := range o.Proposals {
-		line := fmt.Sprintf("# %s, # %s", quoted(p.Name), minimal.Bytes(p.Size))
+		line := fmt.Sprintf("# %s, # %s", quoted(p.Name), codec.Size(p.Size))
 		if p.After != nil {
 			line += ", together with " + strings.Join(p.After, ", ")
 		}

@@ -27,7 +27,7 @@ func iniValue(text string) string {
 func (a *ansible) ini(s source, text []byte) {
 	in, kind := "ungrouped", ""
 	n := 0
-	for line := range strings.Lines(strings.ReplaceAll(string(text), "\r", "\n")) { // Ansible also ends a line at CR
+	for line := range strings.Lines(string(text)) {
 		n++
 		bare := strings.TrimSpace(line)
 		at := s.place(n, 1+strings.Index(line, bare), len(bare))

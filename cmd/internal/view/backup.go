@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/steps/backupfile"
 )
 
@@ -40,7 +41,7 @@ func (e backupData) object() map[string]any {
 
 func (e backupData) cells() []string {
 	checked := "checked: " + cmp.Or(e.Report.Checked, "only the archive, because the data has an unknown format")
-	return []string{oneLine(e.Name), "from " + oneLine(e.Host+" "+e.Address), Bytes(e.Size), checked}
+	return []string{oneLine(e.Name), "from " + oneLine(e.Host+" "+e.Address), codec.Size(e.Size), checked}
 }
 
 // Age is a length of time for people, in the largest unit of which it has two.

@@ -1,8 +1,7 @@
 package view
 
 import (
-	"fmt"
-
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
 
@@ -26,18 +25,5 @@ func (i BundleItem) cells() []string {
 	if i.Kind == bundle.Module || i.Kind == bundle.Download { // a digest
 		version = version[:min(12, len(version))]
 	}
-	return []string{string(i.Kind), oneLine(i.Name), oneLine(version), i.System, Bytes(i.Size)}
-}
-
-// Bytes is a size for people.
-func Bytes(n int64) string {
-	switch {
-	case n < 1e3:
-		return fmt.Sprintf("%d B", n)
-	case n < 1e6:
-		return fmt.Sprintf("%.0f kB", float64(n)/1e3)
-	case n < 1e9:
-		return fmt.Sprintf("%.1f MB", float64(n)/1e6)
-	}
-	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
+	return []string{string(i.Kind), oneLine(i.Name), oneLine(version), i.System, codec.Size(i.Size)}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clusterform/clusterform/images/buildkit"
 	"github.com/clusterform/clusterform/images/buildkit/builder"
 	"github.com/clusterform/clusterform/images/minimal"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // Image is an image as it is now.
@@ -74,14 +75,14 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 	row("command", quoted(c.Config.Cmd))
 	row("workdir", c.Config.WorkingDir)
 	row("ports", strings.Join(slices.Sorted(maps.Keys(c.Config.ExposedPorts)), " "))
-	row("size", fmt.Sprintf("%s in all layers, %s of it seen by a container, %s to pull", minimal.Bytes(i.Report.Size), minimal.Bytes(i.Report.Visible), minimal.Bytes(i.Report.Compressed)))
+	row("size", fmt.Sprintf("%s in all layers, %s of it seen by a container, %s to pull", codec.Size(i.Report.Size), codec.Size(i.Report.Visible), codec.Size(i.Report.Compressed)))
 	fmt.Fprintf(&b, "\n%s\n", s.paint(bold, "Layers"))
 	for _, l := range i.Report.Layers {
 		text := oneLine(l.CreatedBy)
 		if l.Base {
 			text += " (base)"
 		}
-		fmt.Fprintf(&b, "  %2d  %s  %s\n", l.Number, pad(minimal.Bytes(l.Size), 9), text)
+		fmt.Fprintf(&b, "  %2d  %s  %s\n", l.Number, pad(codec.Size(l.Size), 9), text)
 	}
 	if len(i.Report.Files) > 0 {
 		fmt.Fprintf(&b, "\n%s\n", s.paint(bold, "Files"))
@@ -91,7 +92,7 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 		if f.Link != "" {
 			name += " -> " + f.Link
 		}
-		fmt.Fprintf(&b, "  %2d  %s  %s  %s\n", f.Layer, pad(minimal.Bytes(f.Size), 9), oneLine(name), s.paint(dim, "("+oneLine(f.Why)+")"))
+		fmt.Fprintf(&b, "  %2d  %s  %s  %s\n", f.Layer, pad(codec.Size(f.Size), 9), oneLine(name), s.paint(dim, "("+oneLine(f.Why)+")"))
 	}
 	b.WriteString("\n")
 	if len(i.Report.Findings) == 0 {
@@ -110,7 +111,7 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 			head += " " + oneLine(f.Path)
 		}
 		if f.Size > 0 {
-			head += " (" + minimal.Bytes(f.Size) + ")"
+			head += " (" + codec.Size(f.Size) + ")"
 		}
 		fmt.Fprintf(&b, "%s %s\n%s", s.paint(st, pad(string(f.Severity), 7)), head, wrap(oneLine(f.Why+" "+f.Do), s.width(), "        "))
 	}
@@ -133,7 +134,7 @@ func (s *Stream) PrintFreed(list []buildkit.Pruned, asJSON bool) {
 			s.object(map[string]any{"type": "pruned", "where": f.Where, "bytes": f.Bytes, "items": f.Items})
 			continue
 		}
-		fmt.Fprintf(&b, "%s freed in %s (%s)\n", minimal.Bytes(f.Bytes), f.Where, plural(f.Items, "item"))
+		fmt.Fprintf(&b, "%s freed in %s (%s)\n", codec.Size(f.Bytes), f.Where, plural(f.Items, "item"))
 	}
 	s.Print(b.String())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/take"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 var imageSigns = map[minimal.Action]string{minimal.Added: "+", minimal.Removed: "-", minimal.Changed: "~",
@@ -23,8 +24,8 @@ func (s *Stream) PrintImageDiff(c *minimal.Changes, each, asJSON bool) {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s -> %s\n", s.paint(bold, c.Before.Name), s.paint(bold, c.After.Name))
-	fmt.Fprintf(&b, "  size     %s -> %s\n", minimal.Bytes(c.Before.Size), minimal.Bytes(c.After.Size))
-	fmt.Fprintf(&b, "  to pull  %s -> %s\n", minimal.Bytes(c.Before.Compressed), minimal.Bytes(c.After.Compressed))
+	fmt.Fprintf(&b, "  size     %s -> %s\n", codec.Size(c.Before.Size), codec.Size(c.After.Size))
+	fmt.Fprintf(&b, "  to pull  %s -> %s\n", codec.Size(c.Before.Compressed), codec.Size(c.After.Compressed))
 	section := func(title string, list []minimal.Change) {
 		if len(list) > 0 {
 			fmt.Fprintf(&b, "\n%s (%d):\n", title, len(list))
@@ -89,7 +90,7 @@ func imageDirs(files []minimal.Change) (text string) {
 		return cmp.Or(cmp.Compare(sizes[b], sizes[a]), cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)))
 	})
 	for _, g := range groups[:min(mostImageDirs, len(groups))] {
-		line := fmt.Sprintf("  %s %8s  %s (%d)  %s", imageSigns[g.action], minimal.Bytes(sizes[g]), oneLine(g.dir),
+		line := fmt.Sprintf("  %s %8s  %s (%d)  %s", imageSigns[g.action], codec.Size(sizes[g]), oneLine(g.dir),
 			counts[g], oneLine(g.why))
 		text += strings.TrimRight(line, " ") + "\n"
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -272,7 +273,7 @@ func (j *JSON) Applied(a Applied) {
 
 // Outputs writes the outputs as one object.
 func (j *JSON) Outputs(list []eval.Output) {
-	j.Out.Reveal(marshal(message("outputs", "info", fmt.Sprintf("Outputs: %d", len(list)), map[string]any{"outputs": outputsObject(list)})) + "\n")
+	j.Out.Reveal(codec.JSON(message("outputs", "info", fmt.Sprintf("Outputs: %d", len(list)), map[string]any{"outputs": outputsObject(list)})) + "\n")
 }
 
 // Close has nothing to end.

@@ -1,11 +1,11 @@
 package view
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/secret"
 )
 
@@ -17,7 +17,7 @@ import (
 func (s *Stream) object(v any) { s.redactedObject(v, (*secret.Set).Redact) }
 
 func (s *Stream) redactedObject(v any, redact func(*secret.Set, string) string) {
-	s.show(marshal(v)+"\n", func(secrets *secret.Set, text string) string {
+	s.show(codec.JSON(v)+"\n", func(secrets *secret.Set, text string) string {
 		return redactJSON(func(value string) string { return redact(secrets, value) }, text, "type", "@level")
 	})
 }
@@ -25,16 +25,6 @@ func (s *Stream) redactedObject(v any, redact func(*secret.Set, string) string) 
 // printJSON writes encoded JSON and a newline.
 func (s *Stream) printJSON(text string) {
 	s.show(text+"\n", func(secrets *secret.Set, text string) string { return redactJSON(secrets.Redact, text) })
-}
-
-func marshal(v any) string {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		panic("view: a value cannot be marshalled: " + err.Error())
-	}
-	return strings.TrimSuffix(buf.String(), "\n")
 }
 
 // redactJSON redacts the strings in encoded JSON, except the names of fields, and the values of
@@ -74,7 +64,7 @@ func redactString(redact func(string) string, quoted string) string {
 		panic("view: JSON of this program cannot be read: " + err.Error())
 	}
 	if clean := redact(plain); clean != plain {
-		return marshal(clean)
+		return codec.JSON(clean)
 	}
 	return quoted
 }

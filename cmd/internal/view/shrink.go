@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/clusterform/clusterform/images/buildkit"
-	"github.com/clusterform/clusterform/images/minimal"
 	"github.com/clusterform/clusterform/images/take"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // Shrunk is the result of image shrink. Sizes are those of the files that a container sees.
@@ -30,10 +30,10 @@ func (s *Stream) PrintShrunk(x *Shrunk, asJSON bool) {
 	var b strings.Builder
 	row := func(name, text string) { fmt.Fprintf(&b, "  %s  %s\n", pad(name, 9), text) }
 	fmt.Fprintf(&b, "\n%s is in %s.\n", s.paint(bold, x.Addr), x.File)
-	row("size", minimal.Bytes(x.Size)+" instead of "+minimal.Bytes(x.OriginalSize))
+	row("size", codec.Size(x.Size)+" instead of "+codec.Size(x.OriginalSize))
 	savings := func(name string, list []take.Saving) {
 		for _, saving := range list {
-			row(name, fmt.Sprintf("%8s  %s", minimal.Bytes(saving.Size), oneLine(saving.Name)))
+			row(name, fmt.Sprintf("%8s  %s", codec.Size(saving.Size), oneLine(saving.Name)))
 			name = ""
 		}
 	}
@@ -66,7 +66,7 @@ func (s *Stream) PrintShrunk(x *Shrunk, asJSON bool) {
 			least -= p.Size
 		}
 		fmt.Fprintf(&b, "\nThe file has the unused parts as lines to uncomment. With all (%d), %s are left.\n",
-			len(x.Proposals), minimal.Bytes(least))
+			len(x.Proposals), codec.Size(least))
 	}
 	for _, advice := range x.Advice {
 		b.WriteString("\n" + wrap(advice, s.width(), ""))

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/aymanbagabas/go-udiff"
+
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 // text writes how long text changes: members of JSON content, else a unified
@@ -193,7 +195,7 @@ func diffValue(out *[]string, path string, before, after any) {
 			return
 		}
 	}
-	if x, y := marshal(before), marshal(after); x != y {
+	if x, y := codec.JSON(before), codec.JSON(after); x != y {
 		*out = append(*out, fmt.Sprintf("~ %s: %s -> %s", path, x, y))
 	}
 }
@@ -207,9 +209,9 @@ func diffObject(out *[]string, path string, before, after map[string]any) {
 		at := strings.TrimPrefix(path+"."+k, ".")
 		switch {
 		case !inB:
-			*out = append(*out, fmt.Sprintf("+ %s: %s", at, marshal(a)))
+			*out = append(*out, fmt.Sprintf("+ %s: %s", at, codec.JSON(a)))
 		case !inA:
-			*out = append(*out, fmt.Sprintf("- %s: %s", at, marshal(b)))
+			*out = append(*out, fmt.Sprintf("- %s: %s", at, codec.JSON(b)))
 		default:
 			diffValue(out, at, b, a)
 		}
@@ -228,7 +230,7 @@ func diffList(out *[]string, path string, before, after []any) {
 	join := func(list []any) string {
 		var b strings.Builder
 		for _, v := range list {
-			b.WriteString(marshal(v) + "\n")
+			b.WriteString(codec.JSON(v) + "\n")
 		}
 		return b.String()
 	}

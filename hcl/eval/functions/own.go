@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 )
@@ -77,15 +78,14 @@ var (
 	})
 )
 
-// unmarked makes a function of one text ignore a byte order mark, which Excel and other Windows
-// programs write: it would become part of the first name. cause may explain why a text can't be
-// read; nil explains nothing.
-func unmarked(f function.Function, cause func(text string) string) function.Function {
+// decoding gives a function its one argument as codec.Text, because file returns the bytes as they are. cause may
+// explain why a text can't be read; nil explains nothing.
+func decoding(f function.Function, cause func(text string) string) function.Function {
 	text := func(args []cty.Value) []cty.Value {
 		if !args[0].IsKnown() || args[0].IsNull() {
 			return args
 		}
-		return []cty.Value{cty.StringVal(strings.TrimPrefix(args[0].AsString(), "\ufeff"))}
+		return []cty.Value{cty.StringVal(codec.Text(args[0].AsString()))}
 	}
 	explained := func(args []cty.Value, err error) error {
 		if err != nil && cause != nil && args[0].IsKnown() && !args[0].IsNull() {

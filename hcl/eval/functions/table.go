@@ -62,9 +62,9 @@ func Table(e Env) map[string]function.Function {
 		"zipmap": stdlib.ZipmapFunc,
 
 		"base64decode": base64DecodeFunc, "base64encode": base64EncodeFunc, "base64gzip": base64GzipFunc,
-		"csvdecode":  unmarked(stdlib.CSVDecodeFunc, semicolons),
-		"jsondecode": unmarked(stdlib.JSONDecodeFunc, jsonMistake), "jsonencode": stdlib.JSONEncodeFunc,
-		"urlencode": urlEncodeFunc, "yamldecode": unmarked(yaml.YAMLDecodeFunc, nil), "yamlencode": yaml.YAMLEncodeFunc,
+		"csvdecode":  decoding(stdlib.CSVDecodeFunc, semicolons),
+		"jsondecode": decoding(stdlib.JSONDecodeFunc, jsonMistake), "jsonencode": stdlib.JSONEncodeFunc,
+		"urlencode": urlEncodeFunc, "yamldecode": decoding(yaml.YAMLDecodeFunc, nil), "yamlencode": yaml.YAMLEncodeFunc,
 
 		"formatdate": stdlib.FormatDateFunc, "timeadd": stdlib.TimeAddFunc, "timecmp": timeCmpFunc,
 

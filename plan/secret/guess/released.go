@@ -6,8 +6,8 @@ import (
 	"github.com/clusterform/clusterform/plan/lazy"
 )
 
-// Released versions of clusterform let their guess decide the modes of some files, and the names of some effects.
-// Baselines and saved plans have digests of both, and another mode would restart a daemon. So these patterns never
+// Released versions of clusterform let their guess decide the modes of some files.
+// Baselines have digests of these, and another mode would restart a daemon. So these patterns never
 // change, and nothing new may use them.
 var (
 	releasedName = anyOf(`(?i)passw|secret|token|credential|(^|_)key($|_)|_(pass|pwd)$|erlang_cookie`)

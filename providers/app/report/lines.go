@@ -11,6 +11,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -63,7 +64,7 @@ func fingerprint(o map[string]any) string {
 
 // parse returns nil if a text isn't JSON. line is that of its beginning in the file.
 func parse(text []byte, file string, line int) *node {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	text = codec.Text(text)
 	if !json.Valid(text) {
 		return nil
 	}

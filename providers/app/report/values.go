@@ -1,11 +1,10 @@
 package report
 
 import (
-	"encoding/json"
-	"fmt"
 	"strings"
 	"unicode"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers"
@@ -85,13 +84,7 @@ func oneLine(v any) string {
 	if text, is := v.(string); is && !strings.ContainsFunc(text, unicode.IsControl) {
 		return text
 	}
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if e.Encode(v) != nil {
-		return fmt.Sprint(v)
-	}
-	return strings.TrimSpace(b.String())
+	return codec.JSON(v)
 }
 
 // longestValue is how many bytes of a script or a list are enough to recognise it.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 )
@@ -19,7 +20,7 @@ var (
 // Parse reads the text of the attribute json. Its error completes a sentence that starts with "json".
 // It never quotes the text, which may hold passwords.
 func Parse(text string) (v any, err error) {
-	text = strings.TrimPrefix(text, "\ufeff")
+	text = codec.Text(text)
 	switch err = json.Unmarshal([]byte(text), &v); {
 	case err == nil:
 		return v, nil

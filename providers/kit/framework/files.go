@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -138,19 +137,7 @@ type File struct {
 
 // Files are the settings of one instance.
 func (f *Framework) Files(i Instance) []File {
-	lib := f.library(i.Host.Name)
-	files := f.files(i, lib)
-	if lib.replacesUsual() {
-		at := slices.IndexFunc(files, func(x File) bool { return x.Path == f.EnvironmentPath() })
-		former := f.files(i, library{path: Library})[at]
-		files[at].Former = &linux.FormerContent{Content: former.Content, Secret: former.Secret, Asks: f.asksLibrary(),
-			Stays: func(in plan.Input) bool { return f.keepsUsual(lib, in.Facts) }}
-	}
-	return files
-}
-
-func (f *Framework) files(i Instance, lib library) []File {
-	all := f.of(i)
+	all, lib := f.of(i), f.library(i.Host.Name)
 	if f.directory() {
 		return f.flagFiles(i, all, lib)
 	}

@@ -117,19 +117,6 @@ func (l library) variables() map[string]string {
 	return out
 }
 
-// replacesUsual reports whether earlier releases pointed an instance to Library instead.
-func (l library) replacesUsual() bool {
-	return l.way != foreign && !l.own && !l.named && l.path != Library
-}
-
-// keepsUsual reports whether an instance stays with a Library that somebody else has provided. It does
-// until the programs of Mesos change.
-func (f *Framework) keepsUsual(l library, facts plan.Facts) bool {
-	usual := source.BindingsOn(facts, Library)
-	works := usual == source.WithJava || usual == source.NoObject
-	return l.replacesUsual() && works && f.loads(facts) == Library && !changes(l.bring, facts)
-}
-
 func (f *Framework) asksLibrary() []plan.Query {
 	return []plan.Query{pastFile(f.EnvironmentPath()), steps.Service{Name: f.Name}, source.AskLibrary(Library)}
 }

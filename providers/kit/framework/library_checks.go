@@ -35,7 +35,7 @@ func (l library) validate(at diag.Range) diag.List {
 		return nil
 	}
 	ds := minimum.JavaBindings.Diagnostic(at, coming.Why)
-	if coming.Likely || l.replacesUsual() {
+	if coming.Likely {
 		ds[0].Severity = diag.Warning
 	}
 	return ds
@@ -102,7 +102,7 @@ exit 1`
 
 // unfit says why the library that an instance has on its host can't work, "" if it can.
 func (f *Framework) unfit(l library, facts plan.Facts) string {
-	if source.BindingsOn(facts, l.path) != source.WithoutJava || f.keepsUsual(l, facts) {
+	if source.BindingsOn(facts, l.path) != source.WithoutJava {
 		return ""
 	}
 	return l.path + " on this host has none."

@@ -168,8 +168,6 @@ type App struct {
 	// omitted are the labels for Traefik that a restricted route doesn't get. Their presence alone
 	// replaces no tasks.
 	omitted []string
-	// withdrawn are those among them that have the rule of an internal port.
-	withdrawn []string
 	// hidden are the sensitive environment variables.
 	hidden  map[string]secret.Text
 	timeout time.Duration

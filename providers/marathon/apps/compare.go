@@ -253,7 +253,6 @@ func (a App) Compare(in plan.Input) app.State {
 	if out.Replaces {
 		out.OnlyLabels = onlyIn(out.Deltas, "labels")
 		out.Consequences.Finders = a.pullFinders()
-		out.Consequences.Effects = append(out.Consequences.Effects, a.withdrawnRouters(s.def)...)
 	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/table"
@@ -28,9 +27,6 @@ func (w *writer) labelRoutes(index int, p app.Port) {
 			continue
 		}
 		check := checkLabels(name, index, p, w.s.Health)
-		if internal {
-			w.withdrawn = append(w.withdrawn, "traefik.http.routers."+name+".rule")
-		}
 		if internal || restricted {
 			w.omitted = slices.AppendSeq(w.omitted, maps.Keys(route))
 			w.omitted = slices.AppendSeq(w.omitted, maps.Keys(check))
@@ -53,23 +49,6 @@ func (w *writer) labelRoutes(index int, p app.Port) {
 func isInternal(labels map[string]string, index int) bool {
 	groups := table.Settings{}.ReadLabels(labels, index, 0).Groups
 	return len(groups) > 0 && !slices.Contains(groups, "external")
-}
-
-var routerWithdrawn = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
-	When: "A deployment removes the router for Traefik of a port whose labels for marathon-lb lack the group " +
-		"`external`."}
-
-// withdrawnRouters names the routers of internal ports that an app has from an earlier release, and that a
-// deployment removes.
-func (a App) withdrawnRouters(live object) (effects []plan.Effect) {
-	for _, label := range a.withdrawn {
-		if rule := member(live, "labels")[label]; rule != nil && member(a.def, "labels")[label] == nil {
-			effects = append(effects, routerWithdrawn.On(fmt.Sprint("Traefik's route ", rule),
-				"if Traefik runs; the labels of the port lack the group external",
-				`To keep it, add "traefik.enable" = "true" to labels.`))
-		}
-	}
-	return effects
 }
 
 // restrictions names the protections in the labels of all ports of a definition.

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/zclconf/go-cty/cty"
-
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -60,26 +58,5 @@ func TestCheckLabels(t *testing.T) {
 		if member(stored, "labels")[path] = has; len(a.differs(shown{def: stored}, plan.Input{})) != deltas {
 			t.Errorf("with the path %v: %+v", has, a.differs(shown{def: stored}, plan.Input{}))
 		}
-	}
-}
-
-func TestInternalPortLosesItsRouter(t *testing.T) {
-	var b, port, route providers.Body
-	route.SetText("host", "web.example.com", "")
-	port.Block("route", route)
-	b.SetText("command", "serve", "")
-	b.Set("labels", cty.ObjectVal(map[string]cty.Value{"HAPROXY_GROUP": cty.StringVal("internal")}), "")
-	b.Block("port", port, "http")
-	r, ds := declare(t, "1.10.26", b)
-	if ds.HasErrors() {
-		t.Fatal(ds)
-	}
-	a := appOf(r)
-	if got := a.withdrawnRouters(a.def); got != nil {
-		t.Errorf("without a router: %v", got)
-	}
-	got := a.withdrawnRouters(object{"labels": object{"traefik.http.routers.web-http.rule": "Host(`web`)"}})
-	if len(got) != 1 || got[0].Name() != "closes Traefik's route Host(`web`)" || got[0].Needs != plan.AllowAccess {
-		t.Errorf("with a router: %+v", got)
 	}
 }

@@ -15,11 +15,10 @@ import (
 // writer puts a definition together from what is declared.
 type writer struct {
 	definition.Writer
-	s         *app.Spec
-	p         Platform
-	implied   []string // see App.implied
-	omitted   []string // see App.omitted
-	withdrawn []string // see App.withdrawn
+	s       *app.Spec
+	p       Platform
+	implied []string // see App.implied
+	omitted []string // see App.omitted
 }
 
 // define writes the whole definition. Sensitive variables are in it by name; see

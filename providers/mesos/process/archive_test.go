@@ -7,9 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/mesos/settings"
-	"github.com/clusterform/clusterform/providers/providertest/conformance"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -51,21 +49,6 @@ func TestStartText(t *testing.T) {
 		out, err := exec.Command("sh", filepath.Join(root, "start"), role).CombinedOutput()
 		if err != nil || string(out) != want {
 			t.Errorf("%s gets\n%s%v, want\n%s", role, out, err, want)
-		}
-	}
-}
-
-// The wrapper of earlier releases stays until the programs change.
-func TestFormerStartScript(t *testing.T) {
-	file := Origin{Source: &source.Source{Kind: source.Archive, Prefix: "/opt/mesos"}}.StartFile()
-	h := conformance.NewHost()
-	h.Files["/opt/mesos/sbin/mesos-master"] = conformance.Node{Kind: steps.Regular}
-	h.Files[StartPath] = conformance.Node{Kind: steps.Regular, Mode: 0o755, Owner: "root", Group: "root",
-		Content: strings.Replace(string(file.Content), inBin, "", 1)}
-	for _, earlier := range [][]string{nil, {"archive"}} {
-		c := file.Diff(plan.Input{Facts: h.Answer(file.Queries()), Earlier: earlier})
-		if c.IsChange() != (earlier != nil) {
-			t.Errorf("after %v: %+v", earlier, c)
 		}
 	}
 }

@@ -1,14 +1,12 @@
 package process
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/hashicorp/go-version"
 
-	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
@@ -74,38 +72,22 @@ for d in attributes resources; do
 done
 `
 
-// programText ends the wrapper of programs that are below a prefix.
+// programText ends the wrapper of programs that are below a prefix. Builds with CMake have them in bin.
 const programText = `prefix=%s
 LD_LIBRARY_PATH=$prefix/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
 export LD_LIBRARY_PATH
 program=$prefix/sbin/mesos-$role
 [ -x "$program" ] || [ "$role" != slave ] || program=$prefix/sbin/mesos-agent
-%sexec "$program" "$@"
-`
-
-// inBin is the line of programText for builds with CMake, such as ClusterD's.
-const inBin = `[ -x "$program" ] || program=$prefix/bin/${program##*/}
+[ -x "$program" ] || program=$prefix/bin/${program##*/}
+exec "$program" "$@"
 `
 
 // Master is the program by which an installation is recognised.
 var Master = source.Program{Path: "sbin/mesos-master", Or: "bin/mesos-master"}
 
-// StartFile is the file of StartScript. Earlier releases wrote it without inBin, which hosts don't need
-// as long as they keep their programs in sbin.
+// StartFile is the file of StartScript.
 func (o Origin) StartFile() linux.File {
-	file := linux.File{Path: StartPath, Content: o.StartScript(), Mode: 0o755, Parents: true}
-	if o.Kind == source.Container {
-		return file
-	}
-	former := bytes.Replace(file.Content, []byte(inBin), nil, 1)
-	script, master := steps.File{Path: StartPath, Digest: true}, steps.File{Path: o.Prefix + "/" + Master.Path}
-	stays := func(in plan.Input) bool {
-		have, _ := script.In(in.Facts)
-		program, _ := master.In(in.Facts)
-		return have.Digest == plan.Hash(former) && program.Kind != steps.Absent && len(in.Earlier) == 0
-	}
-	file.Former = &linux.FormerContent{Content: former, Stays: stays, Asks: []plan.Query{script, master}}
-	return file
+	return linux.File{Path: StartPath, Content: o.StartScript(), Mode: 0o755, Parents: true}
 }
 
 // containerText is the end of the wrapper for daemons in containers. They use the host's network
@@ -144,7 +126,7 @@ exec docker run --rm --name "$container" --net host --pid host --log-driver none
 // StartScript is the start wrapper for programs of a source that has none.
 func (o Origin) StartScript() []byte {
 	if o.Kind != source.Container {
-		return fmt.Appendf([]byte(startText), programText, steps.Quote(o.Prefix), inBin)
+		return fmt.Appendf([]byte(startText), programText, steps.Quote(o.Prefix))
 	}
 	var options strings.Builder
 	for _, a := range o.Options {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers/mesos/amount"
@@ -46,7 +47,7 @@ func formatProblem(name, written string) string {
 		return ""
 	}
 	if p := check(value); p != "" {
-		if strings.HasPrefix(strings.TrimPrefix(value, "\ufeff"), "{") {
+		if strings.HasPrefix(codec.UTF8(value), "{") {
 			p = cmp.Or(diag.JSONMistake(written), p)
 		}
 		return fmt.Sprintf("The flag %q %s.", name, p)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -163,7 +164,7 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 			d.Before, d.After = detailed(have[path], want[path], fields), detailed(want[path], have[path], fields)
 		}
 		if d.Before == d.After { // they differ in a detail
-			d.Before, d.After = encoded(have[path]), encoded(want[path])
+			d.Before, d.After = codec.JSON(have[path]), codec.JSON(want[path])
 		}
 		d.Hidden = showsCredential(d, path, have[path]) || showsCredential(d, path, want[path])
 		if name, isVariable := strings.CutPrefix(path, variables+"."); isVariable {
@@ -196,7 +197,7 @@ var valueOfFile = lazy.Compile(`("(?:Secret|Config)Name":"[^"]*)-\d+"|"(?:Secret
 
 // onlyRotated reports whether two lists have the same secrets or configs, apart from their values.
 func onlyRotated(have, want any) bool {
-	return valueOfFile.ReplaceAllString(encoded(have), "$1") == valueOfFile.ReplaceAllString(encoded(want), "$1")
+	return valueOfFile.ReplaceAllString(codec.JSON(have), "$1") == valueOfFile.ReplaceAllString(codec.JSON(want), "$1")
 }
 
 // showsCredential reports whether a delta has an option of a driver that looks like a secret, such as the password of
@@ -207,7 +208,7 @@ func showsCredential(d plan.Delta, path string, v any) bool {
 	}
 	for _, item := range as[[]object](v) {
 		for name, value := range as[map[string]string](get(item, "VolumeOptions.DriverConfig.Options")) {
-			if providers.LikelySecret(name, value) && strings.Contains(d.Before+d.After, encoded(value)) {
+			if providers.LikelySecret(name, value) && strings.Contains(d.Before+d.After, codec.JSON(value)) {
 				return true
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -64,14 +65,14 @@ func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exporte
 	if w.ds.HasErrors() {
 		return app.Exported{}, w.ds
 	}
-	w.service.text = secret.New(encoded(w.out))
+	w.service.text = secret.New(codec.JSON(w.out))
 	from, out := as[object](w.out), object{}
 	delete(made(from, "Labels"), swarm.OwnerLabel)
 	delete(made(from, container+"Labels"), relay.PortsLabel)
 	for path, place := range composeFields {
 		v := get(from, strings.NewReplacer("C.", container, "T.", template).Replace(path))
 		switch n, _ := v.(float64); {
-		case v == nil || encoded(v) == "{}":
+		case v == nil || codec.JSON(v) == "{}":
 		case strings.HasSuffix(place, "cpus") && n > 0:
 			set(out, place, fmt.Sprint(n/1e9))
 		case strings.HasSuffix(place, "memory") && n > 0:
@@ -85,7 +86,7 @@ func writeCompose(_ app.Platform, in *providers.Instance, spec any) (app.Exporte
 	w.composeLists(from, out)
 	w.composePrograms(from, out)
 	// Compose replaces $NAME everywhere. That is wanted for sensitive variables alone.
-	_ = json.Unmarshal([]byte(strings.ReplaceAll(encoded(out), "$", "$$")), &out) // it was just written
+	_ = json.Unmarshal([]byte(strings.ReplaceAll(codec.JSON(out), "$", "$$")), &out) // it was just written
 	for _, name := range w.service.sensitive {
 		made(out, "environment")[name] = "${" + app.VariableName(w.service.name+"_"+name) + ":?}"
 	}
@@ -128,7 +129,7 @@ func (w *writer) composeLists(from, out object) {
 		if p.PublishedPort != 0 {
 			port["published"] = p.PublishedPort
 		}
-		repeated := slices.ContainsFunc(items(out, "ports"), func(o object) bool { return encoded(o) == encoded(port) })
+		repeated := slices.ContainsFunc(items(out, "ports"), func(o object) bool { return codec.JSON(o) == codec.JSON(port) })
 		if !repeated && !slices.Contains(w.b.Networks.V, hostNetwork) {
 			add(out, "ports", port)
 		}

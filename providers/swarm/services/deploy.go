@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
@@ -267,7 +268,7 @@ func (a App) kept(f plan.Facts, v view, keep int) (steps.Move, bool) {
 
 // update keeps the old form of networks while it can, because Swarm replaces the tasks when that changes.
 func (a App) update(v view, spec object) *steps.Ask {
-	if v.hasOldNetworks && encoded(spec["TaskTemplate"]) == encoded(v.Spec["TaskTemplate"]) {
+	if v.hasOldNetworks && codec.JSON(spec["TaskTemplate"]) == codec.JSON(v.Spec["TaskTemplate"]) {
 		spec = as[object](spec)
 		set(spec, oldNetworks, get(spec, networks))
 		set(spec, networks, nil)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -214,7 +215,9 @@ func successors(q *plan.Inquiry, old object, signature func(spec object) string)
 func imageOf(spec object) string { return app.ImageName(text(spec, container+"Image")) }
 
 // programOf tells apart the apps that share a general image.
-func programOf(spec object) string { return imageOf(spec) + " " + encoded(get(spec, container+"Args")) }
+func programOf(spec object) string {
+	return imageOf(spec) + " " + codec.JSON(get(spec, container+"Args"))
+}
 
 // keptData finds the data that stays with an adopted service, while a new one takes its place.
 type keptData struct{ service App }
@@ -298,6 +301,6 @@ func withoutDelta(dropped []plan.Effect, deltas []plan.Delta) (effects []plan.Ef
 func lostItems(have, want any) []any {
 	wanted := as[[]any](want)
 	return slices.DeleteFunc(as[[]any](have), func(item any) bool {
-		return slices.ContainsFunc(wanted, func(other any) bool { return encoded(other) == encoded(item) })
+		return slices.ContainsFunc(wanted, func(other any) bool { return codec.JSON(other) == codec.JSON(item) })
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -424,7 +425,7 @@ func TestLastConstraintLeavesAPlacement(t *testing.T) {
 	e, a := captured(t), declare(t, plain)
 	e.service("plain")["Spec"] = declare(t, plain+`swarm { constraints = ["node.hostname==s1"] }`).spec()
 	spec := sent(t, e.move(a, app.Deploy, e.state(a, plan.Input{}), steps.Turn{}))
-	if got := encoded(get(spec, template+"Placement")); got != "{}" {
+	if got := codec.JSON(get(spec, template+"Placement")); got != "{}" {
 		t.Errorf("the placement is %s", got)
 	}
 }
@@ -483,7 +484,7 @@ func TestAdoptionKeepsASpreadThatSwarmIgnores(t *testing.T) {
 	if ds = append(ds, more...); ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	if got := encoded(get(a.(App).spec(), template+"Placement.Preferences")); !strings.Contains(got, "node.id") {
+	if got := codec.JSON(get(a.(App).spec(), template+"Placement.Preferences")); !strings.Contains(got, "node.id") {
 		t.Errorf("the preferences are %s", got)
 	}
 }

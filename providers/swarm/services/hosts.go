@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/programs"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -157,7 +158,7 @@ func (p Platform) Feed(in *providers.Instance) (out app.Feed, ds diag.List) {
 	}
 	client.Addresses = providers.SortedSet(client.Addresses)
 	admission := linux.File{Path: fmt.Sprintf("%s/%.12s.json", relayClients, plan.Hash([]byte(string(in.Addr)))),
-		Secret: secret.New(encoded(client) + "\n"), Parents: true}
+		Secret: secret.New(codec.JSON(client) + "\n"), Parents: true}
 	for _, n := range s.Nodes {
 		nodes.On = append(nodes.On, in.World.Hosts[n.Name])
 		if n.Manager {

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/app"
 )
@@ -13,7 +14,7 @@ func (a App) UsingNames(servers []string, _ bool) app.App {
 	const field = container + "DNSConfig.Nameservers"
 	if spec := a.spec(); !a.native && get(spec, field) == nil {
 		set(spec, field, servers)
-		a.text = secret.New(encoded(spec))
+		a.text = secret.New(codec.JSON(spec))
 	}
 	return a
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	ctyjson "github.com/zclconf/go-cty/cty/json"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/swarm"
 	paths "github.com/clusterform/clusterform/steps/object"
@@ -25,18 +26,9 @@ import (
 
 type object = map[string]any
 
-func encoded(v any) string {
-	var out strings.Builder
-	e := json.NewEncoder(&out)
-	if e.SetEscapeHTML(false); e.Encode(v) != nil {
-		panic("services: a value isn't JSON")
-	}
-	return strings.TrimSpace(out.String())
-}
-
 // as converts a value through JSON. What doesn't fit T is left out.
 func as[T any](v any) (out T) {
-	_ = json.Unmarshal([]byte(encoded(v)), &out)
+	_ = json.Unmarshal([]byte(codec.JSON(v)), &out)
 	return out
 }
 
@@ -199,7 +191,7 @@ func normal(spec object) map[string]any {
 				out[path+"."+name] = value
 			}
 		case slices.Contains(unordered, path):
-			slices.SortFunc(l, func(a, b any) int { return cmp.Compare(encoded(a), encoded(b)) })
+			slices.SortFunc(l, func(a, b any) int { return cmp.Compare(codec.JSON(a), codec.JSON(b)) })
 			fallthrough
 		default:
 			out[path] = v
@@ -273,7 +265,7 @@ var itemFields = map[string][]string{ports: {"PublishedPort", "TargetPort", "Pro
 // listed returns a list as in 8080:80, 53:udp; without fields, as JSON.
 func listed(v any, fields []string) string {
 	if fields == nil {
-		return encoded(v)
+		return codec.JSON(v)
 	}
 	return strings.Join(providers.Map(as[[]object](v), func(item object) (out string) {
 		for _, field := range fields {
@@ -338,7 +330,7 @@ func details(item object, without []string) string {
 	if get(rest, "File.Mode") != nil {
 		set(rest, "File.Mode", fmt.Sprintf("%04o", int(amount(rest, "File.Mode"))))
 	}
-	return encoded(rest)
+	return codec.JSON(rest)
 }
 
 // written returns a value of the API as it is written in an argument of the type of like.
@@ -353,6 +345,6 @@ func written(like, v any) cty.Value {
 		return cty.MustParseNumberVal(strconv.FormatFloat(n/1e9, 'f', -1, 64))
 	}
 	var out ctyjson.SimpleJSONValue
-	_ = out.UnmarshalJSON([]byte(encoded(v))) // it takes all JSON
+	_ = out.UnmarshalJSON([]byte(codec.JSON(v))) // it takes all JSON
 	return out.Value
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
@@ -33,8 +34,8 @@ func TestUpdateKeepsWhatItsPlanDoesNotShow(t *testing.T) {
 	literal["UpdateConfig"] = object{"Order": "start-first", "Parallelism": 1}
 	literal[reserved+"NanoCPUs"] = 1e9
 	for path, want := range literal {
-		if encoded(get(got, path)) != encoded(want) {
-			t.Errorf("%s is %s instead of %s", path, encoded(get(got, path)), encoded(want))
+		if codec.JSON(get(got, path)) != codec.JSON(want) {
+			t.Errorf("%s is %s instead of %s", path, codec.JSON(get(got, path)), codec.JSON(want))
 		}
 	}
 }
@@ -52,8 +53,8 @@ func TestAdoptionKeepsUnsetVariablesAndDefaultsOfChecks(t *testing.T) {
 		t.Fatal(ds)
 	}
 	for path, want := range literal {
-		if got := get(a.(App).spec(), path); encoded(got) != encoded(want) {
-			t.Errorf("%s is %s", path, encoded(got))
+		if got := get(a.(App).spec(), path); codec.JSON(got) != codec.JSON(want) {
+			t.Errorf("%s is %s", path, codec.JSON(got))
 		}
 	}
 }
@@ -69,13 +70,13 @@ swarm {
 `
 	network := items(captured(t), "/networks")[0]
 	body := func(instances int, more string) string { return fmt.Sprintf(declared, instances, more, network["Id"]) }
-	want := encoded([]object{{"Target": network["Name"]}})
+	want := codec.JSON([]object{{"Target": network["Name"]}})
 	present := declare(t, body(1, "")).spec()
-	if got := updated(t, present, body(2, "")); encoded(got[oldNetworks]) != want || get(got, networks) != nil {
-		t.Errorf("scaling sends %s", encoded(got))
+	if got := updated(t, present, body(2, "")); codec.JSON(got[oldNetworks]) != want || get(got, networks) != nil {
+		t.Errorf("scaling sends %s", codec.JSON(got))
 	}
 	const routed = "port \"http\" {\nroute { host = \"a.test\" }\n}"
-	if got := updated(t, present, body(1, routed)); encoded(get(got, networks)) != want || got[oldNetworks] != nil {
-		t.Errorf("a route sends %s", encoded(got))
+	if got := updated(t, present, body(1, routed)); codec.JSON(get(got, networks)) != want || got[oldNetworks] != nil {
+		t.Errorf("a route sends %s", codec.JSON(got))
 	}
 }

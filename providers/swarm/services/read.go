@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -43,7 +44,7 @@ type node struct {
 func (p Platform) get(path string) steps.Ask { return swarm.Get(p.swarm.API(), path) }
 
 func (p Platform) filtered(path, filter string, values ...string) steps.Ask {
-	return p.get(path + "?filters=" + url.QueryEscape(encoded(object{filter: values})))
+	return p.get(path + "?filters=" + url.QueryEscape(codec.JSON(object{filter: values})))
 }
 
 // scope is a pair of queries that shows services and their tasks.
@@ -138,7 +139,7 @@ func generation(t object) string {
 	for _, path := range within(different(form, nil), template+"Placement") {
 		delete(form, path)
 	}
-	return encoded([]any{form, amount(t, "ForceUpdate")})
+	return codec.JSON([]any{form, amount(t, "ForceUpdate")})
 }
 
 // count returns how many tasks meet a condition.

@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/onhost/wire/relay"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -106,7 +107,7 @@ func (r *reader) move(path string, b *providers.Body, name string, like any) {
 func (r *reader) program() {
 	r.move(container+"Image", &r.app, "image", nil)
 	args := as[[]string](get(r.rest, container+"Args"))
-	if encoded(get(r.rest, container+"Command")) == `["/bin/sh","-c"]` && len(args) == 1 {
+	if codec.JSON(get(r.rest, container+"Command")) == `["/bin/sh","-c"]` && len(args) == 1 {
 		r.take(container + "Command")
 		set(r.rest, container+"Args", args[0])
 	}

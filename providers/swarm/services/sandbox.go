@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/onhost/wire/fetch"
 )
@@ -43,7 +44,7 @@ func (w *writer) fetch() {
 	} else if command == nil && !w.onBase() {
 		w.errorf(w.b.Fetch.At, "Files without a command", "%s", needsCommand.Text())
 	}
-	set(w.out, container+"Command", append([]string{probeInside, "fetch", app.Sandbox, encoded(files)}, command...))
+	set(w.out, container+"Command", append([]string{probeInside, "fetch", app.Sandbox, codec.JSON(files)}, command...))
 	w.bind(probePath, probeInside)
 	w.awaitFiles()
 	for _, source := range files.OnHost() {

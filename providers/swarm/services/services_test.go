@@ -11,6 +11,7 @@ import (
 
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -85,7 +86,7 @@ func (e engine) ask(qs ...plan.Query) (plan.Facts, error) {
 		if strings.Contains(filter, versionLabel) {
 			path = "/versions"
 		}
-		f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(encoded(e[path]))}
+		f[q.Key()] = steps.HTTPFact{Status: 200, Body: []byte(codec.JSON(e[path]))}
 	}
 	return f, nil
 }
@@ -265,8 +266,8 @@ func TestLabelChangeKeepsTheTemplate(t *testing.T) {
 	s := e.state(a, plan.Input{})
 	spec, before := sent(t, e.move(a, app.Deploy, s, steps.Turn{})), member(e.service("plain"), "Spec")
 	for _, part := range []string{"TaskTemplate", "EndpointSpec", "Mode"} {
-		if encoded(spec[part]) != encoded(before[part]) {
-			t.Errorf("%s: %s, was %s", part, encoded(spec[part]), encoded(before[part]))
+		if codec.JSON(spec[part]) != codec.JSON(before[part]) {
+			t.Errorf("%s: %s, was %s", part, codec.JSON(spec[part]), codec.JSON(before[part]))
 		}
 	}
 	if healthy := member(spec, "Labels")[healthyLabel]; healthy != s.Version {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/lazy"
 	"github.com/clusterform/clusterform/plan/secret"
@@ -77,7 +78,7 @@ func (p Platform) Accept(in *providers.Instance, s *app.Spec) (app.App, diag.Lis
 	if w.ds.HasErrors() {
 		return nil, w.ds
 	}
-	w.service.text = secret.New(encoded(w.out))
+	w.service.text = secret.New(codec.JSON(w.out))
 	w.service.timeout = s.Timeout.Or(providers.Duration{Duration: app.Deadline}).Duration
 	w.service.statesOverlap, w.service.exclusive = s.Overlap.Set, !s.Overlap.Or(s.Node() == "")
 	w.service.disposable = s.DisposablePaths()
@@ -131,7 +132,7 @@ func (w *writer) program() {
 		}
 	}
 	if l := w.b.Login; l != nil {
-		account := encoded(object{"username": l.Username.V, "password": l.Password.V.Reveal()})
+		account := codec.JSON(object{"username": l.Username.V, "password": l.Password.V.Reveal()})
 		w.service.login = secret.New(base64.URLEncoding.EncodeToString([]byte(account)))
 	}
 }
@@ -423,7 +424,7 @@ func (w *writer) arguments() {
 		}
 	}
 	if w.proxied() {
-		made(w.out, container+"Labels")[relay.PortsLabel] = encoded(w.ports)
+		made(w.out, container+"Labels")[relay.PortsLabel] = codec.JSON(w.ports)
 		w.service.implied = append(w.service.implied, container+"Labels."+relay.PortsLabel)
 	}
 	if w.b.Spec.Set {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/secret"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/swarm"
@@ -37,7 +38,7 @@ const keptVersions = 5
 // from a plain one. Whoever knows the id can read the variables anyway.
 func (v view) digest() string {
 	h := hmac.New(sha256.New, []byte(v.ID))
-	h.Write([]byte(encoded(normal(v.Spec))))
+	h.Write([]byte(codec.JSON(normal(v.Spec))))
 	return fmt.Sprintf("%.8x", h.Sum(nil))
 }
 
@@ -88,7 +89,7 @@ func (a App) keeping(f plan.Facts, v view, keep int) (*steps.Ask, error) {
 	}
 	name := configName(v.digest())
 	if !slices.ContainsFunc(all, func(c stored) bool { return c.Spec.Name == name }) {
-		return new(swarm.Post(a.swarm.API(), "/configs/create", object{"Name": name, "Data": []byte(encoded(v.Spec)),
+		return new(swarm.Post(a.swarm.API(), "/configs/create", object{"Name": name, "Data": []byte(codec.JSON(v.Spec)),
 			"Labels": object{versionLabel: a.name}})), nil
 	}
 	slices.SortFunc(all, func(x, y stored) int { return y.CreatedAt.Compare(x.CreatedAt) })
@@ -156,6 +157,6 @@ func (a App) Revision(ask app.Ask, version string) (app.App, error) {
 		set(spec, replicas, wanted.Instances)
 	}
 	made(spec, "Labels")[swarm.OwnerLabel] = a.swarm.Owner
-	a.text, a.restores, a.acceptsGaps = secret.New(encoded(spec)), version, true
+	a.text, a.restores, a.acceptsGaps = secret.New(codec.JSON(spec)), version, true
 	return a, nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/codec"
 )
 
 func TestImageDoesNotFillACopiedVolume(t *testing.T) {
@@ -33,7 +34,7 @@ func TestPlanShowsTheMountsInSpec(t *testing.T) {
 
 func TestPinnedAppGetsTheAddressOfItsNode(t *testing.T) {
 	a := declare(t, "volume \"/data\" {\nhost = \"/srv/db\"\nnode = \"s2\"\n}")
-	if got := encoded(get(a.spec(), variables)); !strings.Contains(got, `"HOST=`+a.swarm.Nodes[1].Address+`"`) {
+	if got := codec.JSON(get(a.spec(), variables)); !strings.Contains(got, `"HOST=`+a.swarm.Nodes[1].Address+`"`) {
 		t.Errorf("got %s", got)
 	}
 }

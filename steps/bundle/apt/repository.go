@@ -6,26 +6,21 @@
 package apt
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"compress/bzip2"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/url"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
-	"github.com/klauspost/compress/zstd"
-	"github.com/ulikunitz/xz"
 
+	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/steps/bundle"
 )
@@ -110,7 +105,7 @@ func (r Repository) packages(s Store, f File, of *list) ([]*Package, error) {
 		return nil, err
 	}
 	defer in.Close()
-	plain, err := decompress(f.URL, in)
+	plain, err := codec.Decompress(in)
 	if err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", f, err)
 	}
@@ -128,20 +123,6 @@ func (r Repository) packages(s Store, f File, of *list) ([]*Package, error) {
 		return nil, fmt.Errorf("%s can't be read: %w", f, err)
 	}
 	return out, nil
-}
-
-func decompress(name string, in io.Reader) (io.Reader, error) {
-	switch path.Ext(name) {
-	case ".xz":
-		return xz.NewReader(bufio.NewReaderSize(in, 1<<16))
-	case ".gz":
-		return gzip.NewReader(in)
-	case ".bz2":
-		return bzip2.NewReader(in), nil
-	case ".zst":
-		return zstd.NewReader(in, zstd.WithDecoderConcurrency(1))
-	}
-	return in, nil
 }
 
 // release is what a repository says about itself and its files.
@@ -278,40 +259,21 @@ func (r release) packages(ctx context.Context, s Store, base, dir string) (File,
 	return File{}, last
 }
 
-// stanzas calls f with the fields of each paragraph, by their names in small letters. It is fast,
-// because lists have tens of thousands of them.
+// stanzas calls f with the wanted fields of each paragraph. A list has tens of thousands of them.
 func stanzas(r io.Reader, f func(map[string]string)) error {
-	in := bufio.NewReaderSize(r, 1<<16)
-	fields, last := map[string]string{}, ""
-	for {
-		line, err := in.ReadString('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
+	for all, err := range codec.Stanzas(r) {
+		if err != nil {
 			return err
 		}
-		text := strings.TrimRight(line, " \t\r\n")
-		switch {
-		case text == "":
-			if len(fields) > 0 {
-				f(fields)
-				fields, last = map[string]string{}, ""
-			}
-		case text[0] == ' ' || text[0] == '\t':
-			if wanted[last] {
-				fields[last] += "\n" + text
-			}
-		default:
-			name, value, _ := strings.Cut(text, ":")
-			if last = strings.ToLower(name); wanted[last] {
-				fields[last] = strings.TrimSpace(value)
+		fields := map[string]string{}
+		for name, value := range all {
+			if wanted[name] {
+				fields[name] = value
 			}
 		}
-		if err != nil {
-			if len(fields) > 0 {
-				f(fields)
-			}
-			return nil
-		}
+		f(fields)
 	}
+	return nil
 }
 
 // wanted are the fields that are kept.

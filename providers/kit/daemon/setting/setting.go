@@ -114,7 +114,7 @@ var plainValue = lazy.Compile(`^([\w.,:+*-]{1,19}|/[\w./-]*)$`)
 
 func pair(kind Kind, name, value string) Setting {
 	s := Setting{Kind: kind, Name: name, Value: value, Text: name, Raw: name + "=" + value}
-	if plainValue.MatchString(value) && !s.LikelySecret() && !s.SecretAsReleased() { // Text names an effect
+	if plainValue.MatchString(value) && !s.LikelySecret() {
 		s.Text = s.Raw
 	}
 	return s
@@ -123,7 +123,7 @@ func pair(kind Kind, name, value string) Setting {
 // LikelySecret reports whether the value looks like a secret.
 func (s Setting) LikelySecret() bool { return guess.Setting(s.Name, s.Value) }
 
-// SecretAsReleased is LikelySecret for decisions that baselines and saved plans depend on, such as the mode of a file.
+// SecretAsReleased is LikelySecret for decisions that baselines depend on, such as the mode of a file.
 func (s Setting) SecretAsReleased() bool { return guess.ReleasedForDaemons(s.Name, s.Value) }
 
 // inherited matches the variables that service managers, shells and start wrappers set by themselves.
