@@ -63,7 +63,7 @@ func (r *Resource) DifferenceOf(c Change) (Difference, bool) {
 	for _, x := range c.Deltas {
 		switch {
 		case x.Uncounted:
-		case x.Secret:
+		case x.Secret():
 			d.Fields, said, d.Secret = append(d.Fields, x.Field), append(said, x.Field), true
 		case !x.Effect:
 			d.Fields, said = append(d.Fields, x.Field), append(said, x.Field, x.Before, x.After)

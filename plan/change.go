@@ -83,68 +83,6 @@ func (r Risk) String() string {
 	return "irreversible"
 }
 
-// Delta is one field that differs. Before and After are for people; a secret
-// one has neither. Text asks for a unified diff instead of one line.
-type Delta struct {
-	Field  string `json:"field"`
-	Before string `json:"before"`
-	After  string `json:"after"`
-	Secret bool   `json:"sensitive,omitempty"`
-	Text   bool   `json:"text,omitempty"`
-	// Closed: the field is from a file that not every user on the host may read. It is shown to
-	// the person who makes the plan and never stored.
-	Closed bool `json:"-"`
-	// Hidden: the texts have a credential, so plans show the delta as a secret one. Unlike those of
-	// Secret, they count in the digests of baselines and saved plans.
-	Hidden bool `json:"-"`
-	// Effect: this isn't a difference but a consequence of the change, such as a restart.
-	Effect bool `json:"-"`
-	// Inherited: After isn't in the resource's own declaration but follows another block, so the difference is no drift.
-	Inherited bool `json:"-"`
-	// Drift: the last apply left After there, so the difference is drift even if other fields were edited.
-	Drift bool `json:"-"`
-	// Uncounted: it follows from the rest of its change, and releases didn't show it. The digests of saved plans and
-	// baselines leave it out, so that those of the releases stay valid.
-	Uncounted bool `json:"-"`
-	// Action is Create or Delete if the field of a secret delta comes or goes; see Concealed.
-	Action Action `json:"-"`
-	// Masked has the texts of a secret delta without their secrets, if these can be told from the rest. No digest
-	// covers them, and they are never stored.
-	Masked struct{ Before, After string } `json:"-"`
-}
-
-// Concealed returns the delta as a secret one, which only tells whether its field comes or goes.
-func (d Delta) Concealed() Delta {
-	out := Delta{Field: d.Field, Secret: true}
-	switch {
-	case d.Text || d.Before == d.After:
-	case d.Before == "":
-		out.Action = Create
-	case d.After == "":
-		out.Action = Delete
-	}
-	return out
-}
-
-// Shown returns the delta as the person who makes the plan may see it.
-func (d Delta) Shown() Delta {
-	if d.Hidden {
-		return d.Concealed()
-	}
-	if m := d.Masked; m.Before != m.After {
-		return Delta{Field: d.Field, Before: m.Before, After: m.After, Closed: true}
-	}
-	return d
-}
-
-// Redacted returns the delta as it may be stored in files or given to other programs.
-func (d Delta) Redacted() Delta {
-	if d.Secret || d.Closed || d.Hidden {
-		d.Before, d.After, d.Secret = "", "", true
-	}
-	return d
-}
-
 // Change is the decision of a diff.
 type Change struct {
 	Action Action
@@ -162,10 +100,11 @@ type Change struct {
 	Ends   []End
 	UsedBy []string
 	// Effects are what the change does to data, addresses and other people's things. The plan adds
-	// those that Finders find.
+	// those of the Guards.
 	Effects []Effect
-	Finders []EffectFinder
-	// Transition is a typed value with the object before and after, for the finders of other changes.
+	Guards  []Guard
+	// Transition is a typed value with the object before and after, for the guards of other changes. It may be
+	// a Deployment.
 	Transition any
 	// Found are existing paths that the object begins to use, and that its removal must not take for its own.
 	Found []string
@@ -179,11 +118,6 @@ type Change struct {
 	Final bool
 	// Fixed: the diff isn't repeated when its step begins. It rests on facts that earlier steps may hide.
 	Fixed bool
-	// Repairs: until this change is made, a task of the resource that ends may not start again.
-	// It comes before rollouts that end tasks.
-	Repairs bool
-	// Gist is for the history: the values that tell most of an update. It is short, and has no secret.
-	Gist string
 	// Broken: what it replaces is of no use, such as an empty key. If that is drift in a member, the change comes
 	// before all restarts, and nothing undoes it.
 	Broken bool
@@ -192,8 +126,6 @@ type Change struct {
 	// Opens is recorded when the change begins. Closes deletes the turn of this resource when it has succeeded.
 	Opens  *Turn
 	Closes bool
-	// Starts: the update starts an object of which nothing runs now.
-	Starts bool
 	// NeedsPeers: it may only become healthy once other hosts have the same change.
 	NeedsPeers bool
 	// Drifted: the object was changed since the last apply, whether or not its declaration was too.
@@ -203,8 +135,6 @@ type Change struct {
 	// Blind: the resource's API doesn't answer, so the operations compare it when it does. Before they begin, a
 	// second diff looks for losses. With Left, the next plan compares it instead.
 	Blind bool
-	// KeepsProcess: the change of a service doesn't make its process read any settings.
-	KeepsProcess bool
 	// Content tells of drift in a secret, whose digest no claim may have. The ledger stores After under its own key,
 	// and the planner compares Before with that. Before is the digest of a content that the change overwrites, and
 	// After that of a secret content as the change leaves it.
@@ -214,16 +144,21 @@ type Change struct {
 	Notes []string
 	// Downtime says why apps don't serve during the change, by their Words.Name, if the rules of its group don't tell.
 	Downtime map[string]string
-	// NoteFinders add further notes once all changes are decided.
-	NoteFinders []NoteFinder
 	// Refusal rejects the plan; nil if nothing does.
 	Refusal *Refusal
-	// Wants are queries, by lane, that only follow from other facts. The planner reads them and repeats the diff.
-	// They may stay unanswered, so a change that needs them must have a Refusal.
-	Wants map[string][]Query
 	// DiagnosticQuery is queried when the resource still differs after its operations succeeded. The
 	// answer, as text, helps to explain why.
 	DiagnosticQuery Query
+}
+
+// Deployment is the Transition of an object that runs tasks.
+type Deployment interface {
+	// Repairs: until the change is made, a task that ends may not start again. It comes before rollouts that end tasks.
+	Repairs() bool
+	// Starts: it is an update of an object of which nothing runs now.
+	Starts() bool
+	// Gist is for the history: the values that tell most of an update. It is short, and has no secret.
+	Gist() string
 }
 
 // NoChange is the Change of a resource that is as it should be.
@@ -232,6 +167,12 @@ func NoChange() Change { return Change{Action: None} }
 // IsChange reports whether the change does something to its resource (a gate
 // that waits and a resource that could not be read do not).
 func (c Change) IsChange() bool { return c.Action.IsChange() }
+
+// Starts reports whether the change starts an object of which nothing runs now.
+func (c Change) Starts() bool {
+	d, deploys := c.Transition.(Deployment)
+	return c.Action == Create || deploys && d.Starts()
+}
 
 // CountTasks counts tasks in words.
 func CountTasks(n int) string {

@@ -74,21 +74,7 @@ func (e Effect) String() string {
 	return e.Name() + ": " + e.Detail
 }
 
-// EffectFinder finds effects from facts that are too costly to read for every plan, such as the
-// contents of a directory. It is a value and performs no I/O.
-type EffectFinder interface {
-	// Effects is called again once the facts that it asked the Inquiry for are read. If they can't be
-	// read, its last result counts as Assumed, and the plan notes the hosts that didn't answer. If a loss is
-	// likely without them, it must return an effect that needs consent.
-	Effects(q *Inquiry, lane string) []Effect
-}
-
-// NoteFinder is like an EffectFinder, for notes that depend on other changes of the plan or on costly facts.
-type NoteFinder interface {
-	Notes(q *Inquiry, lane string) []string
-}
-
-// JointEffects is like an EffectFinder, for effects that no change has alone: what a proxy serves follows
+// JointEffects is like a Guard, for effects that no change has alone: what a proxy serves follows
 // from its settings, its routes and the labels of apps. It returns them by keys of Inquiry.Planned.
 type JointEffects func(*Inquiry) map[string][]Effect
 

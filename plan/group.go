@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -13,9 +14,9 @@ import (
 type Group struct {
 	Name   string // as shown: zookeeper.main, mesos.prod.masters
 	Source diag.Range
-	// Health judges a member. It is a pure function. lanes has the member's own facts, and may have those of Shared
-	// and of its peers.
-	Health func(lane string, lanes map[string]Facts) Health
+	// Health judges a member. It is a pure function. Input.Lanes may have the facts of Shared and of its peers. If it
+	// asks for more, the member may hang: plans read that together with Ask, and judge it again.
+	Health func(Input) Health
 	// Ask returns the queries of a member that Health needs. With it, the walk checks the members again
 	// before each batch but the first, and those that it has changed once more before it ends. May be nil.
 	Ask func(lane string) []Query
@@ -62,11 +63,22 @@ func (g *Group) HealthOf(lane string, lanes map[string]Facts) Health {
 	if g.Health == nil || lanes[lane] == nil {
 		return Health{}
 	}
-	h := g.Health(lane, lanes)
+	h := g.Health(Input{Lanes: lanes}.On(lane))
 	if lanes[lane][TurnKey(g.Name)] != nil && h.Counts() {
 		h.State, h.Why, h.AwaitsReturn = Out, "an earlier run didn't finish its turn", true
 	}
 	return h
+}
+
+// SecondLook returns the queries that tell whether a silent member hangs; nil for any other member.
+func (g *Group) SecondLook(lane string, lanes map[string]Facts) []Query {
+	missing := Missing{}
+	if g.Health == nil || g.Ask == nil || lanes[lane] == nil {
+		return nil
+	} else if g.Health(Input{Lanes: lanes, Missing: missing}.On(lane)); missing[lane] == nil {
+		return nil
+	}
+	return slices.Concat(g.Ask(lane), missing[lane])
 }
 
 // Decision is what the rules of a group make of the state of its members.

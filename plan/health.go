@@ -15,8 +15,6 @@ type Health struct {
 	Hung string
 	// AwaitsReturn: it is Out only because its turn is open.
 	AwaitsReturn bool
-	// Wants are the queries on its lane that tell whether a silent member hangs.
-	Wants []Query
 }
 
 // State says how far a member does its job.
@@ -63,9 +61,9 @@ func (h Health) As(s State, why string) Health {
 }
 
 // ServesIf returns the Group.Health of members whose own facts tell everything.
-func ServesIf(serves func(Facts) bool) func(string, map[string]Facts) Health {
-	return func(lane string, lanes map[string]Facts) Health {
-		if serves(lanes[lane]) {
+func ServesIf(serves func(Facts) bool) func(Input) Health {
+	return func(in Input) Health {
+		if serves(in.Facts) {
 			return Health{State: Serves}
 		}
 		return Health{}

@@ -52,7 +52,7 @@ type User struct {
 	UntilRestart bool
 }
 
-// Inquiry gives a UserFinder or an EffectFinder the facts of all lanes.
+// Inquiry gives a Guard or a UserFinder the facts of all lanes.
 type Inquiry struct {
 	Name  string   // of the configuration
 	Hosts []string // those that could be read, sorted
@@ -69,10 +69,13 @@ type Inquiry struct {
 	Known   map[string]Facts
 	Ended   map[Ident]bool
 	Removed map[string]bool
-	// Missing collects the queries that finders asked for in vain, by lane.
-	Missing map[string][]Query
-	// Beyond has the lanes that are read for FactsBeyond.
+	// Missing collects what Ask finds no answer to.
+	Missing Missing
+	// Beyond has the lanes that are read for AskBeyond.
 	Beyond map[string]bool
+	// Notes and Refusal are what guards have said about the change that is being judged.
+	Notes   []string
+	Refusal *Refusal
 
 	memo map[string]memo
 	// vain has the lanes that were asked in vain within Unanswered, late those with an answer that timed out.
@@ -88,9 +91,8 @@ type memo struct {
 // Expirer is a fact that may only say that its query took too long.
 type Expirer interface{ TimedOut() bool }
 
-// Facts returns the facts of a lane, and whether they answer the queries. An answer that has timed out is among
-// them, but its query counts as asked in vain.
-func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
+// Ask is like Input.Ask. An answer that has timed out is among the facts, but its query counts as asked in vain.
+func (q *Inquiry) Ask(lane string, qs ...Query) (Facts, bool) {
 	f, all := q.Known[lane], true
 	for _, x := range qs {
 		fact, known := f[x.Key()]
@@ -105,16 +107,16 @@ func (q *Inquiry) Facts(lane string, qs ...Query) (Facts, bool) {
 	return f, all
 }
 
-// FactsBeyond is like Facts, and also reads a host that -limit or -target leaves out. That host may be
+// AskBeyond is like Ask, and also reads a host that -limit or -target leaves out. That host may be
 // down without failing the plan.
-func (q *Inquiry) FactsBeyond(lane string, qs ...Query) (Facts, bool) {
+func (q *Inquiry) AskBeyond(lane string, qs ...Query) (Facts, bool) {
 	mark(&q.Beyond, lane)
-	return q.Facts(lane, qs...)
+	return q.Ask(lane, qs...)
 }
 
 // Reject records that a finder can't use the answer to a query, as if there were none.
 func (q *Inquiry) Reject(lane string, x Query) {
-	q.Missing[lane] = append(q.Missing[lane], x)
+	q.Missing.Add(lane, x)
 	mark(&q.vain, lane)
 }
 

@@ -28,8 +28,6 @@ type Report struct {
 	Serves  bool   `json:"-"`
 	// Leads says that it is the leader of its peers.
 	Leads bool `json:"-"`
-	// Wants are further queries that may explain a finding, such as a log. The report is made again with their answers.
-	Wants []Query `json:"-"`
 }
 
 // Well reports whether nobody has to act.
@@ -94,7 +92,8 @@ type Examiner func(read Reader, hosts []string) []Report
 
 // StatusReporter is implemented by specs that can tell how the declared thing is doing.
 // The queries travel with those of everything else on the lane; Status is as pure as a
-// Diff, and looks at the facts of the other lanes for what concerns several.
+// Diff, and looks at the facts of the other lanes for what concerns several. It asks for
+// what may explain a finding, such as a log.
 type StatusReporter interface {
 	StatusQueries() []Query
 	Status(Input) []Report
@@ -106,10 +105,22 @@ type Diagnoser interface {
 	Remedy(log string, lanes map[string]Facts) string
 }
 
-// Checker is implemented by specs that depend on something no diff can see: a server that
-// another host must reach, a repository that must answer. Problems that a diff can see are in
-// the Refusal of its Change.
-type Checker interface {
-	CheckQueries() []Query
-	Check(Input) []Report
+// ChecksOf returns what doctor asks about a spec, nil for nothing. That is what no diff can see: a server that another
+// host must reach, a repository that must answer.
+func ChecksOf(s Spec) StatusReporter {
+	if c, has := s.(interface{ Checks() StatusReporter }); has {
+		return c.Checks()
+	}
+	return nil
 }
+
+// Reporter makes a StatusReporter of its parts.
+func Reporter(status func(Input) []Report, qs ...Query) StatusReporter { return reporter{status, qs} }
+
+type reporter struct {
+	status  func(Input) []Report
+	queries []Query
+}
+
+func (r reporter) StatusQueries() []Query   { return r.queries }
+func (r reporter) Status(in Input) []Report { return r.status(in) }

@@ -17,6 +17,7 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
@@ -104,10 +105,14 @@ type Operation interface {
 
 // Input is all that a diff may look at.
 type Input struct {
+	// Lane is that of the resource, and Facts are its answers.
+	Lane  string
 	Facts Facts
 	// Lanes are the facts of all lanes that were read, for what depends on
 	// another one; nil when a change is verified.
 	Lanes map[string]Facts
+	// Missing collects what Ask finds no answer to. It is nil if nothing more will be read.
+	Missing Missing
 	// Owned is what the ledger says about this resource, nil when it is not
 	// (or not yet) owned by this configuration.
 	Owned *Claim
@@ -217,10 +222,8 @@ type Resource struct {
 	// Trial marks a gate that tests the new configuration on the whole group: any changed member may have
 	// taken over by then. If it fails, all of them are restored. It doesn't run on the way back.
 	Trial bool
-	// Refuse looks at what was read of other lanes when this resource changes,
-	// and says why the plan cannot be carried out; nil where it
-	// can, or where those lanes were not read. May be nil.
-	Refuse func(facts map[string]Facts) *Refusal
+	// Guards judge each of its changes, like those of Change. They are for what its Spec doesn't know of.
+	Guards []Guard
 	// Verify returns operations that follow those of a change, and fail it if it brought something
 	// unfit. It is for what no plan can read, such as the files of a download. It is pure, and may be nil.
 	Verify func(Input) []Operation
@@ -230,8 +233,8 @@ type Resource struct {
 	// Audit accounts for the settings of an object that clusterform didn't make, given its change. It
 	// is pure, and may be nil.
 	Audit func(Input, Change) Audit
-	// Asks are the queries about the resource's own lane that Refuse, Weigh and Audit need in addition to
-	// those of Spec.
+	// Asks are the queries about the resource's own lane that Guards, Weigh and Audit always need. Those who
+	// only Ask for them pay a round trip.
 	Asks []Query
 	// Preinstall: creating it disturbs nobody, so it need not wait for its member's batch: the first
 	// installation of a package. What it needs of its group must also be Preinstall.
@@ -244,24 +247,13 @@ type Resource struct {
 	IgnoreChanges []string
 	// Baseline is the digest of a difference that is left alone, "" for none; see the type.
 	Baseline string
-	// BaselineEnded says that Baseline still covered the difference, and that a restart ended it.
-	BaselineEnded bool
 	// BaselineKey is the key of that digest where it covers secrets.
 	BaselineKey secret.Text
 }
 
-// AlsoRefuse adds a check to Refuse, with the queries that it needs. Earlier checks come first.
-func (r *Resource) AlsoRefuse(check func(facts map[string]Facts) *Refusal, asks ...Query) {
-	earlier := r.Refuse
-	r.Asks = append(r.Asks, asks...)
-	r.Refuse = func(facts map[string]Facts) *Refusal {
-		if earlier != nil {
-			if refusal := earlier(facts); refusal != nil {
-				return refusal
-			}
-		}
-		return check(facts)
-	}
+// Refuse adds a guard that only needs the facts of the first round trip, with its queries.
+func (r *Resource) Refuse(check func(facts map[string]Facts) *Refusal, asks ...Query) {
+	r.Asks, r.Guards = append(r.Asks, asks...), append(slices.Clip(r.Guards), refuser(check))
 }
 
 // AlsoVerify adds operations to those of Verify.

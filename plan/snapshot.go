@@ -40,9 +40,6 @@ type Failure struct {
 	Beside []Change
 }
 
-// Ask answers queries, for work in which one question depends on the answer to another.
-type Ask = func(...Query) (Facts, error)
-
 // ReplacedObject is one file, package or service that operations replace. The states are opaque texts of
 // the lane, which can compare and restore them.
 type ReplacedObject struct {

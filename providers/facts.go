@@ -206,7 +206,7 @@ func valueEdits(name string, before, after cty.Value) (out []plan.Edit) {
 	case texts[0] != texts[1]:
 		out = append(out, plan.Edit{Field: name, Before: texts[0], After: texts[1], Public: true})
 	case texts[0] != "" && !before.RawEquals(after):
-		out = append(out, plan.Edit{Field: name, Secret: true})
+		out = append(out, plan.Edit{Field: name, Secrecy: plan.Secret})
 	}
 	return out
 }

@@ -4,7 +4,7 @@
 // list of all providers is in registry/.
 //
 // A spec that can tell how it is doing, or that depends on more than its host shows, implements
-// plan.StatusReporter or plan.Checker: status and doctor ask it without knowing it.
+// plan.StatusReporter, or have plan.ChecksOf: status and doctor ask it without knowing it.
 //
 // It knows go-cty values but no HCL syntax and performs no I/O on hosts. It must
 // not import hcl/..., cmd or steps/ssh. Start reading at Block.

@@ -81,16 +81,9 @@ func (s *Survey) Omit(of *Found, what, why string) {
 }
 
 // Ask returns the queries of all kinds that hosts haven't answered yet, by host.
-func (s *Survey) Ask() map[string][]plan.Query {
-	out, seen := map[string][]plan.Query{}, map[string]bool{}
-	add := func(host string, qs []plan.Query) {
-		for _, q := range qs {
-			id := host + " " + q.Key()
-			if _, known := s.Facts[host][q.Key()]; !known && !seen[id] {
-				seen[id], out[host] = true, append(out[host], q)
-			}
-		}
-	}
+func (s *Survey) Ask() plan.Missing {
+	out := plan.Missing{}
+	add := func(host string, qs []plan.Query) { out.Add(host, s.Facts[host].Lacks(qs...)...) }
 	kinds := slices.Sorted(maps.Keys(s.kinds))
 	for host := range s.Facts {
 		for _, kind := range kinds {

@@ -14,14 +14,12 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/providers"
 )
 
 // Reader reads hosts, all at the same time. A host that fails has an error and no facts.
 type Reader func(context.Context, map[string][]plan.Query) (map[string]plan.Facts, map[string]error)
-
-// rounds bounds how often hosts are asked: a file may name another file, which names a third one.
-const rounds = 8
 
 // Read asks the hosts of w until no block kind has another question. Hosts that fail are left
 // out of the survey.
@@ -30,11 +28,8 @@ func Read(ctx context.Context, read Reader, w *providers.World, ps []providers.P
 	for host := range w.Hosts {
 		s.Facts[host] = plan.Facts{}
 	}
-	for range rounds {
-		asked := s.Ask()
-		if len(asked) == 0 {
-			break
-		}
+	answers := func(host string) bool { return s.Facts[host] != nil }
+	fleet.Inquire(s.Ask, fleet.Source{Covers: answers, Read: func(asked map[string][]plan.Query) {
 		facts, errs := read(ctx, asked)
 		for host, f := range facts {
 			maps.Copy(s.Facts[host], f)
@@ -43,7 +38,7 @@ func Read(ctx context.Context, read Reader, w *providers.World, ps []providers.P
 			failed[host] = err
 			delete(s.Facts, host)
 		}
-	}
+	}})
 	return s, failed
 }
 

@@ -62,7 +62,7 @@ func Load(o Options) (*Result, diag.List) {
 func (r *Result) Differs(deltas []plan.Delta) bool {
 	return slices.ContainsFunc(deltas, func(d plan.Delta) bool {
 		return !slices.ContainsFunc(r.unset, func(name string) bool {
-			return d.Secret || strings.Contains(d.After, placeholder(name))
+			return d.Secret() || strings.Contains(d.After, placeholder(name))
 		})
 	})
 }

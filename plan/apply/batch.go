@@ -67,7 +67,7 @@ func unconverged(c plan.Change) string {
 	b.WriteString("every operation succeeded, but the host still differs from the configuration")
 	for _, d := range c.Deltas {
 		// A rollback names the content of a file by its path.
-		if d.Secret || d.Hidden || d.Text || strings.HasPrefix(d.Field, "/") || planner.LikelySecret(d) {
+		if d.Secrecy >= plan.Hidden || d.Text || strings.HasPrefix(d.Field, "/") || planner.LikelySecret(d) {
 			fmt.Fprintf(&b, "; %s differs", d.Field)
 		} else {
 			fmt.Fprintf(&b, "; %s is %q instead of %q", d.Field, d.Before, d.After)

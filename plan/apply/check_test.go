@@ -264,8 +264,8 @@ func TestWithoutALeaderAllChangedMembersGoBack(t *testing.T) {
 			w.kernel, w.value, w.fail = "1", "2", map[string]string{"m3": "svc"}
 			w.edit = func(d *Desired) {
 				own := d.Groups[0].Health
-				d.Groups[0].Together, d.Groups[0].Health = true, func(lane string, lanes map[string]Facts) Health {
-					if h := own(lane, lanes); leads || !h.Counts() {
+				d.Groups[0].Together, d.Groups[0].Health = true, func(in Input) Health {
+					if h := own(in); leads || !h.Counts() {
 						return h
 					}
 					return Health{State: Waits}

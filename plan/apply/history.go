@@ -58,7 +58,11 @@ func (h *history) begin(it *planner.Item) {
 }
 
 func changeOf(it *planner.Item, outcome string) ledger.Change {
-	return ledger.Change{Addr: it.Addr, Action: it.Change.Action, Outcome: outcome, Gist: it.Change.Gist}
+	c := ledger.Change{Addr: it.Addr, Action: it.Change.Action, Outcome: outcome}
+	if d, deploys := it.Change.Transition.(plan.Deployment); deploys {
+		c.Gist = d.Gist()
+	}
+	return c
 }
 
 // end records the outcome of an item that was begun; "" says that it was skipped.

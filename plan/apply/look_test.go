@@ -42,11 +42,11 @@ func (w *watched) declared() *Desired {
 	g.Shared = []*Resource{master}
 	g.Ask = func(lane string) []Query { return []Query{Get{Name: "svc" + lane}} }
 	own := g.Health
-	g.Health = func(lane string, lanes map[string]Facts) Health {
-		if strings.Contains(fmt.Sprint(lanes["p1"]["lacks"], lanes["p2"]["lacks"]), lane) {
+	g.Health = func(in Input) Health {
+		if strings.Contains(fmt.Sprint(in.Lanes["p1"]["lacks"], in.Lanes["p2"]["lacks"]), in.Lane) {
 			return Health{State: Uncounted, Why: "the master doesn't list it"}
 		}
-		return own(lane, lanes)
+		return own(in)
 	}
 	return d
 }

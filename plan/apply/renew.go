@@ -99,7 +99,7 @@ func (w *walker) queriesOf(b *rollout.Batch) map[string][]plan.Query {
 		}
 		out[it.Lane] = append(out[it.Lane], it.Spec.Queries()...)
 		if g := w.p.Rules(it.Group); it.Input().Hung != "" {
-			out[it.Lane] = slices.Concat(out[it.Lane], g.Ask(it.Lane), g.HealthOf(it.Lane, w.p.Read.Facts).Wants)
+			out[it.Lane] = slices.Concat(out[it.Lane], g.Ask(it.Lane), g.SecondLook(it.Lane, w.p.Read.Facts))
 		}
 		if it.Weigh != nil {
 			out[it.Lane] = append(out[it.Lane], it.Asks...)

@@ -27,7 +27,7 @@ func (u used) Diff(in Input) Change {
 
 func (u used) Find(q *Inquiry, lane string) (out []User, unknown string) {
 	ask := Get{Name: "users of " + u.Of.ID}
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	list, _ := f[ask.Key()].(string)
 	if list == "?" {
 		return nil, "nobody tells"

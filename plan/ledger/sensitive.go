@@ -58,7 +58,7 @@ func SensitiveAfter(old plan.Entry, c plan.Change, complete bool) Fields {
 	fields, known := slices.Clone(old.Sensitive), claimed(old.Claim)
 	for _, d := range c.Deltas {
 		// A delta is also secret if only its old value is. For the fields that claims show, the new claim decides.
-		if inClaim := known.Has(d.Field); d.Secret && !inClaim || inClaim && !complete {
+		if inClaim := known.Has(d.Field); d.Secret() && !inClaim || inClaim && !complete {
 			fields = append(fields, d.Field)
 		} else if complete {
 			fields = slices.DeleteFunc(fields, func(name string) bool { return name == d.Field })

@@ -18,7 +18,7 @@ const longestFact = 80
 const longestHeading = 180
 
 func isShort(d plan.Delta) bool {
-	return len(d.After) < longestFact && !d.Secret && !d.Closed && !strings.Contains(d.After, "\n")
+	return len(d.After) < longestFact && d.Secrecy == plan.Public && !strings.Contains(d.After, "\n")
 }
 
 // facts lists the short values of something new.
@@ -125,7 +125,7 @@ func (e *editor) restate(b *block, x *shownItem, except []string, action plan.Ac
 func (e *editor) detail(b *block, x *shownItem, name string) {
 	for _, d := range x.deltas {
 		isContent := x.Path() != "" && (d.Text || d.Field == "content")
-		if !d.Effect && (d.After != "" || d.Secret) && (isContent || x.Path() == "" && !isShort(d)) {
+		if !d.Effect && (d.After != "" || d.Secret()) && (isContent || x.Path() == "" && !isShort(d)) {
 			if dense := new(bytes.Buffer); name != "" && json.Compact(dense, []byte(d.After)) == nil {
 				d.After = dense.String() // the first lines of generated JSON say little
 			}

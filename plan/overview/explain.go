@@ -80,10 +80,10 @@ func (e *editor) explain(b *block, x *shownItem) (placed bool) {
 // edit adds the line of an edit. It is hidden like the delta that it comes from.
 func (e *editor) edit(b *block, x *shownItem, edit plan.Edit, from plan.Delta) {
 	text := lineText{action: plan.Update, Delta: withoutPEM(edit.Delta)}
-	text.Closed = text.Closed || from.Closed
+	text.Secrecy = max(text.Secrecy, plan.Closed.If(from.Secrecy == plan.Closed))
 	switch {
-	case !edit.Public && (from.Secret || text.Secret || edit.Delta != from && e.guessed.Secret(text.Delta)):
-		text.Delta = plan.Delta{Field: text.Field, Secret: true}
+	case !edit.Public && (from.Secret() || text.Secret() || edit.Delta != from && e.guessed.Secret(text.Delta)):
+		text.Delta = plan.Delta{Field: text.Field, Secrecy: plan.Secret}
 		if edit.Field == from.Field { // another attribute may be only a part of that field
 			text.action = cmp.Or(from.Action, text.action)
 		}

@@ -13,8 +13,8 @@ func TestRedactCoversEveryText(t *testing.T) {
 	item := OutlineItem{Path: word, UsedBy: []string{word}, Ops: []string{word}, Why: []string{word},
 		Notes:   []string{word},
 		Effects: []plan.Effect{{Object: word, Detail: word, Contents: []string{word}}},
-		Deltas: []plan.Delta{{Before: word, After: word}, {Before: "closed", After: "closed", Closed: true},
-			{Before: "hidden", After: "hidden", Hidden: true}}}
+		Deltas: []plan.Delta{{Before: word, After: word}, {Before: "closed", After: "closed", Secrecy: plan.Closed},
+			{Before: "hidden", After: "hidden", Secrecy: plan.Hidden}}}
 	o := &Outline{Items: []OutlineItem{item}, Unreachable: map[string]string{"a": word}}
 	o.Redact(strings.NewReplacer(word, "***").Replace, diag.Warnf(diag.Range{}, "Warning", word))
 	text, err := o.Encode()

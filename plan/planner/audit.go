@@ -27,9 +27,9 @@ func (p *draft) audit(it *Item, in plan.Input) {
 		return
 	}
 	for i, d := range it.Change.Deltas {
-		it.Change.Deltas[i].Closed = d.Closed || d.Text && a.Secret
+		it.Change.Deltas[i].Secrecy = max(d.Secrecy, plan.Closed.If(d.Text && a.Secret))
 	}
-	it.Covered = it.coverage(a)
+	it.Covered = it.coverage(a, p.baselineEnded[it.Resource])
 	lacking := slices.DeleteFunc(a.Settings, func(s plan.FoundSetting) bool { return !it.lacks(s) })
 	if !a.Replaced {
 		it.Undeclared = lacking
@@ -49,7 +49,7 @@ func (p *draft) audit(it *Item, in plan.Input) {
 }
 
 // coverage returns the next plan.Entry.Covered of an item.
-func (it *Item) coverage(a plan.Audit) map[string]bool {
+func (it *Item) coverage(a plan.Audit, baselineEnded bool) map[string]bool {
 	covered := map[string]bool{}
 	maps.Copy(covered, it.Entry.Covered)
 	for _, s := range a.Settings {
@@ -59,7 +59,7 @@ func (it *Item) coverage(a plan.Audit) map[string]bool {
 	}
 	// A name may have several values. A value that differs while the user has edited nothing, such as
 	// that of one member among others, isn't the user's choice.
-	unedited := !a.Replaced || it.BaselineEnded
+	unedited := !a.Replaced || baselineEnded
 	for _, s := range a.Settings {
 		switch {
 		case s.Coverage == plan.Covered, it.Entry.Covered[s.Name]:

@@ -48,16 +48,22 @@ func (p *draft) dropBaselines() bool {
 	}
 	some := false
 	for _, it := range p.Items {
-		if len(left) == 0 || !it.Change.IsChange() || it.Change.KeepsProcess {
+		if len(left) == 0 || !it.Change.IsChange() || keepsProcess(it) {
 			continue
 		}
 		for _, t := range it.Triggers {
 			for _, other := range left[t] {
-				other.Baseline, other.BaselineEnded = "", true
+				other.Baseline, p.baselineEnded[other.Resource] = "", true
 				some = true
 			}
 			delete(left, t)
 		}
 	}
 	return some
+}
+
+// keepsProcess reports whether the change of a service doesn't make its process read any settings.
+func keepsProcess(it *Item) bool {
+	s, tells := it.Spec.(interface{ KeepsProcess(plan.Change) bool })
+	return tells && s.KeepsProcess(it.Change)
 }

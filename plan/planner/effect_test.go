@@ -19,13 +19,13 @@ type filled struct{ Gone }
 
 func (f filled) Diff(in Input) Change {
 	c := f.Gone.Diff(in)
-	c.Finders = []EffectFinder{f}
+	c.Guards = []Guard{f}
 	return c
 }
 
 func (filled) Effects(q *Inquiry, lane string) (effects []Effect) {
 	ask := Get{Name: "contents"}
-	facts, _ := q.Facts(lane, ask)
+	facts, _ := q.Ask(lane, ask)
 	contents, _ := facts[ask.Key()].(string)
 	for word := range strings.FieldsSeq(contents) {
 		effects = append(effects, Effect{Kind: Deletes, Object: word, Needs: AllowDataLoss, Remedy: "Copy it first."})
@@ -92,7 +92,7 @@ func (c crowded) Return(p Snapshot) Spec { return crowded{c.Thing.Return(p).(Thi
 func (c crowded) Diff(in Input) Change {
 	change := c.Thing.Diff(in)
 	if c.back {
-		change.Finders = []EffectFinder{filled{}}
+		change.Guards = []Guard{filled{}}
 	}
 	return change
 }
@@ -149,12 +149,12 @@ type prying struct{ Gone }
 
 func (p prying) Diff(in Input) Change {
 	c := p.Gone.Diff(in)
-	c.Finders = []EffectFinder{p}
+	c.Guards = []Guard{p}
 	return c
 }
 
 func (prying) Effects(q *Inquiry, _ string) []Effect {
-	q.FactsBeyond("other", Get{Name: "contents"})
+	q.AskBeyond("other", Get{Name: "contents"})
 	return nil
 }
 

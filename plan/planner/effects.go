@@ -15,8 +15,8 @@ const listedEffects = 12
 // findEffects returns what the finders of an item's change find.
 func (it *Item) findEffects(q *plan.Inquiry) []plan.Effect {
 	var found []plan.Effect
-	for _, finder := range it.Change.Finders {
-		found = append(found, finder.Effects(q, it.Lane)...)
+	for _, guard := range it.Change.Guards {
+		found = append(found, guard.Effects(q, it.Lane)...)
 	}
 	return found
 }
@@ -25,9 +25,9 @@ func (it *Item) findEffects(q *plan.Inquiry) []plan.Effect {
 // lanes that they have asked in vain.
 func (p *draft) watchEffects(q *plan.Inquiry, it *Item) (all []plan.Effect, unread []string) {
 	unread = q.Unanswered(func() {
-		for _, finder := range it.Change.Finders {
+		for _, guard := range slices.Concat(it.Change.Guards, it.Guards) {
 			var found []plan.Effect
-			silent := p.watch(q, func() { found = finder.Effects(q, it.Lane) })
+			silent := p.watch(q, func() { found = guard.Effects(q, it.Lane) })
 			all = append(all, assumed(found, silent)...)
 			it.missed(silent)
 		}

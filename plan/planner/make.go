@@ -4,6 +4,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -81,11 +82,15 @@ type draft struct {
 	hung          map[string]string        // Health.Hung, by member
 	predecessors  map[string][]plan.Orphan // by key of a resource, see Input
 	removals      []plan.Spec              // see Input
+	baselineEnded map[*plan.Resource]bool  // a restart has ended a baseline that still covered its difference
+	missing       plan.Missing             // of the latest diffs
 	laterRefusals []laterRefusal
 	// awaits has the keys of everything else that must succeed before a removal, because its object is in use.
 	awaits map[*Item][]string
-	former []*formerEntry // see inherited
-	hooks  []hookPair
+	// refusals are those of guards. All others tell more.
+	refusals map[*Item]*plan.Refusal
+	former   []*formerEntry // see inherited
+	hooks    []hookPair
 	scope
 }
 
@@ -113,7 +118,8 @@ func Make(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options
 type scope struct{ only, without map[string]bool }
 
 func makeOnce(ctx context.Context, d *plan.Desired, lanes plan.Lanes, o plan.Options, s scope) (*draft, diag.List) {
-	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}, scope: s}
+	p := &draft{stay: map[string]bool{}, awaits: map[*Item][]string{}, scope: s,
+		baselineEnded: map[*plan.Resource]bool{}}
 	p.Plan = &Plan{Name: d.Name, ConfigDigest: d.Digest, Options: o, declared: d, Desired: d,
 		Unreachable: map[string]string{}, Read: fleet.Empty(nil),
 		waits: map[string]bool{}}
@@ -197,7 +203,11 @@ func (p *draft) decide(ctx context.Context, kept []*plan.Resource) (ds diag.List
 			ds = append(ds, sds...)
 			p.planApply(kept, orphans)
 		}
-		ds = append(ds, p.readWanted(ctx, func() { p.planApply(kept, orphans) })...)
+		fleet.Inquire(func() plan.Missing { return p.missing }, fleet.Source{Covers: p.reachable,
+			Read: func(more map[string][]plan.Query) {
+				ds = append(ds, p.Read.ReadAlso(ctx, more)...)
+				p.planApply(kept, orphans)
+			}})
 		p.checkPredecessors(ctx)
 	}
 	return ds
@@ -224,9 +234,7 @@ func (p *draft) prove(disturbed disturbances, ds diag.List) diag.List {
 	}
 	disturbed.refuseAtOnce(p.unordered)
 	for _, it := range p.Items {
-		if it.Refuse != nil && it.Change.IsChange() && it.Change.Refusal == nil {
-			it.Change.Refusal = it.Refuse(p.Read.Facts)
-		}
+		it.Change.Refusal = cmp.Or(it.Change.Refusal, p.refusals[it])
 		if p.Options.Rollback && it.Change.IsChange() && p.Read.Pauses(it.Lane, it.Spec.Claim()) {
 			it.Change.Refusal = plan.Unsafe("The host is drained. First run: clusterform undrain " + it.Lane)
 		}
@@ -260,7 +268,7 @@ func (p *draft) planApply(kept []*plan.Resource, orphans []*Item) {
 	all := make([]*plan.Resource, 0, len(kept)+len(orphans))
 	p.Items = make([]*Item, 0, cap(all))
 	all = append(all, gateOtherGroups(kept)...)
-	p.removals = nil
+	p.removals, p.missing = nil, plan.Missing{}
 	for _, it := range orphans {
 		all = append(all, it.Resource)
 		if it.Entry.Shared {
@@ -320,9 +328,9 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 		it.Change = plan.Change{Action: plan.Unknown}
 		return
 	}
-	in := plan.Input{Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Force: p.Options.Force,
+	in := plan.Input{Lane: it.Lane, Facts: p.Read.Facts[it.Lane], Lanes: p.Read.Facts, Missing: p.missing,
 		Successor: it.Replacement, Removals: p.removals, Hung: p.hungService(it), Rollback: p.Options.Rollback}
-	it.Predecessors = p.predecessors[it.Key()]
+	it.Predecessors, in.Force = p.predecessors[it.Key()], p.Options.Force
 	in.Predecessors, in.Partial, in.Renew = it.Predecessors, !p.whole(), p.Options.Renew
 	l := p.Read.Ledgers[it.Lane]
 	if !it.Removal {
@@ -359,6 +367,7 @@ func (p *draft) diff(it *Item, changed, intended func(int32, bool) bool) {
 	p.others.spare(it, p.Options.Rollback)
 	p.postpone(it)
 	p.audit(it, in)
+	in.Missing = nil // apply reads no more for it
 	if it.Change.IsChange() {
 		it.input, it.renews = new(in), it.Disturbs() || it.Change.Blind
 	}

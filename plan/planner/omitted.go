@@ -85,8 +85,7 @@ func (p *draft) peekInto(ctx context.Context, facts map[string]plan.Facts, queri
 
 // startsBeside reports whether the change starts an object while its predecessor may still run.
 func (it *Item) startsBeside() bool {
-	starts := it.Change.Action == plan.Create || it.Change.Starts
-	return starts && !it.Removal && it.Change.Refusal == nil && it.Spec.Claim().Declared.Coexists
+	return it.Change.Starts() && !it.Removal && it.Change.Refusal == nil && it.Spec.Claim().Declared.Coexists
 }
 
 // platformLedgers returns the plan's ledgers with those of all other platforms, and the unreachable lanes of platforms.
@@ -143,21 +142,18 @@ func (p *draft) dependsOn(it *Item, old plan.Orphan, facts map[string]plan.Facts
 // the run doesn't allow that. It adds what they need to facts.
 func (p *draft) losesData(ctx context.Context, it *Item, old plan.Orphan, facts map[string]plan.Facts) bool {
 	removal := &Item{Resource: old.Removal, Change: it.removalOf(old, facts)}
-	if len(removal.Change.Finders) == 0 || p.OptionsFor(old.Removal).Allows(plan.AllowDataLoss) {
+	if len(removal.Change.Guards) == 0 || p.OptionsFor(old.Removal).Allows(plan.AllowDataLoss) {
 		return false
 	}
 	planned := append(p.planned(), plan.Planned{Resource: removal.Resource, Change: removal.Change, Replaced: true})
-	tried := map[string]bool{}
-	for {
+	var effects []plan.Effect
+	fleet.Inquire(func() plan.Missing {
 		q := p.inquiry(p.fates(), planned)
 		q.Known = facts
-		effects := removal.findEffects(q)
-		more := untried(q, tried, func(lane string) bool { return p.Read.Errs[lane] == nil })
-		if len(more) == 0 {
-			return slices.ContainsFunc(effects, func(e plan.Effect) bool { return e.Needs == plan.AllowDataLoss })
-		}
-		p.peekInto(ctx, facts, more)
-	}
+		effects = removal.findEffects(q)
+		return q.Missing
+	}, p.peeking(ctx, facts, p.reachable))
+	return slices.ContainsFunc(effects, func(e plan.Effect) bool { return e.Needs == plan.AllowDataLoss })
 }
 
 // removalOf returns the change of a predecessor in a whole plan.

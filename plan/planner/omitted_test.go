@@ -68,12 +68,12 @@ type withVolume struct{ Gone }
 
 func (v withVolume) Diff(in Input) Change {
 	c := v.Gone.Diff(in)
-	c.Finders = []EffectFinder{v}
+	c.Guards = []Guard{v}
 	return c
 }
 
 func (withVolume) Effects(q *Inquiry, lane string) []Effect {
-	if _, read := q.Facts(lane, Thing{Name: "volume"}.Queries()...); !read {
+	if _, read := q.Ask(lane, Thing{Name: "volume"}.Queries()...); !read {
 		return nil
 	}
 	return []Effect{{Kind: LeavesBehind, Object: "the volume", Needs: AllowDataLoss}}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
 )
 
 // Only the block that declares a group rolls it. Any other block, of this configuration or of another one, can
@@ -51,16 +52,12 @@ type disturbances []disturbance
 
 // guardMembers asks for consent to each disturbance. Finding out what a name stands for may cost a round trip.
 func (p *draft) guardMembers(ctx context.Context) (found disturbances, ds diag.List) {
-	parts, tried := p.memberParts(), map[string]bool{}
-	for {
-		q := &plan.Inquiry{Name: p.Name, Known: p.Read.Facts, Missing: map[string][]plan.Query{}}
+	parts := p.memberParts()
+	fleet.Inquire(func() plan.Missing {
+		q := &plan.Inquiry{Name: p.Name, Known: p.Read.Facts, Missing: plan.Missing{}}
 		found = p.findDisturbances(q, parts)
-		more := untried(q, tried, p.Read.Answered)
-		if len(more) == 0 {
-			break
-		}
-		ds = append(ds, p.Read.ReadAlso(ctx, more)...)
-	}
+		return q.Missing
+	}, p.reading(ctx, &ds))
 	for _, d := range found {
 		d.announce()
 	}

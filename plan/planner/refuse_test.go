@@ -19,7 +19,7 @@ func TestRefuse(t *testing.T) {
 	r := NewThing("a", "here", "v")
 	other := NewThing("b", "there", "v")
 	asked := 0
-	r.Refuse = func(facts map[string]Facts) *Refusal {
+	r.Refuse(func(facts map[string]Facts) *Refusal {
 		asked++
 		if facts["b"] == nil {
 			return nil
@@ -28,7 +28,7 @@ func TestRefuse(t *testing.T) {
 			return Impossible("There is nothing there.")
 		}
 		return nil
-	}
+	})
 	p, ds := planner.Make(context.Background(), Declare(r, other), w, Options{})
 	if !ds.HasErrors() || !strings.Contains(ds[0].Detail, "There is nothing there.") {
 		t.Fatalf("not refused: %v", ds)

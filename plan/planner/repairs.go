@@ -11,11 +11,14 @@ import (
 	"github.com/clusterform/clusterform/plan/planfile"
 )
 
-// repairsFirst moves changes with Repairs ahead of the rollouts, if these end tasks. An app depends
+// repairsFirst moves deployments that are repairs ahead of the rollouts, if these end tasks. An app depends
 // on its cluster, so it would come last. A repair keeps its place if it needs a change outside the
 // rollouts, such as an image.
 func (p *draft) repairsFirst() {
-	repairs := func(it *Item) bool { return it.Change.Repairs }
+	repairs := func(it *Item) bool {
+		d, deploys := it.Change.Transition.(plan.Deployment)
+		return deploys && d.Repairs()
+	}
 	if !slices.ContainsFunc(p.item, (*Item).endsTasks) || !slices.ContainsFunc(p.item, repairs) {
 		return
 	}

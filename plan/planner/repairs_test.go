@@ -12,9 +12,15 @@ import (
 // repair is a thing whose change is a repair.
 type repair struct{ Thing }
 
+func (repair) Repairs() bool { return true }
+func (repair) Starts() bool  { return false }
+func (repair) Gist() string  { return "" }
+
 func (r repair) Diff(in Input) Change {
 	c := r.Thing.Diff(in)
-	c.Repairs = c.IsChange()
+	if c.IsChange() {
+		c.Transition = r
+	}
 	return c
 }
 

@@ -162,7 +162,7 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		past, changed := todo[r.Key()]
 		switch {
 		case changed:
-			c.Spec, c.Refuse, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
+			c.Spec, c.Guards, c.IgnoreChanges, c.Baseline = p.back(r.Spec, past), nil, nil, ""
 			c.Preinstall, c.PreventDestroy, c.Verify = false, false, nil
 			if past.Group == "" && !past.WasOwned() { // no group counts on it
 				c.Group, c.OtherGroups = "", nil
@@ -176,7 +176,7 @@ func (p *Plan) backResources(kept []*plan.Resource, todo map[string]plan.Snapsho
 		case r.Gate && r.Group != "" && !slices.ContainsFunc(r.Triggers, joined):
 			// Other gates, such as probes, wait for what is declared now.
 		default:
-			c.Spec, c.Refuse = nothing{}, nil
+			c.Spec, c.Guards = nothing{}, nil
 		}
 		rs = append(rs, &c)
 	}

@@ -58,8 +58,8 @@ func LikelySecret(d plan.Delta) bool {
 func (p *Plan) ShownDeltas(it *Item, g Guesses) (shown []plan.Delta) {
 	sensitive := p.sensitiveFields(it)
 	for _, d := range it.Change.Deltas {
-		if !d.Secret && !d.Hidden {
-			d.Hidden = !d.Effect && sensitive.Has(d.Field) || g.Secret(d)
+		if d.Secrecy < plan.Hidden && (!d.Effect && sensitive.Has(d.Field) || g.Secret(d)) {
+			d.Secrecy = plan.Hidden
 		}
 		shown = append(shown, d.Shown())
 	}
@@ -87,6 +87,9 @@ func (p *Plan) UndeclaredSecrets() *secret.Set {
 		}
 		sensitive := p.sensitiveFields(it)
 		for _, d := range it.Change.Deltas {
+			if d.Secret() {
+				continue
+			}
 			search(d.Before)
 			search(d.After)
 			if !sensitive.Has(d.Field) {

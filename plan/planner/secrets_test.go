@@ -22,7 +22,7 @@ func (f forgetful) Claim() plan.Claim     { return f.thing.Claim() }
 func (f forgetful) Diff(in plan.Input) plan.Change {
 	c := f.thing.Diff(in)
 	if c.IsChange() && strings.HasPrefix(f.thing.Value, "Rye") {
-		c.Deltas = []plan.Delta{{Field: "value", Secret: true}}
+		c.Deltas = []plan.Delta{{Field: "value", Secrecy: plan.Secret}}
 	}
 	return c
 }
@@ -58,7 +58,7 @@ func TestPastSecretsStayHidden(t *testing.T) {
 		}
 		d, o := declare(c.planned)
 		shown := plantest.MustMake(t, d, w, o).Outline().Items[0].Deltas[0]
-		if shown.Secret != c.hidden || strings.Contains(fmt.Sprint(shown), "Rye") {
+		if shown.Secret() != c.hidden || strings.Contains(fmt.Sprint(shown), "Rye") {
 			t.Errorf("%s: the plan shows %+v", c.name, shown)
 		}
 	}
@@ -132,7 +132,7 @@ func TestRollbackOfARenamedBlockKeepsItsEntry(t *testing.T) {
 	}
 	for _, addr := range []plan.Addr{"thing.new", "thing.old"} {
 		p := plantest.MustMake(t, word(addr, "plain"), w, plan.Options{})
-		if shown := p.Outline().Items[0].Deltas[0]; !shown.Secret || p.Items[0].New {
+		if shown := p.Outline().Items[0].Deltas[0]; !shown.Secret() || p.Items[0].New {
 			t.Errorf("%s is new: %v, and shows %+v", addr, p.Items[0].New, shown)
 		}
 	}
@@ -150,7 +150,7 @@ func TestSecretsOfAnotherConfigurationStayHidden(t *testing.T) {
 		w := plantest.NewWorld("a")
 		w.Lanes["a"].Values["word"], w.Lanes["a"].Others = "Rye-1", []byte(`{"name": "other", `+other+`}`)
 		p := plantest.MustMake(t, word("thing.word", "plain"), w, plan.Options{})
-		if shown := p.Outline().Items[0].Deltas[0]; shown.Secret != hidden {
+		if shown := p.Outline().Items[0].Deltas[0]; shown.Secret() != hidden {
 			t.Errorf("beside %s, the plan shows %+v", other, shown)
 		}
 	}

@@ -3,7 +3,6 @@ package planner
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
@@ -60,8 +59,8 @@ func (p *draft) findHung(ctx context.Context) diag.List {
 			continue
 		}
 		for _, lane := range p.readLanes(g) {
-			if wants := g.HealthOf(lane, p.Read.Facts).Wants; wants != nil {
-				silent[g], again[lane] = append(silent[g], lane), slices.Concat(again[lane], g.Ask(lane), wants)
+			if qs := g.SecondLook(lane, p.Read.Facts); qs != nil {
+				silent[g], again[lane] = append(silent[g], lane), append(again[lane], qs...)
 			}
 		}
 	}

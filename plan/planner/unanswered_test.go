@@ -54,7 +54,7 @@ type guess struct{ lane string }
 
 func (g guess) empty(q *Inquiry) bool {
 	return q.Once("contents of "+g.lane, func() bool {
-		facts, _ := q.FactsBeyond(g.lane, askContents)
+		facts, _ := q.AskBeyond(g.lane, askContents)
 		return facts[askContents.Key()] == ""
 	})
 }
@@ -73,7 +73,7 @@ func (g guess) Find(q *Inquiry, _ string) ([]User, string) {
 	return nil, "no list of processes"
 }
 
-func (g guess) findEffects(c *Change) { c.Finders = []EffectFinder{g} }
+func (g guess) findEffects(c *Change) { c.Guards = []Guard{g} }
 
 func (g guess) findUsers(c *Change) { c.Ends = []End{{Kind: "thing", ID: "db", Users: g}} }
 

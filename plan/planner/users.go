@@ -9,6 +9,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
 )
 
 // A change says what it stops, removes or deletes (Change.Ends). Once all changes are decided,
@@ -16,12 +17,12 @@ import (
 // that ends nothing asks nothing. Users come and go, so they aren't part of any digest: other
 // users never make a plan stale.
 
-// inquire fills in Change.UsedBy, and completes Change.Effects. It costs a round trip on the lanes
-// that finders ask about, and another one if the answers lead to further questions.
+// inquire fills in Change.UsedBy, and adds what the guards say. It costs a round trip on the lanes
+// that they ask about, and another one if the answers lead to further questions.
 func (p *draft) inquire(ctx context.Context) diag.List {
 	var ending []*Item
 	for _, it := range p.Items {
-		if it.Change.IsChange() && len(it.Change.Ends)+len(it.Change.Finders)+len(it.Change.NoteFinders) > 0 {
+		if it.Change.IsChange() && len(it.Change.Ends)+len(it.Change.Guards)+len(it.Guards) > 0 {
 			ending = append(ending, it)
 		}
 	}
@@ -36,37 +37,30 @@ func (p *draft) inquire(ctx context.Context) diag.List {
 		}
 	}
 	var ds diag.List
-	fates, tried := p.fates(), map[string]bool{}
+	fates := p.fates()
+	p.refusals = map[*Item]*plan.Refusal{}
 	users, notes := map[*Item][]plan.User{}, map[*Item][]string{}
 	effects := map[*Item][]plan.Effect{}
 	var joint map[string][]plan.Effect
 	var jointMissed map[string]map[string]string
 	peeked := map[string]plan.Facts{}
-	for {
-		q := p.inquiry(fates, planned)
+	var q *plan.Inquiry
+	// Hosts that the user has left out come last, because the other answers may settle the matter.
+	beyond := p.peeking(ctx, peeked, func(lane string) bool { return q.Beyond[lane] && p.reachable(lane) })
+	fleet.Inquire(func() plan.Missing {
+		q = p.inquiry(fates, planned)
 		q.Hosts, q.Known = hosts, maps.Clone(q.Known)
 		maps.Copy(q.Known, peeked)
 		joint, jointMissed = p.jointEffects(q)
 		for _, it := range ending {
-			it.silent, it.usersUnread = nil, false
+			it.silent, it.usersUnread, q.Notes, q.Refusal = nil, false, nil, nil
 			users[it], notes[it] = p.users(q, it)
 			found, unread := p.watchEffects(q, it)
-			effects[it], notes[it] = found, append(notes[it], p.unchecked(unread)...)
-			for _, finder := range it.Change.NoteFinders {
-				notes[it] = append(notes[it], finder.Notes(q, it.Lane)...)
-			}
+			effects[it], notes[it] = found, slices.Concat(notes[it], p.unchecked(unread), q.Notes)
+			p.refusals[it] = q.Refusal
 		}
-		if more := untried(q, tried, p.Read.Answered); len(more) > 0 {
-			ds = append(ds, p.Read.ReadAlso(ctx, more)...)
-			continue
-		}
-		// Hosts that the user has left out come last, because the other answers may settle the matter.
-		more := untried(q, tried, func(lane string) bool { return q.Beyond[lane] && p.Read.Errs[lane] == nil })
-		if len(more) == 0 {
-			break
-		}
-		p.peekInto(ctx, peeked, more)
-	}
+		return q.Missing
+	}, p.reading(ctx, &ds), beyond)
 	for _, it := range ending {
 		it.Change.Notes = slices.Concat(it.Change.Notes, notes[it])
 		it.Change.Effects = slices.Concat(it.Change.Effects, effects[it])
@@ -81,23 +75,24 @@ func (p *draft) inquire(ctx context.Context) diag.List {
 	return ds
 }
 
-// untried returns the missing queries of some lanes, and adds them to tried.
-func untried(q *plan.Inquiry, tried map[string]bool, wanted func(lane string) bool) map[string][]plan.Query {
-	more := map[string][]plan.Query{}
-	for lane, qs := range q.Missing {
-		for _, x := range qs {
-			if at := plan.Key(plan.Addr(x.Key()), lane); !tried[at] && wanted(lane) {
-				tried[at], more[lane] = true, append(more[lane], x)
-			}
-		}
-	}
-	return more
+// reading is the source of further answers from the plan's lanes.
+func (p *draft) reading(ctx context.Context, ds *diag.List) fleet.Source {
+	return fleet.Source{Covers: p.Read.Answered,
+		Read: func(more map[string][]plan.Query) { *ds = append(*ds, p.Read.ReadAlso(ctx, more)...) }}
 }
+
+// peeking adds answers to facts, without making them a part of the plan.
+func (p *draft) peeking(ctx context.Context, facts map[string]plan.Facts, covers func(string) bool) fleet.Source {
+	return fleet.Source{Covers: covers, Read: func(more map[string][]plan.Query) { p.peekInto(ctx, facts, more) }}
+}
+
+// reachable reports whether a lane has answered, or wasn't asked yet.
+func (p *draft) reachable(lane string) bool { return p.Read.Errs[lane] == nil }
 
 func (p *Plan) inquiry(f fates, planned []plan.Planned) *plan.Inquiry {
 	return &plan.Inquiry{Name: p.Name, Declared: p.Desired.Resources, Rollback: p.Options.Rollback,
 		Destroy: p.Options.Destroy, Known: p.Read.Facts, Ended: f.ended, Removed: f.removed,
-		Planned: planned, Missing: map[string][]plan.Query{}}
+		Planned: planned, Missing: plan.Missing{}}
 }
 
 // users are those of everything that the item ends; notes say which are unknown.

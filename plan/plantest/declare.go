@@ -54,3 +54,12 @@ func MustWalk(t *testing.T, p *planner.Plan, w *FakeWorld) *apply.Result {
 	}
 	return r
 }
+
+// Guarded returns what the guards of a resource say to its change, given the facts by lane.
+func Guarded(r *plan.Resource, facts map[string]plan.Facts) *plan.Refusal {
+	q := &plan.Inquiry{Known: facts}
+	for _, guard := range r.Guards {
+		guard.Effects(q, r.Lane)
+	}
+	return q.Refusal
+}

@@ -333,7 +333,7 @@ func TestMoveBeforeTheFirstApply(t *testing.T) {
 			q.Known["m1"][query.Key()] = steps.HTTPFact{Status: 503}
 		}
 		got := ""
-		for _, finder := range r.Spec.Diff(plan.Input{Facts: q.Known["m1"]}).Finders {
+		for _, finder := range r.Spec.Diff(plan.Input{Facts: q.Known["m1"]}).Guards {
 			finder.Effects(q, "m1")
 			for _, query := range q.Missing["m1"] {
 				q.Known["m1"][query.Key()] = steps.HTTPFact{Status: 200, Body: []byte(`{"apps": [` + c.running + `]}`)}

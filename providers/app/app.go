@@ -214,7 +214,7 @@ func (ks expander) expandApp(in *providers.Instance, s *Spec) (providers.Expansi
 		Exports:   map[string]cty.Value{routes: translated.routes(a.Name())},
 		Deferred: map[string]providers.Deferred{URLsAttribute: {
 			Type: cty.List(cty.String), Lanes: hosts,
-			Queries: func(string) []plan.Query { return QueriesOf(a.Endpoints) },
+			Queries: func(string) []plan.Query { return plan.QueriesOf(a.Endpoints) },
 			Value: func(_ string, f plan.Facts) (cty.Value, bool) {
 				list, ok := URLs(a, f)
 				out := []cty.Value{}
@@ -282,7 +282,7 @@ func (d *Declaration) app(block plan.Addr, share int) (*plan.Resource, *Spec, di
 // URLs reads the answers to the queries of App.Endpoints, and returns the first port of each task.
 // ok is false if the platform doesn't tell.
 func URLs(a App, f plan.Facts) (list []string, ok bool) {
-	endpoints, err := a.Endpoints((&Replay{Facts: f}).Ask)
+	endpoints, err := a.Endpoints(f.Ask)
 	return urlsOf(endpoints), err == nil
 }
 

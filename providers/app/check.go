@@ -151,6 +151,6 @@ func (t *Task) pin(in *providers.Instance) {
 // down then doesn't block commands that leave the resource alone.
 func (t *Task) guard(r *plan.Resource) {
 	if why := t.Image.V.unpinned; why != "" {
-		r.Refuse = func(map[string]plan.Facts) *plan.Refusal { return plan.Impossible(why) }
+		r.Refuse(func(map[string]plan.Facts) *plan.Refusal { return plan.Impossible(why) })
 	}
 }

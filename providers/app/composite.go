@@ -11,7 +11,7 @@ import (
 type Ending struct {
 	plan.Consequences
 	// IfKept take their place if the workload stays, because it existed before clusterform.
-	IfKept []plan.EffectFinder
+	IfKept []plan.Guard
 }
 
 func removalOf(w Workload, f plan.Facts) (_ Ending, found bool) {

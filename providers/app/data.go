@@ -119,7 +119,7 @@ var dataOfRenamedApp = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataL
 // dataOfNewApps has the local data of an app that is removed. Another block may be the same app under a new label.
 type dataOfNewApps []string
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (sources dataOfNewApps) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, c := range q.Planned {
 		next, isApp := c.Spec.(Resource)
@@ -160,7 +160,7 @@ func (s *Spec) DisposablePaths() (paths []string) {
 // stays, so leaving it needs no consent.
 type removalEffects []plan.Effect
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (r removalEffects) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	effects := slices.Clone(r)
 	for i, e := range effects {
@@ -181,7 +181,7 @@ type deletedVolumes struct {
 	names []string
 }
 
-// Effects implements plan.EffectFinder. A block may be gone only because it has a new label, so only
+// Effects implements plan.Guard. A block may be gone only because it has a new label, so only
 // destroy counts as asking for the deletion of its data.
 func (d deletedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, name := range d.names {

@@ -57,7 +57,7 @@ func TestRemovalNamesItsData(t *testing.T) {
 	const both = "leaves behind the data in /srv/db; deletes the persistent volume pg of db"
 	for destroy, want := range map[bool]string{false: both + " data-loss", true: both} {
 		effects := slices.Clone(c.Effects)
-		for _, finder := range c.Finders {
+		for _, finder := range c.Guards {
 			effects = append(effects, finder.Effects(&plan.Inquiry{Destroy: destroy}, "")...)
 		}
 		if got := summary(effects); got != want {

@@ -25,37 +25,35 @@ type diagnosis struct {
 	name  string       // as commands take it
 	state State
 	seen  Observation
-	lost  []string     // the host of each running task that doesn't answer
-	wants []plan.Query // beside those for its platform
+	lost  []string // the host of each running task that doesn't answer
 }
 
 // StatusQueries are those that every diagnosis of the app needs.
 func (r Resource) StatusQueries() []plan.Query {
 	observe := func(ask Ask) (Observation, error) { return r.App.Observe(Observer{Ask: ask}) }
-	return slices.Concat(r.App.Queries(), QueriesOf(observe))
+	return slices.Concat(r.App.Queries(), plan.QueriesOf(observe))
 }
 
 // Diagnose says how the app is doing, and why. It sets o.Ask. differs reports whether deltas count as a difference from
 // the configuration.
-func (r Resource) Diagnose(addr plan.Addr, f plan.Facts, o Observer, differs func([]plan.Delta) bool) plan.Report {
+func (r Resource) Diagnose(addr plan.Addr, o Observer, differs func([]plan.Delta) bool) plan.Report {
 	d := diagnosis{Observer: o, app: r.App, block: r.Written, name: strings.TrimPrefix(string(addr), "app.")}
-	d.state = r.App.Compare(plan.Input{Facts: f, Owned: &plan.Claim{}})
-	report := d.report(f, d.state.Exists && differs(d.state.Deltas))
+	d.state = r.App.Compare(plan.Input{Facts: o.In.Facts, Owned: &plan.Claim{}})
+	report := d.report(d.state.Exists && differs(d.state.Deltas))
 	report.Service = string(addr)
 	return report
 }
 
 // DiagnoseUndeclared is like Diagnose, but finds only notes: the app is somebody else's concern.
-func DiagnoseUndeclared(a App, f plan.Facts, o Observer) plan.Report {
-	d := diagnosis{Observer: o, app: a, name: a.Name(), state: a.Compare(plan.Input{Facts: f})}
-	r := d.report(f, false)
+func DiagnoseUndeclared(a App, o Observer) plan.Report {
+	d := diagnosis{Observer: o, app: a, name: a.Name(), state: a.Compare(plan.Input{Facts: o.In.Facts})}
+	r := d.report(false)
 	r.Kind, r.Findings, r.Notes = KindUndeclared, nil, append(r.Findings, d.risks()...)
 	return r
 }
 
-func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
-	replay := Replay{Facts: f}
-	d.Ask = replay.Ask
+func (d *diagnosis) report(differs bool) plan.Report {
+	d.Ask = d.In.Asker(d.In.Lane)
 	if d.state.Problem() == "" {
 		d.observe()
 	}
@@ -95,7 +93,6 @@ func (d *diagnosis) report(f plan.Facts, differs bool) plan.Report {
 	if text := d.crowded(); text != "" {
 		r.Facts = append(r.Facts, plan.ReportField{Name: "crowded", Value: text})
 	}
-	r.Wants = append(replay.Missing, d.wants...)
 	return r
 }
 
@@ -202,9 +199,9 @@ func (d *diagnosis) quoted(why Reason, task Instance) Reason {
 	}
 	var lines []string
 	for _, unit := range why.Daemons {
-		q, host := steps.Logs(unit), d.Host(task.Host)
-		d.wants = append(d.wants, HostQuery{q, host})
-		log, _ := q.In(d.Lanes[host])
+		q := steps.Logs(unit)
+		f, _ := d.In.Ask(d.Host(task.Host), q)
+		log, _ := q.In(f)
 		lines = append(lines, strings.Split(log.String(), "\n")...)
 	}
 	if why.Daemons == nil {

@@ -36,7 +36,7 @@ func TestKeepsFailing(t *testing.T) {
 func TestTasksOnALostHostAreUnknown(t *testing.T) {
 	d := diagnosis{app: observed{hosts: []string{"10.0.0.21", "a2"}}, state: State{Exists: true, Instances: 2},
 		Hosts: map[string]string{"10.0.0.21": "a1"}, Lost: map[string]error{"a1": io.EOF}}
-	r := d.report(nil, false)
+	r := d.report(false)
 	if r.Serves || r.Fact("ready").Value != 1 || !slices.Equal(r.Findings[0].Lacks, []string{HostService("a1")}) {
 		t.Errorf("got %+v", r)
 	}

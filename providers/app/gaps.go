@@ -45,12 +45,12 @@ type earlyStop struct {
 	id    string // of the side that stops
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (e earlyStop) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	startsOtherSide := func(p plan.Planned) bool {
 		other, _ := p.Spec.(Resource)
 		sameBlock := other.Written != nil && other.Written.In.Addr == e.block
-		return sameBlock && !other.idle && (p.Change.Action == plan.Create || p.Change.Starts)
+		return sameBlock && !other.idle && p.Change.Starts()
 	}
 	if !slices.ContainsFunc(q.Planned, startsOtherSide) {
 		return nil

@@ -34,7 +34,7 @@ func TestSideStopsWhileTheOtherStarts(t *testing.T) {
 	stopping := other
 	stopping.idle = true
 	s := State{Asked: true, Exists: true, Running: 1, Instances: 1, Deltas: []plan.Delta{{Field: "instances"}}}
-	finder := stopping.decide(plan.Input{}, s).Finders[0]
+	finder := stopping.decide(plan.Input{}, s).Guards[0]
 	for action, want := range map[plan.Action]int{plan.Create: 1, plan.Update: 0} {
 		planned := plan.Planned{Resource: &plan.Resource{Spec: other}, Change: plan.Change{Action: action}}
 		if effects := finder.Effects(&plan.Inquiry{Planned: []plan.Planned{planned}}, ""); len(effects) != want {

@@ -39,14 +39,7 @@ func (t *Task) guardSite(in *providers.Instance, r *plan.Resource) diag.List {
 	if !built || !sited || image.Allows(AnySite) {
 		return nil
 	}
-	other := r.Refuse
-	r.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
-		refusal := w.Site().refuse(block, image, facts)
-		if refusal == nil && other != nil {
-			return other(facts)
-		}
-		return refusal
-	}
+	r.Refuse(func(facts map[string]plan.Facts) *plan.Refusal { return w.Site().refuse(block, image, facts) })
 	if site := w.Site(); site.PullsFrom != "" {
 		return diag.Warnf(t.Image.At, "Agents can't pull the image", "%s can't pull %s in either format, so no task "+
 			"would start. Use the Docker containerizer, or %s or later with format = \"docker\" in the image block.",

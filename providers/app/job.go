@@ -177,12 +177,12 @@ type stop struct {
 	runs []Run
 }
 
-func (s stop) Queries() []plan.Query { return QueriesOf(s.job.Runs) }
+func (s stop) Queries() []plan.Query { return plan.QueriesOf(s.job.Runs) }
 
 func (s stop) Claim() plan.Claim { return plan.Claim{} }
 
 func (s stop) Diff(in plan.Input) plan.Change {
-	now, err := s.job.Runs((&Replay{Facts: in.Facts}).Ask)
+	now, err := s.job.Runs(in.Facts.Ask)
 	if err != nil {
 		return plan.Change{Refusal: plan.Impossiblef("The runs can't be read: %v.", err)}
 	}

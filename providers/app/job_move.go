@@ -79,7 +79,7 @@ func (r JobResource) takeOver(c plan.Change, in plan.Input) plan.Change {
 			}
 			c.Notes = append(c.Notes, r.Written.differences(from)...)
 			c.Notes = append(c.Notes, "apply starts no run there; try one with: clusterform job run "+r.Job.Name())
-			c.Finders = append(c.Finders, r.Written.mover.JobArrival(r)...)
+			c.Guards = append(c.Guards, r.Written.mover.JobArrival(r)...)
 		}
 	}
 	return c

@@ -57,7 +57,7 @@ func hideLogins(deltas []plan.Delta) []plan.Delta {
 	deltas = slices.Clone(deltas)
 	for i, d := range deltas {
 		text := d.Field + " " + d.Before + " " + d.After
-		deltas[i].Hidden = d.Hidden || providers.HoldsLogin(text, text)
+		deltas[i].Secrecy = max(d.Secrecy, plan.Hidden.If(providers.HoldsLogin(text, text)))
 	}
 	return deltas
 }

@@ -19,7 +19,7 @@ func TestLoginsOfOtherProxiesAreHidden(t *testing.T) {
 		{"com.df.usersPassEncrypted", "true", false},
 		{"caddy.reverse_proxy", "web:80", false},
 	} {
-		hidden := hideLogins([]plan.Delta{{Field: "labels." + c.label, Before: c.value}})[0].Hidden
+		hidden := hideLogins([]plan.Delta{{Field: "labels." + c.label, Before: c.value}})[0].Secrecy == plan.Hidden
 		if secret := providers.HoldsLogin(c.label, c.value); hidden != c.want || secret != c.want {
 			t.Errorf("%s: hidden in plans %v, a secret for adopt %v", c.label, hidden, secret)
 		}

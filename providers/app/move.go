@@ -25,10 +25,10 @@ type Mover interface {
 	// NoteAgents adds to the change of a declared app the notes about the hosts that it leaves.
 	NoteAgents(r Resource, c plan.Change, in plan.Input) plan.Change
 	// Arrival and JobArrival return the finders for a workload that starts on another platform.
-	Arrival(r Resource, origins []Origin) []plan.EffectFinder
-	JobArrival(JobResource) []plan.EffectFinder
+	Arrival(r Resource, origins []Origin) []plan.Guard
+	JobArrival(JobResource) []plan.Guard
 	// Departure returns those for an app that is deleted in favour of another.
-	Departure(old, next Resource) []plan.EffectFinder
+	Departure(old, next Resource) []plan.Guard
 }
 
 // Move is a second platform of an app. Its other arguments override those of the app there.
@@ -241,7 +241,7 @@ func (r Resource) arrival(c plan.Change, in plan.Input) plan.Change {
 	if refusal := r.Written.dropsBlock(from); refusal != nil {
 		return plan.Change{Action: plan.None, Refusal: refusal}
 	}
-	c.Finders = append(c.Finders, r.Written.mover.Arrival(r, OriginsOf(in))...)
+	c.Guards = append(c.Guards, r.Written.mover.Arrival(r, OriginsOf(in))...)
 	c.Notes = slices.Concat(c.Notes, r.Written.differences(from))
 	return c
 }

@@ -24,7 +24,7 @@ func (a knownApp) Compare(plan.Input) State          { return a.state }
 // noHosts finds nothing on the hosts of a move.
 type noHosts struct{ Mover }
 
-func (noHosts) Arrival(Resource, []Origin) []plan.EffectFinder { return nil }
+func (noHosts) Arrival(Resource, []Origin) []plan.Guard { return nil }
 
 // leaving returns the removal of an app from Marathon, for one on Kubernetes.
 func leaving(s State, how moving) plan.Change {
@@ -122,7 +122,7 @@ func TestDeltasHidePasswordHashes(t *testing.T) {
 		other := plan.Delta{Field: "labels.HAPROXY_0_VHOST", After: "a"}
 		r := &plan.Resource{Spec: Resource{App: knownApp{state: State{Asked: true, Deltas: []plan.Delta{delta, other}}}}}
 		c := r.Compare(plan.Input{})
-		concealed := plan.Delta{Field: field, Secret: true, Action: plan.Create}
+		concealed := plan.Delta{Field: field, Secrecy: plan.Secret, Action: plan.Create}
 		if c.Deltas[0].Shown() != concealed || c.Deltas[1].Shown() != other {
 			t.Errorf("the deltas are %+v", c.Deltas)
 		}

@@ -28,7 +28,7 @@ func (m managed) mayHaveMoved(in plan.Input) bool {
 	return len(in.Predecessors) == 0 && m.Written != nil && m.Written.Move == nil && !m.Written.OnMesos()
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (n namesakes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	d := n.Written
 	for _, k := range d.Kinds.Of(n.kind) {
@@ -77,7 +77,7 @@ func (n namesakes) runs(q *plan.Inquiry, k Kind, c Catalog, old Workload) bool {
 	hosts, _ := c.Reach()
 	reachable := slices.IndexFunc(hosts, func(host string) bool { return slices.Contains(q.Hosts, host) })
 	lane := hosts[max(0, reachable)]
-	f, _ := q.FactsBeyond(lane, old.Queries()...)
+	f, _ := q.AskBeyond(lane, old.Queries()...)
 	s := old.Compare(plan.Input{Facts: f, Lanes: q.Known})
 	if s.Unread != "" && n.likelyFrom(k) {
 		q.Reject(lane, old.Queries()[0])

@@ -17,8 +17,8 @@ type Observer struct {
 	Now time.Time
 	// Hosts has the declared hosts by their names and addresses.
 	Hosts map[string]string
-	// Lanes has the facts of these hosts.
-	Lanes map[string]plan.Facts
+	// In has the facts of the platform's lane, and of these hosts.
+	In plan.Input
 	// Lost has those that were asked, and don't answer.
 	Lost map[string]error
 	// MayReadLog limits the number of logs that one diagnosis reads; nil allows none.
@@ -27,12 +27,6 @@ type Observer struct {
 	Use map[string]map[string]Use
 	// Parts asks for plan.Report.Parts.
 	Parts bool
-}
-
-// HostQuery is a query among the Wants of an app that is for the host of a task, not for the platform.
-type HostQuery struct {
-	plan.Query
-	Host string
 }
 
 // HostService is what a task lacks if its host can't be reached, or can't run tasks; see plan.Finding.Lacks.

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"errors"
 	"io"
 	"time"
 
@@ -288,27 +287,3 @@ type Protocol func(stream io.ReadWriter, in io.Reader, out, errs io.Writer,
 
 // Ask answers queries.
 type Ask = plan.Ask
-
-// Replay answers an Ask from facts that were already read, so that a diff can use it.
-type Replay struct {
-	Facts plan.Facts
-	// Missing are the queries that had no answer.
-	Missing []plan.Query
-}
-
-// Ask fails if one of the queries has no answer.
-func (r *Replay) Ask(qs ...plan.Query) (_ plan.Facts, err error) {
-	for _, q := range qs {
-		if _, known := r.Facts[q.Key()]; !known {
-			r.Missing, err = append(r.Missing, q), errors.New("the platform wasn't asked")
-		}
-	}
-	return r.Facts, err
-}
-
-// QueriesOf returns the queries of a method that asks once.
-func QueriesOf[T any](method func(Ask) (T, error)) []plan.Query {
-	var r Replay
-	_, _ = method(r.Ask) // it fails, because there are no answers
-	return r.Missing
-}

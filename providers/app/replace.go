@@ -62,7 +62,7 @@ type replacement struct {
 }
 
 func (r replacement) Queries() []plan.Query {
-	return append(r.variant.Queries(), QueriesOf(r.decide)...)
+	return append(r.variant.Queries(), plan.QueriesOf(r.decide)...)
 }
 
 // Diff implements plan.Spec. As with a restart, the operations themselves wait for the new tasks.
@@ -75,7 +75,7 @@ func (r replacement) Diff(in plan.Input) plan.Change {
 	if in.Lanes == nil { // the change is being verified
 		return plan.NoChange()
 	}
-	x, err := r.decide((&Replay{Facts: in.Facts}).Ask)
+	x, err := r.decide(in.Facts.Ask)
 	if err != nil {
 		return plan.Change{Action: plan.None, Refusal: plan.Impossible(err.Error() + ".")}
 	}

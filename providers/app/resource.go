@@ -89,7 +89,7 @@ func (m managed) begin(w Workload, in plan.Input, s State) (c plan.Change, final
 		return c, false
 	}
 	if c.Action == plan.Create && m.mayHaveMoved(in) {
-		c.Finders = append(c.Finders, namesakes{m})
+		c.Guards = append(c.Guards, namesakes{m})
 	}
 	c.Ops = w.Apply(Deploy, s)
 	return c, true
@@ -106,7 +106,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return plan.Change{Action: plan.Unknown}
 	case (found || m.adopted || in.Owned != nil && in.Owned.Adopted) && !m.yields(in) && !losesVolumes:
 		c := leave("it existed before clusterform, and stays")
-		c.Finders, c.Transition = consequences.IfKept, consequences.Transition
+		c.Guards, c.Transition = consequences.IfKept, consequences.Transition
 		return c
 	case s.Declared:
 		return leave("another block declares it now")
@@ -138,7 +138,7 @@ func (m managed) remove(w Workload, in plan.Input, s State) plan.Change {
 		return c
 	}
 	c := plan.Change{Action: plan.Delete, Ops: w.Apply(Remove, s),
-		Finders: []plan.EffectFinder{removalEffects(s.RemovalEffects)}}
+		Guards: []plan.Guard{removalEffects(s.RemovalEffects)}}
 	consequences.AddTo(&c)
 	if s.Running > 0 {
 		c.Risk, c.Agreed = plan.Risk{Level: plan.Kills, Tasks: s.Running}, true
@@ -224,8 +224,6 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 		}
 		return r.arrival(c, in)
 	}
-	// The platform replaces each task that ends with one of the version that isn't healthy yet.
-	c.Repairs = s.Deployment.ID != "" && s.Deployment.Supersede && s.Healthy != "" && s.Healthy != s.Version
 	goal := Follow
 	switch {
 	case len(s.Deltas) > 0 && s.Paused && !s.Replaces && s.Wanted > 0 && !in.Interrupted:
@@ -239,9 +237,8 @@ func (r Resource) decide(in plan.Input, s State) plan.Change {
 				"the app may lose the tasks that still serve")
 		}
 		c.Risk, c.Agreed = s.risk()
-		c.Starts, c.Gist = s.starts(), gistOf(c.Deltas)
 		if r.idle && s.Running > 0 {
-			c.Finders = append(c.Finders, earlyStop{r.Written.In.Addr, r.ID})
+			c.Guards = append(c.Guards, earlyStop{r.Written.In.Addr, r.ID})
 		}
 		c.Notes = append(append(c.Notes, s.traffic()), s.unchecked()...)
 	case s.Replacing && (s.Unhealthy != "" || in.Interrupted):
@@ -271,7 +268,7 @@ func gistOf(deltas []plan.Delta) string {
 	for _, d := range deltas {
 		name := d.Field[strings.LastIndex(d.Field, ".")+1:]
 		known := d.Field == "instances" || name == "image" && !strings.Contains(d.Field, "env.")
-		if known && !d.Secret && !d.Hidden && len(parts) < 2 {
+		if known && d.Secrecy < plan.Hidden && len(parts) < 2 {
 			parts = append(parts, fmt.Sprintf("%s %s -> %s", name, shortImage(d.Before), shortImage(d.After)))
 		}
 	}
@@ -310,9 +307,9 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 	if c.Action == plan.Delete {
 		c.Ends = append(c.Ends, r.ends()...)
 		c.Effects = append(c.Effects, s.localData(in.Successor)...)
-		c.Finders = append(c.Finders, deletedVolumes{r.App.Name(), s.DeletedVolumes})
+		c.Guards = append(c.Guards, deletedVolumes{r.App.Name(), s.DeletedVolumes})
 		if in.Successor == nil && len(s.LocalData) > 0 {
-			c.Finders = append(c.Finders, dataOfNewApps(s.LocalData))
+			c.Guards = append(c.Guards, dataOfNewApps(s.LocalData))
 		}
 	}
 	if next, replaced := in.Successor.(Resource); replaced {
@@ -320,7 +317,7 @@ func (r Resource) removal(in plan.Input, s State) plan.Change {
 			c.Effects = append(c.Effects, s.localData(next)...)
 		}
 		if c.Action == plan.Delete && next.Written != nil {
-			c.Finders = append(c.Finders, next.Written.mover.Departure(r, next)...)
+			c.Guards = append(c.Guards, next.Written.mover.Departure(r, next)...)
 		}
 		if c.Action == plan.Delete {
 			c.Effects = append(c.Effects, r.idleSuccessor(s, next)...)

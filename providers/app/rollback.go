@@ -61,7 +61,7 @@ func (r returned) Queries() []plan.Query {
 	if r.noted[notedVersion] == "" {
 		return r.Resource.App.Queries()
 	}
-	return append(r.Resource.App.Queries(), QueriesOf(r.revision)...)
+	return append(r.Resource.App.Queries(), plan.QueriesOf(r.revision)...)
 }
 
 func (r returned) revision(ask Ask) (App, error) {
@@ -70,7 +70,7 @@ func (r returned) revision(ask Ask) (App, error) {
 
 // target returns the resource that declares the noted version, and the input for it.
 func (r returned) target(in plan.Input) (Resource, plan.Input, error) {
-	old, err := r.revision((&Replay{Facts: in.Facts}).Ask)
+	old, err := r.revision(in.Facts.Ask)
 	r.Resource.compared, r.Resource.reached = nil, nil // they check the declared ports, which that version may lack
 	r.Resource.App, r.Resource.gone, r.Resource.preDeploy = old, false, nil
 	if r.noted[notedFree] != "" {
@@ -134,7 +134,7 @@ type fallback struct {
 // the failed change started.
 func (r Resource) afterFailure(before State, f *plan.Failure) plan.Spec {
 	out, claim := fallback{variant: variant{r}, before: before}, r.Claim()
-	facts, err := f.Ask(append(r.App.Queries(), QueriesOf(r.App.Endpoints)...)...)
+	facts, err := f.Ask(append(r.App.Queries(), plan.QueriesOf(r.App.Endpoints)...)...)
 	failed := plan.Input{Facts: facts, Owned: &claim, Ignored: f.Input.Ignored, Interrupted: true}
 	now := stateOf(r.App, failed)
 	switch {

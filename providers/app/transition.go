@@ -23,7 +23,16 @@ type Transition struct {
 	NewVersion bool
 	// Own is the transition in the platform's plan.Consequences: its own objects before and after, for its finders.
 	Own any
+
+	repairs, starts bool
+	gist            string
 }
+
+var _ plan.Deployment = Transition{}
+
+func (t Transition) Repairs() bool { return t.repairs }
+func (t Transition) Starts() bool  { return t.starts }
+func (t Transition) Gist() string  { return t.gist }
 
 // Outline is what other blocks may know of one version of an app.
 type Outline struct {
@@ -66,6 +75,9 @@ func (r Resource) withTransition(c plan.Change, in plan.Input, s State) plan.Cha
 	if s.Exists && s.Unread == "" {
 		t.Redefines, t.Replaces = s.Redefines(), s.Replaces
 		t.NewVersion = s.Replaces && !s.Restarts && !s.OnlyLabels
+		// The platform replaces each task that ends with one of the version that isn't healthy yet.
+		t.repairs = s.Deployment.ID != "" && s.Deployment.Supersede && s.Healthy != "" && s.Healthy != s.Version
+		t.starts, t.gist = len(s.Deltas) > 0 && s.starts(), gistOf(c.Deltas)
 	}
 	t.Before, t.After = r.App.Outlines(in.Facts)
 	if c.Action != plan.Create && !t.Redefines {

@@ -27,7 +27,7 @@ func (r Resource) ends() []plan.End {
 // Find implements plan.UserFinder: the users of an app are those that depend on it, and the routes
 // to its ports that a proxy still has and no other app takes over.
 func (r Resource) Find(q *plan.Inquiry, lane string) (out []plan.User, unknown string) {
-	facts, _ := q.Facts(lane, r.Queries()...)
+	facts, _ := q.Ask(lane, r.Queries()...)
 	usage := r.App.Usage(facts)
 	platform := strings.TrimSuffix(r.ID, ":"+r.App.Name())
 	for name, owner := range usage.Dependents {

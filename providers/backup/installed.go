@@ -241,7 +241,7 @@ func (kept) Claim() plan.Claim           { return plan.Claim{} }
 
 func keep(res *plan.Resource) {
 	res.Spec = kept{res.Spec}
-	res.Refuse = nil
+	res.Guards = nil
 	res.Baseline = ""
 	res.Audit = nil
 	res.RecordedTriggers = nil

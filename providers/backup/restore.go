@@ -263,9 +263,9 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 	var store *daemon.Store
 	if e.replaces(s) {
 		store = e.located(service, s.Store)
-		cost.Finders = store.Interrupts
+		cost.Guards = store.Interrupts
 		if store.Reverts != nil {
-			cost.Finders = slices.Concat(cost.Finders, store.Reverts(e.Copies[store.Name].Entry))
+			cost.Guards = slices.Concat(cost.Guards, store.Reverts(e.Copies[store.Name].Entry))
 		}
 		// Without a group, its failure leaves the running member alone.
 		seq.add("unpack", e.unpack(store, own(configuration, "restore-"+s.Name+".tar.gz")), unpacked).Group = ""
@@ -281,7 +281,7 @@ func (e estate) surround(configuration string, service *plan.Resource, s daemon.
 			slices.Concat(service.Needs, service.Triggers, []string{stopped, volumesKept})...)
 		seq.add("release", release(mark), "", replaced(store.Name))
 		// These refusals protect the data that is replaced.
-		s.Store, service.Refuse = nil, nil
+		s.Store, service.Guards = nil, nil
 	}
 	service.Needs = append(slices.Clip(service.Needs), replaced(s.Caches))
 	service.Triggers = append(slices.Clip(service.Triggers), seq.last())
@@ -392,7 +392,7 @@ func stop(name string, cost plan.Change, last []plan.Operation, first ...plan.Op
 		if have, _ := service.In(f); have.Loaded {
 			c.Ops = append(append(c.Ops, steps.ServiceDo{Name: name, Verb: steps.Stop}), last...)
 			c.Risk.Level = plan.Restart
-			c.Finders = cost.Finders
+			c.Guards = cost.Guards
 		}
 		return c
 	}}

@@ -183,7 +183,7 @@ func TestEmptyStartUnderTasksNeedsConsent(t *testing.T) {
 			Empty: func(*plan.Inquiry, string) bool { return c.empty }})
 		down := plan.Facts{steps.Service{Name: "zk"}.Key(): steps.ServiceFact{Loaded: true}}
 		var effects []plan.Effect
-		for _, finder := range d.Resources[0].Spec.Diff(plan.Input{Facts: down}).Finders {
+		for _, finder := range d.Resources[0].Spec.Diff(plan.Input{Facts: down}).Guards {
 			q := &plan.Inquiry{Declared: d.Resources, Known: told(nil, c.tasks), Missing: map[string][]plan.Query{}}
 			effects = finder.Effects(q, "m1")
 		}
@@ -204,13 +204,13 @@ func TestAppWithoutItsVolumeIsNamedAndNotAwaited(t *testing.T) {
 }
 
 func TestRestoreAsksWhatItsStopInterrupts(t *testing.T) {
-	type containers struct{ plan.EffectFinder }
-	d, _ := restoreOf("", told("", "")).Desired(cluster(daemon.Store{Interrupts: []plan.EffectFinder{containers{}},
+	type containers struct{ plan.Guard }
+	d, _ := restoreOf("", told("", "")).Desired(cluster(daemon.Store{Interrupts: []plan.Guard{containers{}},
 		Read: func(plan.Facts) daemon.Replica { return daemon.Replica{} }}))
 	at := slices.IndexFunc(d.Resources, func(r *plan.Resource) bool { return slices.Contains(r.In, stopped) })
 	loaded := plan.Facts{steps.Service{Name: "zk"}.Key(): steps.ServiceFact{Loaded: true}}
-	if c := d.Resources[at].Spec.(step).change(loaded); len(c.Finders) != 1 {
-		t.Errorf("the stop has the finders %v", c.Finders)
+	if c := d.Resources[at].Spec.(step).change(loaded); len(c.Guards) != 1 {
+		t.Errorf("the stop has the finders %v", c.Guards)
 	}
 }
 

@@ -63,7 +63,7 @@ func (e *Engine) inspect() steps.Output {
 
 // containerEffects returns the effects on each container of a host. An engine that doesn't run has none.
 func (e *Engine) containerEffects(q *plan.Inquiry, lane string, of func(inspected) []plan.Effect) []plan.Effect {
-	f, read := q.Facts(lane, e.inspect())
+	f, read := q.Ask(lane, e.inspect())
 	answer, _ := e.inspect().In(f)
 	if !read || answer.Late {
 		e := unnamedVolumeIsDeleted.On("the unnamed volumes of containers",
@@ -98,14 +98,14 @@ func (x inspected) deletedVolumes(q *plan.Inquiry, lane string) (effects []plan.
 	return effects
 }
 
-// Effects implements plan.EffectFinder for a restart that ends containers. The engine's clients account
+// Effects implements plan.Guard for a restart that ends containers. The engine's clients account
 // for the tasks of Mesos and Swarm.
 func (r restart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	return r.ending(q, lane, func(inspected) bool { return true })
 }
 
 // Interruption returns the finder of what a stop of the engine on a host does to single containers.
-func (e *Engine) Interruption(host string) plan.EffectFinder { return restart{e, host} }
+func (e *Engine) Interruption(host string) plan.Guard { return restart{e, host} }
 
 // liveRestart finds the containers that end despite live-restore: those of container blocks, and before
 // Docker 25 all of docker run --rm (moby/moby, pull request 46857).
@@ -113,7 +113,7 @@ type liveRestart struct{ restart }
 
 func (r liveRestart) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	server := r.info("ServerVersion")
-	f, _ := q.Facts(lane, server)
+	f, _ := q.Ask(lane, server)
 	have, err := version.NewVersion(output(server, f))
 	old := err != nil || have.Segments()[0] < 25
 	return r.ending(q, lane, func(x inspected) bool {
@@ -143,7 +143,7 @@ func (r restart) ending(q *plan.Inquiry, lane string, ends func(inspected) bool)
 		}
 		return effects
 	})
-	f, _ := q.Facts(lane, firewallRules)
+	f, _ := q.Ask(lane, firewallRules)
 	rules := strings.Split(output(firewallRules, f), "\n")
 	return slices.Concat(ofContainers, contestedPorts(ended, revived), lapsingRules(rules, ended),
 		r.dependentUnits(q, lane), r.unreadEffects(q, lane))
@@ -180,8 +180,8 @@ func (x inspected) interruption() plan.Effect {
 
 // Evacuate implements daemon.Evacuator. Single containers can't move.
 func (r restart) Evacuate(plan.Input) daemon.Evacuation {
-	return daemon.Evacuation{Restarted: []plan.EffectFinder{r},
-		Rebooted: []plan.EffectFinder{temporaryMounts{r.Engine}}}
+	return daemon.Evacuation{Restarted: []plan.Guard{r},
+		Rebooted: []plan.Guard{temporaryMounts{r.Engine}}}
 }
 
 // emptiedAtBoot matches the paths of a host that systemd's tmpfiles.d or a tmpfs usually empties.
@@ -194,9 +194,9 @@ type temporaryMounts struct{ engine *Engine }
 var rebootEmptiesMount = plan.Rule{Kind: plan.Deletes,
 	When: "A host reboots while a container mounts a path in `/tmp` or `/dev/shm`."}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (t temporaryMounts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, t.engine.inspect())
+	f, _ := q.Ask(lane, t.engine.inspect())
 	if answer, read := t.engine.inspect().In(f); !read || answer.Late { // restart names that
 		return nil
 	}
@@ -223,7 +223,7 @@ func (replacement) Queries() []plan.Query { return nil }
 
 func (r replacement) Weigh(c *plan.Change, _ plan.Input) {
 	if daemon.Starts(c.Ops) {
-		c.Finders = append(c.Finders, r)
+		c.Guards = append(c.Guards, r)
 	}
 }
 
@@ -304,7 +304,7 @@ var removesItself = lazy.Compile(`-H unix://(\S+) rm -f (\S+)`)
 
 func (r removedContainer) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	script := steps.Output{Script: "head -n 2 " + steps.Quote(r.script)}
-	f, _ := q.Facts(lane, script)
+	f, _ := q.Ask(lane, script)
 	m := removesItself.FindStringSubmatch(output(script, f))
 	if m == nil || !unitWord.MatchString(m[1]) || !validName.MatchString(m[2]) {
 		return nil

@@ -42,7 +42,7 @@ func (d driverChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if driver == driverOf(now) {
 		return nil
 	}
-	f, _ := q.Facts(lane, d.info("Driver"))
+	f, _ := q.Ask(lane, d.info("Driver"))
 	running := strings.TrimSpace(output(d.info("Driver"), f))
 	// Without a setting, the engine keeps the driver whose directory it finds, except for these.
 	if driver == running || driver == "" && running != "vfs" && running != defaultSnapshotter {

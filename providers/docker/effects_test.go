@@ -279,7 +279,7 @@ func TestRebootNamesTemporaryMounts(t *testing.T) {
 }
 
 func TestSilentHostLeavesEffectsAssumed(t *testing.T) {
-	for _, finder := range []plan.EffectFinder{plainEngine.Interruption("a"), managerState{defaultRoot}} {
+	for _, finder := range []plan.Guard{plainEngine.Interruption("a"), managerState{defaultRoot}} {
 		effects := finder.Effects(&plan.Inquiry{Missing: map[string][]plan.Query{}}, "a")
 		if len(effects) != 1 || effects[0].Unread == "" {
 			t.Errorf("%T has the effects %+v", finder, effects)

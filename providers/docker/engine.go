@@ -109,9 +109,9 @@ func (e *Engine) Describe(d *daemon.Daemon) *plan.Resource {
 	pkg := d.Install(e.source, spec)
 	pkg.Words.Explain = daemon.ExplainPackage(e.Within, e.pkg)
 	if e.pkg == debianPackage {
-		pkg.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+		pkg.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 			return plan.Impossible(notDebian(facts[d.Host]))
-		}
+		})
 	}
 	if file := e.settingsOn(d.Host); file != nil {
 		settings := d.Settings("daemon", *file)
@@ -239,12 +239,12 @@ func (r restart) Weigh(c *plan.Change, in plan.Input) {
 		return
 	}
 	if have.Loaded && (r.settingsOn(r.host) != nil || r.dropIn != nil) {
-		c.Finders = append(c.Finders, relocation{r.Engine}, driverChange{r.Engine})
+		c.Guards = append(c.Guards, relocation{r.Engine}, driverChange{r.Engine})
 	}
 	if ends {
-		c.Finders = append(c.Finders, r)
+		c.Guards = append(c.Guards, r)
 	} else if have.Running() {
-		c.Finders = append(c.Finders, liveRestart{r})
+		c.Guards = append(c.Guards, liveRestart{r})
 	}
 	listed, _ := r.check().Output().In(in.Facts)
 	others := slices.DeleteFunc(strings.Fields(string(listed.Stdout)), func(n string) bool {

@@ -15,7 +15,7 @@ type loadedSettings struct{ file plan.Orphan }
 var settingsStayLoaded = plan.Rule{Kind: plan.Keeps,
 	When: "You remove `daemon`, or the last of `listen`, `options` and `socket`, from a running engine."}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (l loadedSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	for _, r := range q.DeclaredOn(lane) {
 		engine, is := daemon.RoleOf[restart](r.Spec)
@@ -23,7 +23,7 @@ func (l loadedSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 			continue
 		}
 		file, original, answers := textOf(l.file.ID), textOf(l.file.Data["original"]), engine.info("Driver")
-		f, _ := q.Facts(lane, file, original, answers)
+		f, _ := q.Ask(lane, file, original, answers)
 		if output(answers, f) != "" && !sameSettings(l.file.ID, output(file, f), output(original, f)) {
 			return []plan.Effect{settingsStayLoaded.On("the settings in "+l.file.ID,
 				"no restart follows; to restart the engine without them, declare daemon = {} or options = []", "")}

@@ -30,7 +30,7 @@ var (
 
 // dependentUnits names the services of others that systemd restarts with the engine.
 func (r restart) dependentUnits(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, daemon.Dependents(r.service))
+	f, _ := q.Ask(lane, daemon.Dependents(r.service))
 	for _, unit := range slices.Sorted(strings.FieldsSeq(output(daemon.Dependents(r.service), f))) {
 		name, isService := strings.CutSuffix(unit, ".service")
 		if !isService || r.clients[r.host][name] != nil || strings.HasPrefix(name, "clusterform-") {
@@ -38,7 +38,7 @@ func (r restart) dependentUnits(q *plan.Inquiry, lane string) (effects []plan.Ef
 		}
 		effects = append(effects, dependentUnitRestarts.On("the unit "+unit,
 			"it depends on Docker; its stop and start commands may delete containers and their data", ""))
-		if f, _ := q.Facts(lane, commandsOf(unit)); removesVolumes.MatchString(output(commandsOf(unit), f)) {
+		if f, _ := q.Ask(lane, commandsOf(unit)); removesVolumes.MatchString(output(commandsOf(unit), f)) {
 			effects = append(effects, unitRemovesVolumes.On("the volumes of the unit "+unit,
 				"one of its commands removes volumes", "Change that command first, and run systemctl daemon-reload."))
 		}

@@ -19,7 +19,7 @@ func (e *Engine) settingsChange(q *plan.Inquiry, lane string) string {
 // pending returns the keys and options of the engine on a host, as they are and as the plan leaves them.
 func (e *Engine) pending(q *plan.Inquiry, lane string) (before, after setting.List, known bool) {
 	line := steps.Output{Script: e.commandLine()}
-	f, read := q.Facts(lane, settingsFile, linkedSettings, line)
+	f, read := q.Ask(lane, settingsFile, linkedSettings, line)
 	file, _ := settingsFile.In(f)
 	linked, _ := linkedSettings.In(f)
 	running, _ := line.In(f)
@@ -55,7 +55,7 @@ func restored(q *plan.Inquiry, lane, path string) (text []byte, changes bool) {
 		for _, op := range c.Change.Ops {
 			if back, is := op.(steps.Restore); is && back.Path == path {
 				kept := steps.Kept{Path: path, Dir: back.From, Content: settingsFile.Content}
-				f, _ := q.Facts(lane, kept)
+				f, _ := q.Ask(lane, kept)
 				answer, _ := kept.In(f)
 				text = answer.File.Content
 			}

@@ -53,7 +53,7 @@ func (r root) leftFor(next root, q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	list := r.contents()
-	f, read := q.Facts(lane, list)
+	f, read := q.Ask(lane, list)
 	have, _ := list.In(f)
 	if read && !have.Late && len(have.Stdout) == 0 {
 		return nil
@@ -92,7 +92,7 @@ func (r relocation) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 // allSettings returns daemon.json with the command line, as they are and as the plan leaves them.
 func (e *Engine) allSettings(q *plan.Inquiry, lane string) (now, next string) {
 	command := steps.Output{Script: e.commandLine()}
-	f, _ := q.Facts(lane, command, settingsText)
+	f, _ := q.Ask(lane, command, settingsText)
 	file := output(settingsText, f)
 	line := output(command, f)
 	now = file + " " + line
@@ -125,19 +125,19 @@ func orphans() map[string]func(plan.Orphan) plan.Spec {
 // examined is a removal with finders.
 type examined struct {
 	plan.Spec
-	finders []plan.EffectFinder
+	finders []plan.Guard
 }
 
 func (x examined) Diff(in plan.Input) plan.Change {
 	c := x.Spec.Diff(in)
 	if c.Action == plan.Delete {
-		c.Finders = append(c.Finders, x.finders...)
+		c.Guards = append(c.Guards, x.finders...)
 	}
 	return c
 }
 
 // examine returns the usual removal of a file or a directory, with finders.
-func examine(c plan.Orphan, finders ...plan.EffectFinder) plan.Spec {
+func examine(c plan.Orphan, finders ...plan.Guard) plan.Spec {
 	return examined{linux.Provider().Orphans[c.Kind](c), finders}
 }
 
@@ -158,7 +158,7 @@ func (l lostSettings) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	}
 	file := textOf(l.claim.ID)
 	original := textOf(l.claim.Data["original"])
-	f, _ := q.Facts(lane, file, original)
+	f, _ := q.Ask(lane, file, original)
 	effects := rootOf(output(file, f)).leftFor(rootOf(output(original, f)), q, lane)
 	if !stays && effects != nil {
 		effects[0].Remedy = "The engine stays on the host. Keep its block, or copy " + l.claim.ID +
@@ -192,7 +192,7 @@ func (v foreignVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 		return nil
 	}
 	search := steps.Search{Dir: path.Join(v.root, "volumes"), Depth: 2} // NAME/_data
-	f, _ := q.Facts(lane, search)                                       // managerState reports a host that can't be read
+	f, _ := q.Ask(lane, search)                                         // managerState reports a host that can't be read
 	for _, dir := range search.Holders(f) {
 		m := mounted{Name: path.Base(path.Dir(dir))}
 		declared := slices.ContainsFunc(q.DeclaredOn(lane), func(r *plan.Resource) bool {
@@ -231,7 +231,7 @@ const noAnswer = "no answer"
 // hasFiles is also true for a directory that can't be read.
 func hasFiles(q *plan.Inquiry, lane, dir string) (has, answered bool) {
 	files := steps.Search{Dir: dir}
-	f, answered := q.Facts(lane, files)
+	f, answered := q.Ask(lane, files)
 	return !answered || len(files.Holders(f)) > 0, answered
 }
 

@@ -29,7 +29,7 @@ var editsAreLoaded = plan.Rule{Kind: plan.Restarts,
 
 // unreadEffects returns what the next start of the engine does because of such files.
 func (e *Engine) unreadEffects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, e.editedFiles())
+	f, _ := q.Ask(lane, e.editedFiles())
 	edited := strings.Fields(output(e.editedFiles(), f))
 	for _, file := range edited {
 		if changeOf(q, lane, file) == "" {
@@ -67,7 +67,7 @@ func realPath(dir string) steps.Output {
 
 // leavesRoot compares the root in use with another one. The engine reports it without links.
 func (e *Engine) leavesRoot(q *plan.Inquiry, lane string, next root) []plan.Effect {
-	f, _ := q.Facts(lane, e.info("DockerRootDir"), realPath(next.dir))
+	f, _ := q.Ask(lane, e.info("DockerRootDir"), realPath(next.dir))
 	now := root{dir: strings.TrimSpace(output(e.info("DockerRootDir"), f))}
 	dir := strings.TrimSpace(output(realPath(next.dir), f))
 	if now.dir == "" || next.remap == "" && now.dir == dir || next.remap != "" && path.Dir(now.dir) == dir {
@@ -84,7 +84,7 @@ func (e *Engine) bridgeOptions() steps.Output {
 var bridgeKeys = map[string]string{"enable_icc": "icc", "enable_ip_masquerade": "ip-masq", "host_binding_ipv4": "ip"}
 
 func (e *Engine) bridgeInUse(q *plan.Inquiry, lane string) (b bridge, read bool) {
-	f, _ := q.Facts(lane, e.bridgeOptions())
+	f, _ := q.Ask(lane, e.bridgeOptions())
 	var options map[string]string
 	if json.Unmarshal([]byte(output(e.bridgeOptions(), f)), &options) != nil {
 		return b, false

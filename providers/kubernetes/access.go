@@ -100,7 +100,7 @@ var (
 			"lacks those of all Ingresses that lead there, or the login can't list these."}
 )
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (c ingressChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	p := prospect{q, lane}
 	kept := protections(c.after)

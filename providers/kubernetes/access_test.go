@@ -33,7 +33,7 @@ func TestChangesBesideOtherTeams(t *testing.T) {
 		return transition{stored(t, serviceKind, "web", "", "selector: {a: web}, ports: [{port: 80}]"), next, next}
 	}
 	for name, c := range map[string]struct {
-		finder plan.EffectFinder
+		finder plan.Guard
 		around objects
 		want   string
 	}{
@@ -161,7 +161,7 @@ func TestSuccessorOfObjectThatStays(t *testing.T) {
 		q := &plan.Inquiry{Planned: []plan.Planned{{Resource: &plan.Resource{Addr: "manifest.a"}, Change: removed},
 			{Resource: &plan.Resource{Addr: "manifest.b"},
 				Change: plan.Change{Transition: Transitions{TransitionTo(next, kube.DryRun{})}}}}}
-		if got := removed.Finders[0].Effects(q, ""); removed.Action != plan.Forget || len(got) != want {
+		if got := removed.Guards[0].Effects(q, ""); removed.Action != plan.Forget || len(got) != want {
 			t.Errorf("%s: %s, %v", spec, removed.Action, got)
 		}
 	}

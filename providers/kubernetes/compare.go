@@ -203,7 +203,7 @@ func Deltas(want, live, merged kube.Object) (out []plan.Delta) {
 		}
 		d.Text = strings.Contains(d.Before+d.After, "\n")
 		if want["kind"] == "Secret" && strings.HasPrefix(path, "data.") || path == "spec.tls.key" {
-			d = plan.Delta{Field: path, Secret: true}
+			d = plan.Delta{Field: path, Secrecy: plan.Secret}
 		}
 		out = append(out, d)
 	}

@@ -67,7 +67,7 @@ func TestDeltas(t *testing.T) {
 		t.Error(got)
 	}
 	secret := one(t, "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {key: sesame}}")
-	if d := Deltas(secret, nil, nil); len(d) != 1 || !d[0].Secret || d[0].After != "" || d[0].Field != "data.key" {
+	if d := Deltas(secret, nil, nil); len(d) != 1 || !d[0].Secret() || d[0].After != "" || d[0].Field != "data.key" {
 		t.Errorf("%+v", d)
 	}
 }
@@ -133,7 +133,7 @@ func TestNewOrderInTemplateIsShown(t *testing.T) {
 }
 
 func TestKeyOfARouteIsHidden(t *testing.T) {
-	if got := Deltas(stored(t, routeKind, "a", "", "tls: {key: private}"), nil, nil); len(got) != 1 || !got[0].Secret {
+	if got := Deltas(stored(t, routeKind, "a", "", "tls: {key: private}"), nil, nil); len(got) != 1 || !got[0].Secret() {
 		t.Error(got)
 	}
 }

@@ -27,7 +27,7 @@ func History(namespace, name string) kube.List {
 
 // Creation returns the finder for a new object that the ledger doesn't list. A manifest names its claims, while an app
 // only implies their names.
-func (cs *Clusters) Creation(want kube.Object, ofManifest bool) plan.EffectFinder {
+func (cs *Clusters) Creation(want kube.Object, ofManifest bool) plan.Guard {
 	return creation{cs, want, ofManifest}
 }
 
@@ -37,7 +37,7 @@ type creation struct {
 	ofManifest bool
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (c creation) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	p := prospect{q, lane}
 	effects := c.existingClaims(p)
@@ -92,7 +92,7 @@ func (p prospect) claimsOf(o kube.Object) []kube.Object {
 func (p prospect) historyOwner(set kube.Object) string {
 	ask := History(namespaceOf(set), set.Name())
 	ask.Optional = true
-	f, _ := p.q.Facts(p.lane, ask)
+	f, _ := p.q.Ask(p.lane, ask)
 	found, _ := ask.In(f)
 	return found.ByName[ask.Name].Annotation(HistoryOwner)
 }
@@ -105,7 +105,7 @@ func (c creation) unmanaged(p prospect) []kube.Object {
 	}
 	ask := Owned(c.want.Ref().Kind, kube.Everywhere, p.q.Name)
 	ask.Optional = true
-	f, _ := p.q.Facts(p.lane, ask)
+	f, _ := p.q.Ask(p.lane, ask)
 	found, _ := ask.In(f)
 	return slices.DeleteFunc(found.All(), func(o kube.Object) bool {
 		declares := func(cluster *Cluster) bool { return cluster.Declares(o.Ref()) }

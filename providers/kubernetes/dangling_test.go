@@ -40,7 +40,7 @@ func TestEditsThatRedirect(t *testing.T) {
 		return changing(nil, stored(t, serviceKind, "new", "", "type: LoadBalancer, ports: [{port: 1}], "+spec))
 	}
 	space := stored(t, namespaceKind, "team", "labels: {"+enforceLabel+": baseline}", "")
-	type plans = []plan.EffectFinder
+	type plans = []plan.Guard
 	// Each case has a plan or a cluster that differs in one point, and needs no consent.
 	for want, c := range map[string]struct {
 		changes, safeChanges plans

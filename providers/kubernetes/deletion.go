@@ -65,7 +65,7 @@ func surroundingsOf(q *plan.Inquiry, lane, namespace string) surroundings {
 	contents := kube.Contents{Namespace: namespace}
 	return q.Once(lane+" "+contents.Key(), func() surroundings {
 		s := surroundings{q: q, lane: lane, byUID: map[string]kube.Object{}, dependents: map[string][]kube.Object{}}
-		f, read := q.Facts(lane, contents)
+		f, read := q.Ask(lane, contents)
 		if s.Inventory, _ = contents.In(f); !read {
 			s.Unread, s.Silence = map[string]string{"/": noAnswer}, noAnswer
 		}
@@ -151,7 +151,7 @@ func (d deletion) accompanies(o kube.Object) bool {
 var jobIsCutShort = plan.Rule{Kind: plan.Stops,
 	When: "A deleted CronJob or Namespace has a Job that hasn't finished."}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	s := surroundingsOf(q, lane, d.scope())
 	out := distinct(slices.Concat(d.unknown(s), d.data(s), d.access(prospect{q, lane}),

@@ -103,7 +103,7 @@ func (l login) content(f plan.Facts) string {
 func (l login) Diff(in plan.Input) plan.Change {
 	have, _ := l.present().In(in.Facts)
 	there := in.Lanes[l.cluster.Lane]
-	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "content", Secret: true}}}
+	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "content", Secrecy: plan.Secret}}}
 	switch _, read := l.secrets().In(there); {
 	case have.Kind == steps.Absent:
 	case !read || have.Digest == plan.Hash([]byte(l.content(there))):

@@ -129,7 +129,7 @@ type redirection struct {
 var targetIsNotReady = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	When: "A changed Service or route leads only to pods that its manifest has yet to start."}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (r redirection) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	p := prospect{q, lane}
 	from, to := r.pods(p)

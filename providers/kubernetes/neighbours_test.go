@@ -18,7 +18,7 @@ type objects = []kube.Object
 func changing(before, after kube.Object) transition { return transition{before, after, after} }
 
 // consents returns the effects that need consent, in a plan of some finders on a cluster with some objects.
-func consents(live objects, change plan.Planned, finders ...plan.EffectFinder) []plan.Effect {
+func consents(live objects, change plan.Planned, finders ...plan.Guard) []plan.Effect {
 	change.Resource = &plan.Resource{Addr: "manifest.a", Lane: "k"}
 	var transitions Transitions
 	for _, finder := range finders {
@@ -31,7 +31,7 @@ func consents(live objects, change plan.Planned, finders ...plan.EffectFinder) [
 }
 
 // effectsIn returns what finders find on the cluster k, which has some objects.
-func effectsIn(live objects, given plan.Inquiry, finders ...plan.EffectFinder) (effects []plan.Effect) {
+func effectsIn(live objects, given plan.Inquiry, finders ...plan.Guard) (effects []plan.Effect) {
 	f := plan.Facts{}
 	maps.Copy(f, given.Known["k"])
 	for {
@@ -277,7 +277,7 @@ func TestAccessOnlyWidensWithConsent(t *testing.T) {
 	twoPorts := service("db", balancer)
 	twoPorts.Add("spec.ports", kube.Object{"port": 2.0})
 	guarded := ingress("site", login, "a.test", "/")
-	type plans = []plan.EffectFinder
+	type plans = []plan.Guard
 	for name, c := range map[string]struct {
 		live    objects
 		changes plans

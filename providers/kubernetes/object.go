@@ -194,11 +194,11 @@ func (o object) Diff(in plan.Input) plan.Change {
 	case sends:
 		c.Effects = slices.Concat(takeover(want, d.Live), o.clusters.Namesake(d.Live), reclaimed(d.Live, d.Merged),
 			Pruned(d))
-		c.Finders = Scaling(d.Live, d.Merged)
+		c.Guards = Scaling(d.Live, d.Merged)
 		Transitions{TransitionTo(want, d)}.addTo(&c)
-		c.Finders = append(c.Finders, redirection{d.Live, d.Merged, o.block})
+		c.Guards = append(c.Guards, redirection{d.Live, d.Merged, o.block})
 		if d.Live == nil && in.Owned == nil {
-			c.Finders = append(c.Finders, o.clusters.Creation(want, true))
+			c.Guards = append(c.Guards, o.clusters.Creation(want, true))
 		}
 	case lacks == "":
 		return plan.NoChange()
@@ -227,7 +227,7 @@ func (o object) deltas(want kube.Object, d kube.DryRun, in plan.Input) []plan.De
 	}
 	for i, one := range deltas {
 		if o.sensitive || in.Owned != nil && in.Owned.Data["sensitive"] != "" {
-			deltas[i] = plan.Delta{Field: one.Field, Secret: true}
+			deltas[i] = plan.Delta{Field: one.Field, Secrecy: plan.Secret}
 		}
 	}
 	return deltas

@@ -96,7 +96,7 @@ func (p prospect) strays(old kube.Object, next planned, m mount) string {
 // crowding finds the data that has one writer, and gets a second one because its workload grows.
 type crowding struct{ before, after kube.Object }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (c crowding) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	p := prospect{q, lane}
 	for _, m := range mountsOf(c.after) {

@@ -104,7 +104,7 @@ func TestDeletionListsWhatGoesWithIt(t *testing.T) {
 			Ended: map[plan.Ident]bool{{Kind: objectKind, ID: "ended"}: true,
 				{Kind: objectKind, ID: c.live.UID()}: true}}
 		var said []string
-		for _, finder := range remove(declaring(c.declared...), c.live, f).Finders {
+		for _, finder := range remove(declaring(c.declared...), c.live, f).Guards {
 			for _, e := range finder.Effects(q, "one") {
 				said = append(said, e.Name()+" ("+e.Needs+")")
 			}

@@ -191,7 +191,7 @@ func (r release) asPlanned() planned {
 	return planned{before: r.live, stays: true}
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (r release) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	p := prospect{q, lane}
 	for _, next := range p.successors(r.live) {

@@ -16,7 +16,7 @@ import (
 // Transition is what a change does to one object: it applies, deletes or releases it. It finds the effects on other
 // objects and on access.
 type Transition interface {
-	plan.EffectFinder
+	plan.Guard
 	// asPlanned leaves out what only the plan knows.
 	asPlanned() planned
 }
@@ -24,7 +24,7 @@ type Transition interface {
 // Transitions are those of one change: its plan.Change.Transition, and one of its finders.
 type Transitions []Transition
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (all Transitions) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	for _, t := range all {
 		effects = append(effects, t.Effects(q, lane)...)
@@ -35,7 +35,7 @@ func (all Transitions) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 // addTo completes the change of a manifest's object.
 func (all Transitions) addTo(c *plan.Change) {
 	c.Transition = all
-	c.Finders = append(c.Finders, all)
+	c.Guards = append(c.Guards, all)
 }
 
 // transitionsOf returns what a change does to objects. The objects of a forgotten app stay.
@@ -65,7 +65,7 @@ func TransitionTo(want kube.Object, d kube.DryRun) Transition {
 
 func (t transition) asPlanned() planned { return planned{transition: t} }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (t transition) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	p := prospect{q, lane}
 	switch {
@@ -197,7 +197,7 @@ func (p prospect) reaches(lane string) bool {
 // now lists the objects of a kind. read is false if the login can't list them.
 func (p prospect) now(kind kube.Kind, namespace string) (objects []kube.Object, read bool) {
 	list := kube.List{Kind: kind, Namespace: namespace, Optional: true}
-	f, _ := p.q.Facts(p.lane, list)
+	f, _ := p.q.Ask(p.lane, list)
 	found, asked := list.In(f)
 	all := p.q.Once(p.lane+" "+list.Key(), func() []kube.Object { return found.All() })
 	return all, asked && !found.Unread

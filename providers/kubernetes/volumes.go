@@ -45,7 +45,7 @@ func ordinal(set, claim kube.Object) (n int, is bool) {
 // whole lists the objects of a kind with all their fields.
 func (s surroundings) whole(apiVersion, kind, namespace string) map[string]kube.Object {
 	list := kube.List{Kind: kube.Kind{APIVersion: apiVersion, Name: kind}, Namespace: namespace, Optional: true}
-	f, _ := s.q.Facts(s.lane, list)
+	f, _ := s.q.Ask(s.lane, list)
 	found, _ := list.In(f)
 	return found.ByName
 }
@@ -201,14 +201,14 @@ func reclaimed(live, merged kube.Object) []plan.Effect {
 
 // Scaling returns the finders of what another number of pods does to data: a second pod may share it, and a
 // StatefulSet leaves or deletes the claims of the pods that end.
-func Scaling(before, after kube.Object) []plan.EffectFinder {
+func Scaling(before, after kube.Object) []plan.Guard {
 	if podOf(before) != nil && before.Int("spec.replicas") == 1 && after.Int("spec.replicas") > 1 {
-		return []plan.EffectFinder{crowding{before, after}}
+		return []plan.Guard{crowding{before, after}}
 	}
 	if !endsPods(before, after) {
 		return nil
 	}
-	return []plan.EffectFinder{scaling{before, after}}
+	return []plan.Guard{scaling{before, after}}
 }
 
 // endsPods reports whether a StatefulSet has pods that its next version lacks.
@@ -230,7 +230,7 @@ func hasPod(set kube.Object, n int) bool {
 
 type scaling struct{ before, after kube.Object }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (c scaling) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
 	s := surroundingsOf(q, lane, c.before.Ref().Namespace)
 	deletes := deletesClaims(c.after, "whenScaled")

@@ -108,13 +108,13 @@ func (s Archive) Diff(in plan.Input) plan.Change {
 		c.Ops = append(c.Ops, cleared(tmp)...)
 		if dir.Kind != steps.Absent {
 			c.Effects = s.becomesExclusive(in)
-			c.Finders = []plan.EffectFinder{replacedTree{s.Dir}}
+			c.Guards = []plan.Guard{replacedTree{s.Dir}}
 		}
 		return c
 	}
 	unpack := steps.Unpack{Archive: tmp, Dir: s.Dir, Strip: s.Strip, Aside: s.aside()}
 	if dir.Kind != steps.Absent {
-		c.Finders = []plan.EffectFinder{overlay{s}}
+		c.Guards = []plan.Guard{overlay{s}}
 	}
 	c.Ops = append(c.Ops, unpack)
 	if s.Owner != "" || s.Group != "" {

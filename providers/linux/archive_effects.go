@@ -40,7 +40,7 @@ var addedFilesGo = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 type replacedTree struct{ dir string }
 
 func (t replacedTree) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, read := q.Facts(lane, additions(t.dir))
+	f, read := q.Ask(lane, additions(t.dir))
 	if !read {
 		return []plan.Effect{addedFilesGo.On(t.dir, "its contents are unknown", "").Assumed(noAnswer(lane))}
 	}
@@ -66,7 +66,7 @@ var filesGetOwner = plan.Rule{Kind: plan.TakesOver,
 type overlay struct{ Archive }
 
 func (s overlay) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, read := q.Facts(lane, additions(s.Dir))
+	f, read := q.Ask(lane, additions(s.Dir))
 	if read && len(addedFiles(s.Dir, f, declaredPaths(q, lane))) == 0 {
 		return nil
 	}

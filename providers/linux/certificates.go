@@ -40,19 +40,19 @@ type renewal struct {
 	declared *x509.Certificate
 }
 
-// certificateNotes returns the finders for a change of the content. The first certificate of a bundle of
+// certificateNotes returns the guards for a change of the content. The first certificate of a bundle of
 // authorities says nothing about the rest.
-func (s File) certificateNotes() []plan.NoteFinder {
+func (s File) certificateNotes() []plan.Guard {
 	chain := s.declaredCertificates()
 	if len(chain) == 0 || len(chain) > 1 && chain[0].IsCA {
 		return nil
 	}
 	present, _ := s.certificates()
-	return []plan.NoteFinder{renewal{present, chain[0]}}
+	return []plan.Guard{renewal{present, chain[0]}}
 }
 
-func (r renewal) Notes(q *plan.Inquiry, lane string) []string {
-	facts, _ := q.Facts(lane, r.present)
+func (r renewal) Effects(q *plan.Inquiry, lane string) []plan.Effect {
+	facts, _ := q.Ask(lane, r.present)
 	have, _ := r.present.In(facts)
 	old := Certificates(have.Stdout)
 	note := fmt.Sprintf("the new certificate is for %s, from %s until %s", namesOf(r.declared),
@@ -66,7 +66,8 @@ func (r renewal) Notes(q *plan.Inquiry, lane string) []string {
 	default:
 		note += fmt.Sprintf("; the old one is for %s, until %s", namesOf(old[0]), dateOf(old[0].NotAfter))
 	}
-	return []string{note}
+	q.Note(note)
+	return nil
 }
 
 // namesOf lists the names and addresses of a certificate, or else its subject.

@@ -123,7 +123,7 @@ func (s Command) Diff(in plan.Input) plan.Change {
 	}
 	c.Deltas = []plan.Delta{{Field: "command", After: s.Script, Text: strings.Contains(s.Script, "\n")}}
 	if s.Stdin.IsSet() {
-		c.Deltas = append(c.Deltas, plan.Delta{Field: "stdin", Secret: true})
+		c.Deltas = append(c.Deltas, plan.Delta{Field: "stdin", Secrecy: plan.Secret})
 	}
 	run := steps.Command{Label: "run " + s.Label, Script: s.Script, Stdin: s.Stdin, Dir: s.Dir, Env: s.Env, Timeout: s.Timeout, Long: true}
 	if s.once() {

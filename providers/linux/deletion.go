@@ -75,7 +75,7 @@ type deletion struct {
 
 func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	list := steps.Listing{Path: d.dir}
-	f, _ := q.Facts(lane, list)
+	f, _ := q.Ask(lane, list)
 	const remedy = "Move the data away first."
 	have, read := list.In(f)
 	have.Entries = providers.Filter(have.Entries, func(e steps.Entry) bool {
@@ -92,7 +92,7 @@ func (d deletion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	e.Contents = lasting(d.dir, names)
 	if d.unasked || d.staysDeclared(q) {
 		files := steps.Search{Dir: d.dir}
-		if f, read := q.Facts(lane, files); !read || len(files.Holders(f)) > 0 {
+		if f, read := q.Ask(lane, files); !read || len(files.Holders(f)) > 0 {
 			return []plan.Effect{e}
 		}
 	}
@@ -112,10 +112,10 @@ func (d deletion) staysDeclared(q *plan.Inquiry) bool {
 // change removes the directory with its contents.
 func (d deletion) change() plan.Change {
 	c := plan.Change{Risk: plan.Risk{Level: plan.Irreversible}, Ends: deletes(d.dir),
-		Finders: []plan.EffectFinder{d, stillDeclared{path: d.dir, tree: true}, otherOwners{d.dir}},
-		Ops:     []plan.Operation{steps.Remove{Path: d.dir, Recursive: true}}}
+		Guards: []plan.Guard{d, stillDeclared{path: d.dir, tree: true}, otherOwners{d.dir}},
+		Ops:    []plan.Operation{steps.Remove{Path: d.dir, Recursive: true}}}
 	if d.dir == dockerDir {
-		c.Finders = append(c.Finders, dockerVolumes{})
+		c.Guards = append(c.Guards, dockerVolumes{})
 	}
 	return c
 }
@@ -133,7 +133,7 @@ type dockerVolumes struct{}
 
 func (dockerVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	search := steps.Search{Dir: dockerDir + "/volumes", Depth: 2} // NAME/_data
-	f, read := q.Facts(lane, search)
+	f, read := q.Ask(lane, search)
 	dirs := providers.SortedSet(providers.Map(search.Holders(f), path.Dir))
 	detail := "a volume with data"
 	if !read {
@@ -160,7 +160,7 @@ var dockerEntries = []string{"aufs", "btrfs", "builder", "buildkit", "containerd
 // purgedDockerDir returns what a purge takes out of a dockerDir that stays.
 func purgedDockerDir(q *plan.Inquiry, lane string) []plan.Effect {
 	list := steps.Listing{Path: dockerDir}
-	f, _ := q.Facts(lane, list)
+	f, _ := q.Ask(lane, list)
 	have, _ := list.In(f) // dockerVolumes asks for consent if the directory can't be read
 	effects := dockerVolumes{}.Effects(q, lane)
 	if len(have.Entries) == 0 {

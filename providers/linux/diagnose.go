@@ -48,20 +48,19 @@ var commonErrors = []LoggedError{
 }
 
 // Report sets the finding of a member from its verdict.
-func (d Daemon) Report(r *plan.Report, f plan.Facts, h plan.Health) {
-	r.Wants = append(r.Wants, h.Wants...)
+func (d Daemon) Report(r *plan.Report, in plan.Input, h plan.Health) {
 	if h.Hung != "" {
 		r.Findings = []plan.Finding{{Problem: "the service " + h.Hung + " hangs: " + h.Why,
 			Remedy: "Restart it: clusterform apply"}}
 	} else if h.Why != "" {
-		d.Diagnose(r, f, h.Why)
+		d.Diagnose(r, in, h.Why)
 	}
 }
 
 // Diagnose sets the finding of a daemon that doesn't work. why says what was observed, "" for nothing. If its service
 // doesn't run, the finding says that instead.
-func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
-	s, asked := steps.Service{Name: d.Unit}.In(f)
+func (d Daemon) Diagnose(r *plan.Report, in plan.Input, why string) {
+	s, asked := steps.Service{Name: d.Unit}.In(in.Facts)
 	known, service := asked && s.Error == "", "the service "+d.Unit
 	var found plan.Finding
 	switch {
@@ -81,7 +80,7 @@ func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
 		return
 	}
 	if s.Active != "inactive" { // the errors of a daemon that somebody stopped explain nothing
-		d.quote(&found, d.Log(r, f), !s.Running())
+		d.quote(&found, d.Log(in), !s.Running())
 	}
 	r.Findings = []plan.Finding{found}
 }
@@ -90,10 +89,10 @@ func (d Daemon) Diagnose(r *plan.Report, f plan.Facts, why string) {
 // delay before the restart of Mesos' daemons.
 const startup = 25 * time.Second
 
-// Log returns the lines that may explain the present state of the daemon, once the report's Wants are read.
-func (d Daemon) Log(r *plan.Report, f plan.Facts) []string {
-	s, _ := steps.Service{Name: d.Unit}.In(f)
-	clock, _ := steps.Clock{}.In(f)
+// Log returns the lines that may explain the present state of the daemon. It asks for them.
+func (d Daemon) Log(in plan.Input) []string {
+	s, _ := steps.Service{Name: d.Unit}.In(in.Facts)
+	clock, _ := steps.Clock{}.In(in.Facts)
 	since := clock.Now.Add(-time.Minute)
 	switch {
 	case s.Active == "failed":
@@ -104,7 +103,7 @@ func (d Daemon) Log(r *plan.Report, f plan.Facts) []string {
 		since = s.StartedAt
 	}
 	q := steps.LogsSince(d.Unit, since)
-	r.Wants = append(r.Wants, q)
+	f, _ := in.Ask(in.Lane, q)
 	log, _ := q.In(f)
 	return strings.Split(log.String(), "\n")
 }

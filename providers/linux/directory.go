@@ -177,9 +177,9 @@ func (s Directory) unknown(f plan.Facts, c *plan.Change) {
 		if e.Kind == steps.Dir {
 			// The contents are unknown, and the next rollout removes the backup.
 			c.Risk, c.Ends = plan.Risk{Level: plan.Irreversible}, append(c.Ends, deletes(p)...)
-			c.Finders = append(c.Finders, deletion{dir: p, unasked: !s.block})
+			c.Guards = append(c.Guards, deletion{dir: p, unasked: !s.block})
 			if s.excluded != nil {
-				c.Finders = append(c.Finders, excludedBelow{p, s.excluded})
+				c.Guards = append(c.Guards, excludedBelow{p, s.excluded})
 			}
 		} else {
 			c.Effects = append(c.Effects, unknownFileGoes.On(p, "", ""))
@@ -202,7 +202,7 @@ func directoryRemoval(c plan.Orphan) providers.Removal {
 			for key := range c.Data {
 				if patterns, is := strings.CutPrefix(key, excludeKey); is {
 					x := &excludes{c.ID, strings.Split(patterns, "\n")}
-					change.Finders = append(change.Finders, excludedBelow{c.ID, x})
+					change.Guards = append(change.Guards, excludedBelow{c.ID, x})
 				}
 			}
 			return change

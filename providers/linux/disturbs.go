@@ -45,7 +45,7 @@ func replacesPath(q *plan.Inquiry, p plan.Planned, part string) bool {
 // resolvePath follows all links in a path. It returns the path itself if the host can't.
 func resolvePath(q *plan.Inquiry, lane, name string) string {
 	ask := steps.Output{Script: "readlink -f " + steps.Quote(name)}
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	resolved, _ := ask.In(f)
 	return cmp.Or(resolved.String(), name)
 }
@@ -72,7 +72,7 @@ func removesUserOf(q *plan.Inquiry, p plan.Planned, service string) bool {
 
 func runsAs(q *plan.Inquiry, lane, service, user string) bool {
 	askService, askUser := steps.Service{Name: service}, steps.User{Name: user}
-	f, _ := q.Facts(lane, askService, askUser)
+	f, _ := q.Ask(lane, askService, askUser)
 	running, _ := askService.In(f)
 	account, _ := askUser.In(f)
 	if running.MainPID == 0 || !account.Exists {
@@ -80,7 +80,7 @@ func runsAs(q *plan.Inquiry, lane, service, user string) bool {
 	}
 	// The line has the real, effective, saved and file system's ids: proc_pid_status(5).
 	askIDs := steps.Output{Script: "grep ^Uid: /proc/" + strconv.Itoa(running.MainPID) + "/status"}
-	f, _ = q.Facts(lane, askIDs)
+	f, _ = q.Ask(lane, askIDs)
 	ids, _ := askIDs.In(f)
 	return slices.Contains(strings.Fields(ids.String()), strconv.Itoa(account.UID))
 }
@@ -88,7 +88,7 @@ func runsAs(q *plan.Inquiry, lane, service, user string) bool {
 // resolveUnit returns the service manager's own name for a service, and whether it may be running.
 func resolveUnit(q *plan.Inquiry, lane, name string) (unit string, runs bool) {
 	ask := steps.Service{Name: name}
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	have, read := ask.In(f)
 	return cmp.Or(have.Unit, strings.TrimSuffix(name, ".service")), have.Running() || !read || have.Error != ""
 }

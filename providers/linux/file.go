@@ -189,7 +189,7 @@ func (s File) change(have steps.FileFact, in plan.Input) (c plan.Change) {
 			c.Why = append(c.Why, s.whyContent(have, in.Owned))
 			untouched := []string{"", have.Digest, s.WithHeading(have).Digest}
 			c.Drifted = in.Made() && !slices.Contains(untouched, in.Owned.Data["sha256"])
-			c.NoteFinders, c.Content.Before = s.certificateNotes(), have.Digest
+			c.Guards, c.Content.Before = append(c.Guards, s.certificateNotes()...), have.Digest
 		}
 		differs := metaDeltas(s.mode(), owner, group, have)
 		if len(c.Deltas) == 0 {
@@ -284,12 +284,14 @@ func (s File) contentDelta(have steps.FileFact, owned *plan.Claim) plan.Delta {
 	text, shown := s.text()
 	switch {
 	case s.Secret.IsSet():
-		d.Secret = true
-		d.Masked.Before, d.Masked.After = s.maskedTexts(have)
+		d.Secrecy = plan.Secret
+		if before, after := s.maskedTexts(have); before != after {
+			d.Secrecy, d.Before, d.After = plan.Masked, before, after
+		}
 	case shown && (have.Kind == steps.Absent || !have.Truncated && isText(have.Content)):
 		d.Text, d.Before, d.After = true, string(have.Content), string(text)
 		closed := have.Kind != steps.Absent && private(have.Mode)
-		d.Closed = closed || private(uint32(s.mode()))
+		d.Secrecy = plan.Closed.If(closed || private(uint32(s.mode())))
 		if closed && (owned == nil || owned.Data["sha256"] != have.Digest) {
 			d.Before = hidden
 		}

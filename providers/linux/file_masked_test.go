@@ -30,7 +30,7 @@ func rewritten(t *testing.T, hosts conformance.Hosts, arguments string) (planfil
 		t.Fatal(ds)
 	}
 	shown := p.Outline().Items[0]
-	if stored := p.Redacted("", res.Secrets.RedactPlan, nil).Items[0].Deltas[0]; !stored.Secret || stored.After != "" {
+	if stored := p.Redacted("", res.Secrets.RedactPlan, nil).Items[0].Deltas[0]; !stored.Secret() || stored.After != "" {
 		t.Errorf("a saved plan has %+v", stored)
 	}
 	if _, ds := apply.Walk(t.Context(), p, hosts, apply.Options{}); ds.HasErrors() {
@@ -62,7 +62,7 @@ func TestTemplateWithSecretKeepsItsDiff(t *testing.T) {
 		item, secrets := rewritten(t, hosts, c.arguments)
 		d := item.Deltas[0]
 		before, after := secrets.RedactPlan(d.Before), secrets.RedactPlan(d.After)
-		if before != c.before || after != c.after || d.Secret != (c.after == "") {
+		if before != c.before || after != c.after || d.Secret() != (c.after == "") {
 			t.Errorf("%s: the plan shows %q -> %q", name, before, after)
 		}
 		text := fmt.Sprint(item) + secrets.Redact(hosts["h"].Files["/etc/f"].Content)

@@ -70,9 +70,9 @@ func removeFile(c plan.Orphan) plan.Spec {
 				return plan.NoChange()
 			}
 			return plan.Change{
-				Why:     []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is restored"},
-				Ops:     []plan.Operation{steps.Copy{From: original.Path, To: c.ID, Backup: true}},
-				Finders: []plan.EffectFinder{stillDeclared{path: c.ID}},
+				Why:    []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is restored"},
+				Ops:    []plan.Operation{steps.Copy{From: original.Path, To: c.ID, Backup: true}},
+				Guards: []plan.Guard{stillDeclared{path: c.ID}},
 			}
 		case have.Kind == steps.Absent:
 			return parents.Leftover(f)
@@ -82,7 +82,7 @@ func removeFile(c plan.Orphan) plan.Spec {
 			return providers.Stays("now there is a directory at this path")
 		}
 		return plan.Change{Ops: append([]plan.Operation{steps.Remove{Path: c.ID, Backup: true}}, parents.Remove()...),
-			Finders: []plan.EffectFinder{stillDeclared{path: c.ID}}}
+			Guards: []plan.Guard{stillDeclared{path: c.ID}}}
 	}
 	return r
 }

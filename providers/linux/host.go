@@ -20,10 +20,7 @@ type Host struct {
 	Dirs []string
 }
 
-var (
-	_ plan.StatusReporter = Host{}
-	_ plan.Checker        = Host{}
-)
+var _ plan.StatusReporter = Host{}
 
 // fullDisk is the usage of a file system, in percent, from which on it is reported as full.
 const fullDisk = 90
@@ -57,8 +54,8 @@ func (Host) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
 func (h Host) StatusQueries() []plan.Query { return []plan.Query{h.conditions(), steps.Clock{}} }
 
-func (h Host) CheckQueries() []plan.Query {
-	return []plan.Query{h.conditions(), ownName, steps.Clock{}}
+func (h Host) Checks() plan.StatusReporter {
+	return plan.Reporter(h.check, h.conditions(), ownName, steps.Clock{})
 }
 
 func (h Host) Status(in plan.Input) []plan.Report {
@@ -105,7 +102,7 @@ func (h Host) Status(in plan.Input) []plan.Report {
 	return []plan.Report{r}
 }
 
-func (h Host) Check(in plan.Input) []plan.Report {
+func (h Host) check(in plan.Input) []plan.Report {
 	r := h.Status(in)[0]
 	r.Facts = nil
 	for name := range lines(ownName, in.Facts) {

@@ -14,19 +14,17 @@ func Probe(q steps.HTTP, f plan.Facts) steps.TCP {
 }
 
 // Silent completes the verdict on a daemon that gave no answer in time. It hangs if it also ignores a probe.
-func (d Daemon) Silent(h plan.Health, f plan.Facts, probe steps.TCP) plan.Health {
-	answer, _ := probe.In(f)
-	h = d.Stuck(h, f, answer.Late)
-	h.Wants = append(h.Wants, probe)
-	return h
+func (d Daemon) Silent(h plan.Health, in plan.Input, probe steps.TCP) plan.Health {
+	answer, _ := probe.In(in.Facts)
+	return d.Stuck(h, in, answer.Late, probe)
 }
 
 // Stuck is like Silent, for a daemon whose provider knows if it is stuck. One that may still be starting doesn't hang.
-func (d Daemon) Stuck(h plan.Health, f plan.Facts, stuck bool) plan.Health {
+func (d Daemon) Stuck(h plan.Health, in plan.Input, stuck bool, probes ...plan.Query) plan.Health {
 	service, clock := steps.Service{Name: d.Unit}, steps.Clock{}
-	h.Wants = []plan.Query{service, clock}
-	have, _ := service.In(f)
-	now, _ := clock.In(f)
+	in.Missing.Add(in.Lane, append([]plan.Query{service, clock}, probes...)...) // all of one moment
+	have, _ := service.In(in.Facts)
+	now, _ := clock.In(in.Facts)
 	if stuck && have.Running() && !have.StartedAt.IsZero() && now.Now.Sub(have.StartedAt) > max(d.Start, time.Minute) {
 		h.State, h.Hung = plan.Down, d.Unit
 	}

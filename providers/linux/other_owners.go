@@ -36,7 +36,7 @@ var ownersUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 type otherOwners struct{ dir string }
 
 func (o otherOwners) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, allLedgers)
+	f, _ := q.Ask(lane, allLedgers)
 	found, read := allLedgers.In(f)
 	ledgers, err := ledger.ParseAll(found.Stdout)
 	for _, l := range ledgers {

@@ -26,7 +26,7 @@ func TestDeletionOfAnotherConfigurationsFiles(t *testing.T) {
 			allLedgers.Key():                     steps.OutputFact{Stdout: []byte(own + "\n" + c.other)},
 			steps.Listing{Path: "/srv/db"}.Key(): steps.ListingFact{Exists: true}}}}
 		var refused []string
-		for _, finder := range (deletion{dir: "/srv/db"}).change().Finders {
+		for _, finder := range (deletion{dir: "/srv/db"}).change().Guards {
 			for _, e := range finder.Effects(q, "h") {
 				if e.Needs == plan.AllowDataLoss {
 					refused = append(refused, e.Object)

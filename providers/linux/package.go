@@ -181,7 +181,7 @@ func (s Package) Diff(in plan.Input) plan.Change {
 		c.Ops = append(c.Ops, s.install(wanted, have)...)
 		s.replaceOthers(&c, in)
 		if !s.fromFile() {
-			c.Finders = append(c.Finders, displaced{s, wanted})
+			c.Guards = append(c.Guards, displaced{s, wanted})
 		}
 	}
 	// A host that leaves a group also loses the dependencies of that group's packages.

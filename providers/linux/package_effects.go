@@ -15,7 +15,7 @@ func uninstall(c *plan.Change, op steps.Uninstall) {
 	c.Ops = append(c.Ops, op)
 	for _, name := range op.Names {
 		c.Ends = append(c.Ends, plan.End{Kind: "package", ID: name})
-		c.Finders = append(c.Finders, casualties{Name: name, Auto: op.Auto, Purge: op.Purge})
+		c.Guards = append(c.Guards, casualties{Name: name, Auto: op.Auto, Purge: op.Purge})
 	}
 }
 
@@ -39,7 +39,7 @@ type casualties steps.Casualties
 func (c casualties) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	ask := steps.Casualties(c)
 	ask.Configuration = q.Name
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	found, read := ask.In(f)
 	if !read {
 		e := declaredPackageGoes.On("the packages that depend on "+c.Name, "they are unknown", "")
@@ -87,7 +87,7 @@ type displaced struct {
 
 func (d displaced) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	ask := steps.Casualties{Name: d.by.Name, Install: true, Version: d.version, Configuration: q.Name}
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	found, _ := ask.In(f) // a host that doesn't answer fails the plan
 	all := slices.Concat(found.Managed, found.Explicit, found.Automatic, found.Obsolete)
 	for _, name := range providers.SortedSet(all) {

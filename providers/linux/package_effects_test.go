@@ -23,7 +23,7 @@ func TestCasualtiesNeedConsent(t *testing.T) {
 	q := &plan.Inquiry{Known: map[string]plan.Facts{"h": f}, Ended: map[plan.Ident]bool{
 		{Lane: "h", Kind: "package", ID: "goes"}: true, {Lane: "h", Kind: "directory", ID: "/srv/db"}: true}}
 	var got []string
-	for _, e := range c.Finders[0].Effects(q, "h") {
+	for _, e := range c.Guards[0].Effects(q, "h") {
 		got = append(got, e.Object+":"+e.Needs)
 	}
 	want := []string{"the package stays:data-loss", "automatically installed packages:", "/var/lib/db:data-loss",
@@ -46,7 +46,7 @@ func TestInstallListsWhatItRemoves(t *testing.T) {
 		Declared: []*plan.Resource{{Lane: "h", Spec: Package{Name: "declared"}}},
 		Ended:    map[plan.Ident]bool{{Lane: "h", Kind: "package", ID: "goes"}: true}}
 	var got []string
-	for _, finder := range s.Diff(plan.Input{Facts: f}).Finders {
+	for _, finder := range s.Diff(plan.Input{Facts: f}).Guards {
 		for _, e := range finder.Effects(q, "h") {
 			got = append(got, e.Object+":"+e.Needs)
 		}

@@ -120,7 +120,7 @@ func prerequisites(rs []*plan.Resource) {
 		}
 	}
 	for _, r := range rs {
-		if r.Group != "" || r.Refuse != nil {
+		if r.Group != "" || r.Guards != nil {
 			continue // their blocks know what they bring
 		}
 		var missing []func(plan.Facts) string
@@ -163,14 +163,14 @@ func prerequisites(rs []*plan.Resource) {
 		if len(missing) == 0 {
 			continue
 		}
-		r.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+		r.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 			for _, m := range missing {
 				if why := m(facts[r.Lane]); why != "" && !mayBring(r, others, facts) {
 					return plan.Impossible(why)
 				}
 			}
 			return nil
-		}
+		})
 	}
 }
 

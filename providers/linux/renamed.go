@@ -32,7 +32,7 @@ func (s File) Since(in plan.Input, old plan.Orphan) (deltas []plan.Delta, comple
 		return s.Diff(in).Deltas, true
 	case have.Digest == s.digest():
 	case wasSecret(old):
-		deltas = []plan.Delta{{Field: "content", Secret: true}}
+		deltas = []plan.Delta{{Field: "content", Secrecy: plan.Secret}}
 	default:
 		deltas = []plan.Delta{s.contentDelta(have, &old.Claim)}
 	}

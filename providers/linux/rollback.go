@@ -185,7 +185,7 @@ func (s back) Diff(in plan.Input) plan.Change {
 			continue
 		}
 		c.Ends = append(c.Ends, part.Ends...)
-		c.Finders = append(c.Finders, part.Finders...)
+		c.Guards = append(c.Guards, part.Guards...)
 		units = units || t.Kind == steps.PathThing && strings.HasPrefix(t.ID, "/etc/systemd/system/")
 		if c.Deltas = append(c.Deltas, part.Deltas...); part.Risk.Level > c.Risk.Level {
 			c.Risk = part.Risk

@@ -93,10 +93,10 @@ func (u pathUndo) contentBack(in plan.Input, now steps.FileFact, old plan.Replac
 	d := plan.Delta{Field: u.content, Before: asLeft, After: asWas}
 	switch {
 	case s.Secret.IsSet(), entry != nil && wasSecret(plan.Orphan{Claim: entry.Claim}):
-		d = plan.Delta{Field: u.content, Secret: true}
+		d = plan.Delta{Field: u.content, Secrecy: plan.Secret}
 	case shown && (!wasPrivate || entry != nil && entry.Data["sha256"] == was.Digest):
 		d.Before, d.After = string(now.Content), string(was.Content)
-		d.Text, d.Closed = true, wasPrivate || private(now.Mode)
+		d.Text, d.Secrecy = true, plan.Closed.If(wasPrivate || private(now.Mode))
 	}
 	return []plan.Edit{{Delta: d}}
 }

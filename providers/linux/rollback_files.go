@@ -70,7 +70,7 @@ func (s back) path(t plan.ReplacedObject, f plan.Facts) plan.Change {
 	case usable:
 		if have.Kind == steps.Dir {
 			undone := providers.Map(s.Past.Objects, func(o plan.ReplacedObject) string { return o.ID })
-			c.Finders = []plan.EffectFinder{deletion{dir: t.ID, unasked: true, undone: undone}}
+			c.Guards = []plan.Guard{deletion{dir: t.ID, unasked: true, undone: undone}}
 		}
 		c.Deltas[0] = returns(t.ID, have, kept.File)
 		if have.Kind == steps.Regular && was.Kind == steps.Regular {
@@ -148,16 +148,16 @@ func (s back) tree(t plan.ReplacedObject, f plan.Facts) plan.Change {
 		return unsafe("Somebody else unpacked another archive into %s since the last rollout. The rollback would overwrite it.", t.ID)
 	case t.Was == steps.Gone && kept.Absence:
 		return plan.Change{Deltas: []plan.Delta{{Field: t.ID, Before: asLeft}}, Ends: deletes(t.ID),
-			Finders: []plan.EffectFinder{replacedTree{t.ID}},
-			Ops:     []plan.Operation{steps.Remove{Path: t.ID, Recursive: true}}}
+			Guards: []plan.Guard{replacedTree{t.ID}},
+			Ops:    []plan.Operation{steps.Remove{Path: t.ID, Recursive: true}}}
 	case kept.Absence || kept.File.Kind == steps.Absent || kept.Tree != t.Was:
 		return unusable(t, kept)
 	}
 	return plan.Change{
-		Deltas:  []plan.Delta{{Field: t.ID, Before: asLeft, After: asWas}},
-		Ops:     []plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}},
-		Risk:    plan.Risk{Level: plan.Restart},
-		Finders: []plan.EffectFinder{replacedTree{t.ID}},
+		Deltas: []plan.Delta{{Field: t.ID, Before: asLeft, After: asWas}},
+		Ops:    []plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}},
+		Risk:   plan.Risk{Level: plan.Restart},
+		Guards: []plan.Guard{replacedTree{t.ID}},
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestEffectsThatAreOnlyNamed(t *testing.T) {
-	find := func(finder plan.EffectFinder, f plan.Facts) []plan.Effect {
+	find := func(finder plan.Guard, f plan.Facts) []plan.Effect {
 		return finder.Effects(&plan.Inquiry{Known: map[string]plan.Facts{"h": f}}, "h")
 	}
 	foreign := steps.CasualtiesFact{Explicit: []string{"theirs"}}

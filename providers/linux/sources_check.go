@@ -11,13 +11,6 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-var (
-	_ plan.Checker = Repository{}
-	_ plan.Checker = Package{}
-	_ plan.Checker = Download{}
-	_ plan.Checker = Archive{}
-)
-
 // proxy prints the proxies of the package managers, through which they may reach a server
 // that the host itself doesn't reach.
 var proxy = steps.Output{Script: `{ apt-config dump 2>/dev/null; cat /etc/yum.conf /etc/dnf/dnf.conf 2>/dev/null; } | grep -Ei '^(acquire::https?::proxy|proxy *=)' | sed 's#//[^/@]*@#//#'; :`}
@@ -28,16 +21,16 @@ type sources []string
 // ask only asks for the heads of documents.
 func (s sources) ask(url string) steps.HTTP { return steps.HTTP{Method: "HEAD", URL: url} }
 
-func (s sources) queries() []plan.Query {
+func (s sources) StatusQueries() []plan.Query {
 	if len(s) == 0 {
 		return nil
 	}
 	return append([]plan.Query{proxy}, providers.Map(s, func(url string) plan.Query { return s.ask(url) })...)
 }
 
-// check reports each source. Any answer but a server error is fine: the package manager reports
+// Status reports each source. Any answer but a server error is fine: the package manager reports
 // missing files itself.
-func (s sources) check(in plan.Input) []plan.Report {
+func (s sources) Status(in plan.Input) []plan.Report {
 	var out []plan.Report
 	through, _ := proxy.In(in.Facts)
 	for _, url := range s {
@@ -82,18 +75,7 @@ func fetched(url string) sources {
 	return sources{url}
 }
 
-func (s Repository) CheckQueries() []plan.Query { return s.servers().queries() }
-
-func (s Repository) Check(in plan.Input) []plan.Report { return s.servers().check(in) }
-
-func (s Package) CheckQueries() []plan.Query { return fetched(s.URL).queries() }
-
-func (s Package) Check(in plan.Input) []plan.Report { return fetched(s.URL).check(in) }
-
-func (s Download) CheckQueries() []plan.Query { return fetched(s.URL).queries() }
-
-func (s Download) Check(in plan.Input) []plan.Report { return fetched(s.URL).check(in) }
-
-func (s Archive) CheckQueries() []plan.Query { return fetched(s.URL).queries() }
-
-func (s Archive) Check(in plan.Input) []plan.Report { return fetched(s.URL).check(in) }
+func (s Repository) Checks() plan.StatusReporter { return s.servers() }
+func (s Package) Checks() plan.StatusReporter    { return fetched(s.URL) }
+func (s Download) Checks() plan.StatusReporter   { return fetched(s.URL) }
+func (s Archive) Checks() plan.StatusReporter    { return fetched(s.URL) }

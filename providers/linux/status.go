@@ -43,6 +43,6 @@ func (s Service) Status(in plan.Input) []plan.Report {
 		return nil
 	}
 	r := plan.Report{Kind: "service", Name: s.Name}
-	Daemon{Unit: s.Name}.Diagnose(&r, in.Facts, s.Crashes(in.Facts))
+	Daemon{Unit: s.Name}.Diagnose(&r, in, s.Crashes(in.Facts))
 	return []plan.Report{r}
 }

@@ -38,7 +38,7 @@ func TestConditionsOfHosts(t *testing.T) {
 		{"", "h1\n", "can't resolve its own name h1, and Java programs need that to start"},
 	} {
 		f := plan.Facts{Host{}.conditions().Key(): steps.OutputFact{Stdout: []byte(c.output)}, ownName.Key(): steps.OutputFact{Stdout: []byte(c.name)}}
-		if got := problems(Host{}.Check(plan.Input{Facts: f})); got != c.want {
+		if got := problems(Host{}.check(plan.Input{Facts: f})); got != c.want {
 			t.Errorf("%q %q: %q", c.output, c.name, got)
 		}
 	}
@@ -70,7 +70,7 @@ func TestDiagnose(t *testing.T) {
 	} {
 		f := plan.Facts{steps.Service{Name: "x"}.Key(): c.unit}
 		var r plan.Report
-		Daemon{Unit: "x"}.Diagnose(&r, f, "it doesn't answer")
+		Daemon{Unit: "x"}.Diagnose(&r, plan.Input{Facts: f}, "it doesn't answer")
 		if got := r.Findings; len(got) != 1 || got[0].Problem != c.want || got[0].Remedy == "" {
 			t.Errorf("%+v: %+v", c.unit, got)
 		}
@@ -87,9 +87,8 @@ func TestLogOfTheDiagnosis(t *testing.T) {
 		unit := steps.ServiceFact{Loaded: true, Active: "active", StartedAt: time.Unix(c.started, 0),
 			Restarts: c.restarts}
 		f := plan.Facts{steps.Service{Name: "x"}.Key(): unit, steps.Clock{}.Key(): steps.ClockFact{Now: now}}
-		var r plan.Report
-		Daemon{Unit: "x"}.Log(&r, f)
-		if r.Wants[0] != steps.LogsSince("x", time.Unix(c.since, 0)) {
+		in := plan.Input{Facts: f, Missing: plan.Missing{}}
+		if (Daemon{Unit: "x"}).Log(in); in.Missing[""][0] != steps.LogsSince("x", time.Unix(c.since, 0)) {
 			t.Errorf("%+v: it reads another part of the log", c)
 		}
 	}
@@ -131,7 +130,7 @@ func TestSourcesThatAnswer(t *testing.T) {
 	r := Repository{Sources: AptSources{URIs: []string{"http://a.example/debian", "file:/srv"}, Suites: []string{"x"}}.File("x")}
 	yum := Repository{Sources: YumSection{BaseURL: "https://b.example:8080/$releasever"}.File("x")}
 	for _, c := range []struct {
-		spec   plan.Checker
+		spec   plan.Spec
 		url    string
 		answer steps.HTTPFact
 		proxy  string
@@ -145,11 +144,12 @@ func TestSourcesThatAnswer(t *testing.T) {
 		{Download{URL: "http://c.example/x"}, "http://c.example/x", steps.HTTPFact{Error: "late"}, "", "doesn't answer: late"},
 	} {
 		f := plan.Facts{steps.HTTP{Method: "HEAD", URL: c.url}.Key(): c.answer, proxy.Key(): steps.OutputFact{Stdout: []byte(c.proxy)}}
-		if got := c.spec.Check(plan.Input{Facts: f}); len(c.spec.CheckQueries()) != 2 || problems(got) != c.want {
+		checks := plan.ChecksOf(c.spec)
+		if got := checks.Status(plan.Input{Facts: f}); len(checks.StatusQueries()) != 2 || problems(got) != c.want {
 			t.Errorf("%s %+v: %+v", c.url, c.answer, got)
 		}
 	}
-	if qs := (Package{URL: "https://user:secret@c.example/x"}).CheckQueries(); qs != nil {
+	if qs := (Package{URL: "https://user:secret@c.example/x"}).Checks().StatusQueries(); qs != nil {
 		t.Errorf("an address with a password is asked for: %v", qs)
 	}
 }

@@ -42,7 +42,7 @@ func (s stillDeclared) Effects(q *plan.Inquiry, lane string) (effects []plan.Eff
 		return effects
 	}
 	ask := s.aliases(candidates)
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	found, read := ask.In(f)
 	if !read || found.Late {
 		lose(s.path, "it is unknown whether a block declares it by another path")

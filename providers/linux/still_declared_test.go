@@ -35,7 +35,7 @@ func TestRemovalOfWhatIsStillDeclared(t *testing.T) {
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"h": f}, Missing: map[string][]plan.Query{},
 			Declared: []*plan.Resource{{Lane: "h", Spec: x.declared}}}
 		find := func() (effects []plan.Effect) {
-			for _, finder := range x.removal.Finders {
+			for _, finder := range x.removal.Guards {
 				effects = append(effects, finder.Effects(q, "h")...)
 			}
 			return effects

@@ -60,7 +60,7 @@ func removeSymlink(c plan.Orphan) plan.Spec {
 			return providers.Stays("somebody else replaced it")
 		}
 		return plan.Change{Ops: []plan.Operation{steps.Remove{Path: c.ID}},
-			Finders: []plan.EffectFinder{stillDeclared{path: c.ID}}}
+			Guards: []plan.Guard{stillDeclared{path: c.ID}}}
 	}}
 }
 

@@ -150,8 +150,7 @@ func (c *treeChange) add(at string, part plan.Change) {
 		return
 	}
 	c.Ops, c.Ends = append(c.Ops, part.Ops...), append(c.Ends, part.Ends...)
-	c.Effects, c.Finders = append(c.Effects, part.Effects...), append(c.Finders, part.Finders...)
-	c.NoteFinders = append(c.NoteFinders, part.NoteFinders...)
+	c.Effects, c.Guards = append(c.Effects, part.Effects...), append(c.Guards, part.Guards...)
 	if part.Risk.Level > c.Risk.Level {
 		c.Risk = part.Risk
 	}
@@ -184,7 +183,7 @@ func (c *treeChange) add(at string, part plan.Change) {
 func entryDelta(name string, d plan.Delta, action plan.Action, early bool) plan.Delta {
 	if d.Text && (!early || action == plan.Create) {
 		size := func(text string) string { return sized(plan.Hash([]byte(text)), int64(len(text))) }
-		if d.Text, d.Closed, d.After = false, false, size(d.After); action == plan.Update {
+		if d.Text, d.Secrecy, d.After = false, plan.Public, size(d.After); action == plan.Update {
 			d.Before = size(d.Before)
 		}
 	}

@@ -168,7 +168,7 @@ type excludedBelow struct {
 
 func (x excludedBelow) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	ask := steps.Output{Script: "find " + steps.Quote(x.dir) + ` -type d -exec printf '%s/\n' {} + -o -print`}
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	found, read := ask.In(f)
 	found.Late = found.Late || !read
 	return x.lost(found)

@@ -246,7 +246,7 @@ func (a *activity) user(pid string) plan.User {
 
 func activityOn(q *plan.Inquiry, lane string, ask steps.Output) *activity {
 	return q.Once(plan.Key(plan.Addr(ask.Key()), lane), func() *activity {
-		facts, _ := q.Facts(lane, ask)
+		facts, _ := q.Ask(lane, ask)
 		answer, _ := ask.In(facts)
 		return readActivity(lane, answer)
 	})

@@ -154,7 +154,7 @@ func (h *host) evacuation(in plan.Input) (all daemon.Evacuation) {
 		all.Returned = append(all.Returned, e.Returned...)
 		all.Why, all.Notes = append(all.Why, e.Why...), append(all.Notes, e.Notes...)
 		all.Effects = append(all.Effects, e.Effects...)
-		all.Finders = append(all.Finders, e.Finders...)
+		all.Guards = append(all.Guards, e.Guards...)
 		all.Refusal = cmp.Or(all.Refusal, e.Refusal)
 		all.Transition = cmp.Or(all.Transition, e.Transition)
 		if e.Risk.Level > all.Risk.Level || e.Risk.Level == plan.Kills && !e.Agreed {
@@ -193,9 +193,9 @@ func (h *host) drain(in plan.Input) plan.Change {
 		return c
 	}
 	if reboots, _ := h.reboots(in.Facts); reboots {
-		c.Finders = slices.Concat(c.Finders, e.Restarted, e.Rebooted)
+		c.Guards = slices.Concat(c.Guards, e.Restarted, e.Rebooted)
 	} else if h.Operation == Patch {
-		c.Finders = append(c.Finders, e.Restarted...)
+		c.Guards = append(c.Guards, e.Restarted...)
 	}
 	c.Refusal = cmp.Or(c.Refusal, h.missing(in.Facts))
 	stage := cmp.Or(p.Stage, drained)
@@ -297,7 +297,7 @@ func (h *host) start(in plan.Input) plan.Change {
 		c.Why = []string{"its services must run, and pass their checks"}
 	}
 	if h.Reboot != Never && !h.rebooted(in.Facts) {
-		c.Finders = []plan.EffectFinder{volatile{h.services}}
+		c.Guards = []plan.Guard{volatile{h.services}}
 	}
 	var checks []plan.Operation
 	for _, s := range h.services {
@@ -315,7 +315,7 @@ func (h *host) start(in plan.Input) plan.Change {
 	}
 	e := h.evacuation(in)
 	c.Ops = slices.Concat(c.Ops, e.Started, checks)
-	c.Finders = append(c.Finders, e.Returned...)
+	c.Guards = append(c.Guards, e.Returned...)
 	c.Transition = e.Transition
 	if h.Operation == Undrain {
 		return h.undrain(in, c)

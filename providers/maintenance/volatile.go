@@ -34,9 +34,9 @@ var firewallRuleNotSaved = plan.Rule{Kind: plan.Drops,
 // set it up again, so this needs no consent.
 type volatile struct{ declared []service }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (v volatile) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, askVolatile)
+	f, _ := q.Ask(lane, askVolatile)
 	answer, _ := askVolatile.In(f)
 	for line := range strings.SplitSeq(answer.String(), "\n") {
 		kind, name, _ := strings.Cut(line, " ")

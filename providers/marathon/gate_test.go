@@ -125,7 +125,9 @@ func TestNewSecretNeedsTheMasters(t *testing.T) {
 	})
 	service := resources[at]
 	in := plan.Input{Facts: conformance.NewHost().Answer(service.Spec.Queries()), Changed: service.Triggers, Partial: true}
-	wanted := service.Spec.Diff(in).Wants["m1"][0]
+	in.Missing = plan.Missing{}
+	service.Spec.Diff(in)
+	wanted := in.Missing["m1"][0]
 	for secret, refused := range map[string]bool{"old": true, "sesame-marathon": false} {
 		file := fmt.Appendf(nil, `{"credentials": [{"principal": "marathon", "secret": %q}]}`, secret)
 		in.Lanes = map[string]plan.Facts{"m1": {wanted.Key(): steps.FileFact{Content: file}}}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/plan/plantest"
 	"github.com/clusterform/clusterform/providers/kit/framework"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/providertest/conformance"
@@ -113,8 +114,8 @@ func TestInstalledLibraryIsJudged(t *testing.T) {
 		t.Errorf("a restart: %v", ds)
 	}
 	d, _ := m.desired("1.10.26", nil)
-	gate := resourceAt(t, d.Resources, `marathon.main.instance["m1"].gate`).Spec.(plan.Checker)
-	reports := gate.Check(plan.Input{Facts: factsOn(m.hosts["m1"], "m1", d.Resources)["m1"]})
+	gate := plan.ChecksOf(resourceAt(t, d.Resources, `marathon.main.instance["m1"].gate`).Spec)
+	reports := gate.Status(plan.Input{Facts: factsOn(m.hosts["m1"], "m1", d.Resources)["m1"]})
 	if last := reports[len(reports)-1]; len(last.Findings) != 1 || !strings.Contains(last.Findings[0].Problem, "Java") {
 		t.Errorf("doctor says %+v", reports)
 	}
@@ -129,7 +130,7 @@ func TestLibraryMovesBeforeTheMasters(t *testing.T) {
 		h := conformance.NewHost()
 		h.Files[software.EnvironmentPath()] = conformance.Node{Kind: steps.Regular,
 			Content: "MESOS_NATIVE_JAVA_LIBRARY=" + loads}
-		why := resourceAt(t, all, packageOfM1).Refuse(factsOn(h, "m1", all)).Change().Problem()
+		why := plantest.Guarded(resourceAt(t, all, packageOfM1), factsOn(h, "m1", all)).Change().Problem()
 		if strings.Contains(why, "Apply its change first") != refused {
 			t.Errorf("with %s: %q", loads, why)
 		}

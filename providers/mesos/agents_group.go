@@ -29,9 +29,9 @@ func (c *deployment) agentsRules() *plan.Group {
 	}
 	out := &plan.Group{
 		Name: c.agentsGroup(), Source: c.Groups[0].At,
-		Health: func(lane string, lanes map[string]plan.Facts) plan.Health {
-			if m, declared := members[lane]; declared {
-				return c.agentHealth(m, lanes)
+		Health: func(in plan.Input) plan.Health {
+			if m, declared := members[in.Lane]; declared {
+				return c.agentHealth(m, in)
 			}
 			return plan.Health{}
 		},
@@ -68,13 +68,13 @@ type agentMember struct {
 
 // agentHealth judges an agent. One that a run drained and did not bring back is registered but gets no tasks. While no
 // master answers, an agent counts if it runs tasks.
-func (c *deployment) agentHealth(m agentMember, lanes map[string]plan.Facts) plan.Health {
+func (c *deployment) agentHealth(m agentMember, in plan.Input) plan.Health {
 	const leaderless = "it finds no leading master"
-	f, metrics := lanes[m.node.Host.Name], c.Metrics(m.node)
+	f, metrics := in.Facts, c.Metrics(m.node)
 	own := operator.HealthOf(f, metrics)
 	h := plan.Health{State: plan.Serves, Tasks: own.Tasks()}
 	marker, _ := agent.MarkerOf(c.in.World.Name).In(f)
-	switch fault := c.agentFault(m.connection, f, lanes); {
+	switch fault := c.agentFault(m.connection, f, in.Lanes); {
 	case !own.Up && !own.Hidden:
 		return h.As(plan.Down, own.Last)
 	case marker.Kind == steps.Regular:
@@ -90,7 +90,10 @@ func (c *deployment) agentHealth(m agentMember, lanes map[string]plan.Facts) pla
 	case own.Closed:
 		h.State = plan.Unclear
 	}
-	return withEngine(unlessHung(h, &m.group.Daemons, metrics, f), m.group.Engine, m.node.Host.Name, f)
+	if answer, _ := metrics.In(f); answer.Late {
+		return unlessHung(h, &m.group.Daemons, metrics, in)
+	}
+	return withEngine(h, m.group.Engine, in)
 }
 
 // testInService returns the test tasks of the agent on a host, unless somebody has deactivated it.

@@ -26,7 +26,7 @@ func (c *deployment) guardCertificate(ro role, svc *plan.Resource) {
 	if lookup.Script != "" {
 		asks = append(asks, lookup)
 	}
-	svc.AlsoRefuse(func(lanes map[string]plan.Facts) *plan.Refusal {
+	svc.Refuse(func(lanes map[string]plan.Facts) *plan.Refusal {
 		f := lanes[svc.Lane]
 		declared := c.declaredTLS(ro.Daemons, f)
 		former, differs := c.formerTLS(ro.Daemons, f)

@@ -25,7 +25,7 @@ import (
 type watch struct {
 	of        release.Component
 	name      string // of its host
-	health    func(lanes map[string]plan.Facts) plan.Health
+	health    func(in plan.Input) plan.Health
 	barred    func(plan.Input) string // of agents; see agent.State.Barred
 	version   steps.HTTP              // of masters; those know the versions of agents
 	marker    steps.File              // of agents that a run took out of service
@@ -45,19 +45,16 @@ type watch struct {
 	log      steps.File // of masters
 }
 
-var (
-	_ plan.StatusReporter = gate{}
-	_ plan.Checker        = gate{}
-)
+var _ plan.StatusReporter = gate{}
 
 func (c *deployment) watched(ro role, p process.Daemon) watch {
 	barred := func(in plan.Input) string { return ro.is.(agent.State).Barred(p, in) }
-	health := func(lanes map[string]plan.Facts) plan.Health {
+	health := func(in plan.Input) plan.Health {
 		if ro.Of == release.Master {
-			return c.masterHealth(ro.node.Host.Name, lanes)
+			return c.masterHealth(in)
 		}
 		g, _ := providers.First(c.Groups, func(g *cluster.Group) bool { return &g.Daemons == ro.Daemons })
-		return c.agentHealth(agentMember{g, ro.node, ro.connection}, lanes)
+		return c.agentHealth(agentMember{g, ro.node, ro.connection}, in)
 	}
 	return watch{data: ro.d.Service.Data, differs: func(f plan.Facts) []plan.Delta { return p.Compare(f).Differs },
 		lostLogs: c.lostLogs, log: master.State{WorkDir: c.Masters.WorkDir}.Log(),
@@ -85,12 +82,12 @@ func (c *deployment) ports(d *cluster.Daemons, n cluster.Node) reach.Ports {
 	return p
 }
 
-func (g gate) CheckQueries() []plan.Query {
-	return append(g.watch.ports.Queries(), g.watch.host.CheckQueries()...)
+func (g gate) Checks() plan.StatusReporter {
+	return plan.Reporter(g.check, append(g.watch.ports.StatusQueries(), g.watch.host.CheckQueries()...)...)
 }
 
-func (g gate) Check(in plan.Input) []plan.Report {
-	return append(g.watch.ports.Check(in), g.watch.host.Check(in.Facts)...)
+func (g gate) check(in plan.Input) []plan.Report {
+	return append(g.watch.ports.Status(in), g.watch.host.Check(in.Facts)...)
 }
 
 func (g gate) StatusQueries() []plan.Query {
@@ -130,18 +127,18 @@ var loggedErrors = []linux.LoggedError{
 // Status reports one daemon. The masters tell what an agent offers; see agent.MastersView.
 func (g gate) Status(in plan.Input) []plan.Report {
 	well, last := g.wait.Until(in.Facts)
-	verdict := g.watch.health(in.Lanes)
+	verdict := g.watch.health(in)
 	r := plan.Report{Kind: string(g.watch.of), Service: g.watch.cluster}
 	d := linux.Daemon{Unit: g.wait.Logs, Needs: []string{g.watch.ensemble, g.watch.cluster}, Errors: loggedErrors,
 		Damaged: g.watch.data.Remedy(in.Lanes)}
 	if !well {
-		d.Report(&r, in.Facts, verdict.As(verdict.State, last))
+		d.Report(&r, in, verdict.As(verdict.State, last))
 	}
 	h := operator.HealthOf(in.Facts, g.own)
 	if g.watch.of != release.Master {
 		r.Service = agent.ServiceOf(g.watch.cluster)
 		if why := g.watch.absent(in); well && why != "" {
-			d.Diagnose(&r, in.Facts, "it runs, but "+why)
+			d.Diagnose(&r, in, "it runs, but "+why)
 		}
 		if len(r.Findings) > 0 && g.watch.barred(in) != "" {
 			r.Findings = []plan.Finding{{
@@ -161,7 +158,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 	}
 	r.Leads, r.Serves = h.Leads(), h.Leads() && h.HasRegistry()
 	if verdict.State == plan.Waits && g.watch.view.Leaderless(in.Lanes) {
-		d.Report(&r, in.Facts, verdict)
+		d.Report(&r, in, verdict)
 		r.Findings[0].Symptom = plan.Advisory // the report of the cluster stops a run
 	}
 	if len(r.Findings) > 0 && g.watch.lostLogs(in.Lanes) {

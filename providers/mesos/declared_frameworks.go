@@ -56,18 +56,16 @@ func (c *deployment) blockOf(name string, lanes map[string]plan.Facts) string {
 	return ""
 }
 
-// OldSecret returns the host of a master that has another secret for a principal than the declared one,
-// "" for none. wants are the queries that this takes, by host.
-func (h *Handle) OldSecret(principal string, lanes map[string]plan.Facts) (host string, wants map[string][]plan.Query) {
+// OldSecret returns the host of a master that has another secret for a principal than the declared one, "" for none.
+func (h *Handle) OldSecret(principal string, in plan.Input) (host string) {
 	q := secretsInForce(h.cluster)
-	wants = map[string][]plan.Query{}
 	for _, n := range h.cluster.Masters.Nodes {
-		wants[n.Host.Name] = []plan.Query{q}
-		if have, _ := q.In(lanes[n.Host.Name]); slices.Contains(h.cluster.ChangedPrincipals(have.Content), principal) {
+		f, _ := in.Ask(n.Host.Name, q)
+		if have, _ := q.In(f); slices.Contains(h.cluster.ChangedPrincipals(have.Content), principal) {
 			host = n.Host.Name
 		}
 	}
-	return host, wants
+	return host
 }
 
 type foundFramework struct {

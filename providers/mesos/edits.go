@@ -96,7 +96,7 @@ func (c flagChange) edits(delta plan.Delta) ([]plan.Edit, bool) {
 		return flagAttribute(c.Daemons, name).Edit(strconv.FormatBool(off), strconv.FormatBool(!off)), true
 	case (delta.Before == "" || delta.After == "") && c.writes(cmp.Or(delta.After, delta.Before)):
 		return nil, true // the file explains it
-	case delta.Secret, delta.Before != "" && delta.After != "":
+	case delta.Secret(), delta.Before != "" && delta.After != "":
 	case runs && before == c.wanted[name]:
 		return nil, true
 	case runs && c.wanted[name] != "": // it moves to other files, such as one for each resource
@@ -112,7 +112,7 @@ func (c flagChange) edits(delta plan.Delta) ([]plan.Edit, bool) {
 		if delta.After == "" { // the block has no attribute that is likelier
 			edits[i].Field = strings.Replace(edits[i].Field, " --", ".flags.", 1)
 		}
-		edits[i].Secret = settings.Withheld(c.secret[name], delta.Before, delta.After)
+		edits[i].Secrecy = plan.Secret.If(settings.Withheld(c.secret[name], delta.Before, delta.After))
 	}
 	return edits, true
 }
@@ -134,7 +134,7 @@ func (c flagChange) blockEdits(name string, d plan.Delta) ([]plan.Edit, bool) {
 	s, declared := c.Setting(name)
 	file := strings.TrimPrefix(d.Before, "file://")
 	switch {
-	case !declared, s.Plain, s.Implied, d.Secret:
+	case !declared, s.Plain, s.Implied, d.Secret():
 		return nil, false
 	case name == "resources", name == "domain":
 		return readBack(c.Daemons, name, flagValue{text: d.Before}, flagValue{text: d.After})

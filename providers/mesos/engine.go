@@ -49,12 +49,11 @@ func (c *deployment) engine(r *hostResources, e *docker.Engine) []string {
 }
 
 // withEngine adds to the verdict on an agent whether an engine that its own block declares hangs.
-func withEngine(h plan.Health, e *docker.Engine, host string, f plan.Facts) plan.Health {
-	if e == nil || e.External || e.Ready != "" || e.Service(host) == nil || h.Wants != nil {
+func withEngine(h plan.Health, e *docker.Engine, in plan.Input) plan.Health {
+	if e == nil || e.External || e.Ready != "" || e.Service(in.Lane) == nil {
 		return h
 	}
-	engine := e.Service(host).Spec.(daemon.Service).Health(f)
-	if h.Wants = engine.Wants; engine.Hung != "" {
+	if engine := e.Service(in.Lane).Spec.(daemon.Service).Health(in); engine.Hung != "" {
 		h.Hung = engine.Hung
 		return h.As(plan.Uncounted, "its Docker engine hangs")
 	}
@@ -155,15 +154,14 @@ func (a dockerAgent) weigh(r *plan.Resource, cost func(agent.State, process.Daem
 			return
 		}
 		if a.registries != nil && in.Hung == "" {
-			c.Wants = map[string][]plan.Query{}
 			for _, check := range a.registries(in) {
-				c.Wants[r.Lane] = append(c.Wants[r.Lane], check)
+				in.Ask(in.Lane, check)
 			}
 		}
 		x := cost(d.Role.(agent.State), d, in)
 		docker.KeepRisk(&x, *c)
 		c.Risk, c.Agreed, c.Agree, c.Refusal = x.Risk, x.Agreed, x.Agree, x.Refusal
-		c.Ops, c.Finders = slices.Concat(x.Ops, c.Ops), append(c.Finders, x.Finders...)
+		c.Ops, c.Guards = slices.Concat(x.Ops, c.Ops), append(c.Guards, x.Guards...)
 		c.Why, c.Notes = append(c.Why, x.Why...), append(c.Notes, x.Notes...)
 	}
 }

@@ -34,7 +34,7 @@ func (c *deployment) masterGate(n cluster.Node) gate {
 			Checks:  "it has its log, a master leads",
 			Queries: process.Asked(own, c.Masters.Service), Timeout: c.Masters.Start, Logs: c.Masters.Service,
 			Until: func(f plan.Facts) (bool, string) {
-				h := c.masterHealth(n.Host.Name, map[string]plan.Facts{n.Host.Name: f})
+				h := c.masterHealth(plan.Input{Lanes: map[string]plan.Facts{n.Host.Name: f}}.On(n.Host.Name))
 				return h.State != plan.Down, h.Why
 			},
 			Hint: c.ElectionHint(),

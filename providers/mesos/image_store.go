@@ -16,7 +16,7 @@ func guardImageStore(g *cluster.Group, svc *plan.Resource) {
 	if store == nil || g.Engine.DeclaresClassicStore() {
 		return
 	}
-	svc.AlsoRefuse(func(lanes map[string]plan.Facts) *plan.Refusal {
+	svc.Refuse(func(lanes map[string]plan.Facts) *plan.Refusal {
 		proc, _ := process.Listener{Service: g.Service}.Process().In(lanes[svc.Lane])
 		if !store.Unfit(lanes[svc.Lane]) || slices.Contains(proc.Env, minimum.DockerAPI) {
 			return nil

@@ -71,8 +71,8 @@ func (c *deployment) otherQuorum(m plan.Member) bool {
 }
 
 // masterHealth judges a master. One that is being removed isn't asked; the state of its service decides.
-func (c *deployment) masterHealth(lane string, lanes map[string]plan.Facts) plan.Health {
-	f := lanes[lane]
+func (c *deployment) masterHealth(in plan.Input) plan.Health {
+	f, lanes := in.Facts, in.Lanes
 	n, asked := providers.First(c.Masters.Nodes, func(n cluster.Node) bool { return f[c.Metrics(n).Key()] != nil })
 	if service, _ := (steps.Service{Name: c.Masters.Service}).In(f); !asked && service.Running() {
 		return plan.Health{State: plan.Serves}
@@ -87,7 +87,7 @@ func (c *deployment) masterHealth(lane string, lanes map[string]plan.Facts) plan
 	})
 	switch {
 	case !own.Up:
-		return unlessHung(h.As(plan.Down, own.Last), &c.Masters.Daemons, c.Metrics(n), f)
+		return unlessHung(h.As(plan.Down, own.Last), &c.Masters.Daemons, c.Metrics(n), in)
 	case !own.Recovered():
 		return h.As(plan.Down, "its log hasn't recovered")
 	case c.cutOff(&c.Masters.Daemons, f):
@@ -103,17 +103,18 @@ func (c *deployment) masterHealth(lane string, lanes map[string]plan.Facts) plan
 }
 
 // unlessHung probes a daemon whose metrics didn't come in time.
-func unlessHung(h plan.Health, d *cluster.Daemons, metrics steps.HTTP, f plan.Facts) plan.Health {
+func unlessHung(h plan.Health, d *cluster.Daemons, metrics steps.HTTP, in plan.Input) plan.Health {
+	f := in.Facts
 	if answer, _ := metrics.In(f); !answer.Late {
 		return h
 	}
-	return linux.Daemon{Unit: d.Service, Start: d.Start}.Silent(h, f, linux.Probe(metrics, f))
+	return linux.Daemon{Unit: d.Service, Start: d.Start}.Silent(h, in, linux.Probe(metrics, f))
 }
 
 // othersServe is how many masters besides n take part.
 func (c *deployment) othersServe(n cluster.Node, facts map[string]plan.Facts) int {
 	return len(providers.Filter(c.Masters.Nodes, func(m cluster.Node) bool {
-		return m != n && facts[m.Host.Name] != nil && c.masterHealth(m.Host.Name, facts).Counts()
+		return m != n && facts[m.Host.Name] != nil && c.masterHealth(plan.Input{Lanes: facts}.On(m.Host.Name)).Counts()
 	}))
 }
 

@@ -51,7 +51,7 @@ func (c *deployment) masterTrial(n cluster.Node) trial {
 // address may lead to another master, which has another uptime.
 func (c *deployment) reachedByPeer(n cluster.Node, lanes map[string]plan.Facts) []plan.Operation {
 	peer, found := providers.First(c.Masters.Nodes, func(m cluster.Node) bool {
-		return m != n && c.masterHealth(m.Host.Name, lanes).Counts()
+		return m != n && c.masterHealth(plan.Input{Lanes: lanes}.On(m.Host.Name)).Counts()
 	})
 	if !found {
 		return nil

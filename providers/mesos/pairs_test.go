@@ -115,8 +115,8 @@ func TestDocker26ComesLater(t *testing.T) {
 	s.apply()
 	found := ""
 	for _, r := range d.Resources {
-		if c, ok := r.Spec.(plan.Checker); ok && r.Lane == "a1" {
-			for _, report := range c.Check(plan.Input{Facts: h.Answer(c.CheckQueries())}) {
+		if c := plan.ChecksOf(r.Spec); c != nil && r.Lane == "a1" {
+			for _, report := range c.Status(plan.Input{Facts: h.Answer(c.StatusQueries())}) {
 				for _, f := range report.Findings {
 					found += f.Problem
 				}

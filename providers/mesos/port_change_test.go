@@ -105,7 +105,7 @@ func TestMastersOnAnotherPort(t *testing.T) {
 		var ms []plan.Member
 		for _, n := range c.Masters.Nodes {
 			f := lanes[n.Host.Name]
-			h := c.masterHealth(n.Host.Name, map[string]plan.Facts{n.Host.Name: f})
+			h := c.masterHealth(plan.Input{Lanes: map[string]plan.Facts{n.Host.Name: f}}.On(n.Host.Name))
 			ms = append(ms, plan.Member{Lane: n.Host.Name, Facts: f, Serving: h.Counts(), Changing: true})
 		}
 		if got := text(master.Order(c.masterServers(ms))); got != "m1 m2 m0" {

@@ -143,7 +143,7 @@ func (c *deployment) master(r *hostResources, n cluster.Node) {
 	c.ownPath(ro, svc)
 	ro.d.Gate("cluster", c.masterTrial(n), ro.ready, gate.Key()).Trial = true
 	svc.In, svc.Asks = append(svc.In, c.mastersRestarted()), append(svc.Asks, c.askSecrets()...)
-	svc.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
+	svc.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		losesLog := state.LosesLog(facts[n.Host.Name], d.Service, workDir, c.othersServe(n, facts))
 		return plan.Impossible(cmp.Or(losesLog, c.tooOld(facts)))
 	})

@@ -98,7 +98,7 @@ func (j Job) Undeclared(f plan.Facts, next *providers.Instance, b *app.JobSpec) 
 	now, _, _ := j.read(f) // Compare reports why there is no answer
 	j.def, j.hidden = w.Def, w.Hidden
 	for _, d := range j.differs(now, nil) {
-		if d.Before != "" || d.Secret {
+		if d.Before != "" || d.Secret() {
 			fields = append(fields, d.Field)
 		}
 	}

@@ -83,7 +83,7 @@ func (j Job) Start(known []app.Run, end time.Duration) plan.Operation {
 	request := j.ask("/v1/jobs/" + j.id + "/runs")
 	request.Method = http.MethodPost
 	next := func(f plan.Facts, t steps.Turn) steps.Move {
-		runs, err := j.Runs((&app.Replay{Facts: f}).Ask)
+		runs, err := j.Runs(f.Ask)
 		switch r := app.Begun(runs, known); {
 		case err != nil:
 			return steps.Move{State: err.Error()}
@@ -94,7 +94,7 @@ func (j Job) Start(known []app.Run, end time.Duration) plan.Operation {
 		}
 		return steps.Move{State: "it hasn't begun"}
 	}
-	return steps.Call{What: "run the job " + j.id, Watch: app.QueriesOf(j.Runs), Next: next, Timeout: end}
+	return steps.Call{What: "run the job " + j.id, Watch: plan.QueriesOf(j.Runs), Next: next, Timeout: end}
 }
 
 // Stop implements app.Job.
@@ -102,14 +102,14 @@ func (j Job) Stop(r app.Run) plan.Operation {
 	request := j.ask("/v1/jobs/" + j.id + "/runs/" + r.ID + "/actions/stop")
 	request.Method = http.MethodPost
 	next := func(f plan.Facts, t steps.Turn) steps.Move {
-		runs, err := j.Runs((&app.Replay{Facts: f}).Ask)
+		runs, err := j.Runs(f.Ask)
 		active := slices.ContainsFunc(runs, func(x app.Run) bool { return x.ID == r.ID && x.Active() })
 		if t.Sent > 0 || err == nil && !active {
 			return steps.Move{Done: true}
 		}
 		return steps.Move{Send: &request}
 	}
-	return steps.Call{What: "stop run " + r.ID, Watch: app.QueriesOf(j.Runs), Next: next}
+	return steps.Call{What: "stop run " + r.ID, Watch: plan.QueriesOf(j.Runs), Next: next}
 }
 
 // Tasks implements app.Workload. Metronome starts each run as the app /JOB/RUN of the Marathon that

@@ -165,7 +165,7 @@ func (c routeChange) edits(named bool) (edits []plan.Edit) {
 		block = fmt.Sprintf("route %q", c.after.Name())
 	}
 	for _, a := range routeAttributes {
-		d := plan.Delta{Before: a.of(c.before), After: a.of(c.after), Secret: a.secret}
+		d := plan.Delta{Before: a.of(c.before), After: a.of(c.after), Secrecy: plan.Secret.If(a.secret)}
 		if d.Before != d.After && (!a.secret || d.Before != "" && d.After != "") {
 			d.Field = strings.TrimSuffix(block+"."+a.name, ".")
 			edits = append(edits, plan.Edit{Delta: d, Public: !a.secret})

@@ -71,7 +71,7 @@ func (f *forecast) unreadLabels(c appChange) []plan.Effect {
 	e := labelsUnread.On("the addresses of "+c.App.Name,
 		"possibly, because its labels change and the proxy on "+f.lane+" wasn't read",
 		"Include the hosts of the proxy in the plan.")
-	_, answered := f.q.Facts(f.lane, steps.File{Path: statePath, Content: mostBytes})
+	_, answered := f.q.Ask(f.lane, steps.File{Path: statePath, Content: mostBytes})
 	if !answered && slices.Contains(f.q.Hosts, f.lane) {
 		e = e.Assumed("the proxy on " + f.lane + " didn't answer")
 	}

@@ -117,7 +117,7 @@ func appChanges(q *plan.Inquiry) (out []appChange) {
 // load decodes a file on the host. It reports whether it could, or there is no such file.
 func (f *forecast) load(path string, into any) bool {
 	query := steps.File{Path: path, Content: mostBytes}
-	facts, _ := f.q.Facts(f.lane, query)
+	facts, _ := f.q.Ask(f.lane, query)
 	have, read := query.In(facts)
 	return read && have.Error == "" && (have.Kind == steps.Absent || json.Unmarshal(have.Content, into) == nil)
 }
@@ -216,7 +216,7 @@ func (f *forecast) isNew() bool { return f.files[tablePath].Change.Action == pla
 // followers returns the digests of the program before and after the plan.
 func (f *forecast) followers() (before, after string) {
 	present := steps.File{Path: followerPath, Digest: true}
-	facts, _ := f.q.Facts(f.lane, present)
+	facts, _ := f.q.Ask(f.lane, present)
 	have, _ := present.In(facts)
 	c, changes := f.files[followerPath]
 	if !changes {
@@ -233,7 +233,7 @@ func (f *forecast) followers() (before, after string) {
 // kept returns the copy that a rollback restores, with up to size bytes of its content.
 func (f *forecast) kept(op steps.Restore, size int) steps.FileFact {
 	query := steps.Kept{Path: op.Path, Dir: op.From, Content: size}
-	facts, _ := f.q.Facts(f.lane, query)
+	facts, _ := f.q.Ask(f.lane, query)
 	answer, _ := query.In(facts)
 	return answer.File
 }
@@ -300,7 +300,7 @@ func (f *forecast) ask(p app.AppPlatform) app.Ask {
 		host = hosts[0]
 	}
 	return func(qs ...plan.Query) (plan.Facts, error) {
-		facts, _ := f.q.Facts(host, qs...)
-		return (&app.Replay{Facts: facts}).Ask(qs...)
+		facts, _ := f.q.Ask(host, qs...)
+		return facts.Ask(qs...)
 	}
 }

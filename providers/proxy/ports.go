@@ -41,7 +41,7 @@ func (f *forecast) occupied() (out []plan.Effect) {
 		if slices.Contains(present, port) || f.freed(port) {
 			continue
 		}
-		facts, _ := f.q.Facts(f.lane, listening)
+		facts, _ := f.q.Ask(f.lane, listening)
 		sockets, _ := listening.In(facts)
 		bind := f.after.owners[":"+strconv.Itoa(port)].Bind
 		oneAddress := isOneAddress(bind) || bind == "" && isOneAddress(f.after.settings.Address)

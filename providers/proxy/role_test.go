@@ -28,14 +28,14 @@ func TestTheDaemonThatHangsIsNamed(t *testing.T) {
 	} {
 		status, _ := json.Marshal(table.Status{At: now.Add(-c.statusAge)})
 		running := steps.ServiceFact{Loaded: true, Active: "active", Sub: "running", StartedAt: now.Add(-c.startAge)}
-		h := follower.Health(plan.Facts{
+		h := follower.Health(plan.Input{Facts: plan.Facts{
 			follower.Check.Output().Key():              steps.OutputFact{Status: 1},
 			steps.Service{Name: followerService}.Key(): running,
 			steps.Service{Name: haproxyService}.Key():  running,
 			steps.Clock{}.Key():                        steps.ClockFact{Now: now},
 			statusFile.Key():                           steps.FileFact{Content: status},
 			steps.Probe("http://127.0.0.1:80").Key():   steps.TCPFact{Open: true, Late: c.silent},
-		})
+		}})
 		if h.Hung != c.hung {
 			t.Errorf("%s: %+v", name, h)
 		}

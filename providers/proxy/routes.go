@@ -214,7 +214,7 @@ func (s routes) describe(c *plan.Change, f plan.Facts) {
 	if len(deltas) > 0 || have.Kind == steps.Absent {
 		c.Deltas = deltas
 	} else if list.Sensitive() {
-		c.Deltas = []plan.Delta{{Field: "content", Secret: true}}
+		c.Deltas = []plan.Delta{{Field: "content", Secrecy: plan.Secret}}
 	}
 }
 

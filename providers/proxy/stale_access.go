@@ -28,7 +28,7 @@ func (s staleAccess) guard(r *plan.Resource) {
 			earlier(c, in)
 		}
 		if c.Risk.Tasks > 0 && (in.Partial || s.early) {
-			c.Finders = append(c.Finders, s)
+			c.Guards = append(c.Guards, s)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func (s staleAccess) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 		if !s.early && slices.ContainsFunc(q.PlannedOn(t.Lane), isFollower) {
 			continue
 		}
-		f, _ := q.FactsBeyond(t.Lane, p.presentPlatforms())
+		f, _ := q.AskBeyond(t.Lane, p.presentPlatforms())
 		have, _ := p.presentPlatforms().In(f)
 		var present []feed.Access
 		_ = json.Unmarshal(have.Content, &present) // the declared file has no content here

@@ -148,8 +148,9 @@ func (s *Source) Programs(lane string, first Program, r *plan.Resource) {
 		b.Here = b.Here || h == lane
 		r.Needs = append(r.Needs, plan.Key(s.Addr+".build", h))
 	}
-	r.Spec, r.Refuse = b, b.refuse(lane)
+	r.Spec = b
+	r.Refuse(b.refuse(lane))
 	if b.Here {
-		r.Needs, r.Refuse = []string{plan.Key(s.Addr+".build", lane)}, nil
+		r.Needs, r.Guards = []string{plan.Key(s.Addr+".build", lane)}, nil
 	}
 }

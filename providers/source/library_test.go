@@ -114,8 +114,8 @@ func TestCRAMMD5(t *testing.T) {
 		for _, op := range spec.Diff(in).Ops {
 			got += op.(steps.Install).Packages[0].Name
 		}
-		if got != c.want || (spec.Check(in) != nil) != (got != "") {
-			t.Errorf("%+v: it installs %q, and doctor says %v", c, got, spec.Check(in))
+		if got != c.want || (spec.check(in) != nil) != (got != "") {
+			t.Errorf("%+v: it installs %q, and doctor says %v", c, got, spec.check(in))
 		}
 	}
 }

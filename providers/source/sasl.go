@@ -59,10 +59,9 @@ func (s CRAMMD5) Diff(in plan.Input) plan.Change {
 		Why: []string{withoutCRAMMD5}, Ops: []plan.Operation{installs([]string{name})}}
 }
 
-func (CRAMMD5) CheckQueries() []plan.Query { return nil }
+func (s CRAMMD5) Checks() plan.StatusReporter { return plan.Reporter(s.check) }
 
-// Check implements plan.Checker.
-func (s CRAMMD5) Check(in plan.Input) []plan.Report {
+func (s CRAMMD5) check(in plan.Input) []plan.Report {
 	name := s.lacking(in)
 	if name == "" {
 		return nil

@@ -38,7 +38,7 @@ func (c listedContainer) name() string { return strings.TrimPrefix(cmp.Or(c.Name
 // attachedOn lists the attached containers of a host. An engine that doesn't answer runs no containers.
 func (s *Swarm) attachedOn(q *plan.Inquiry, lane string) (list []attached) {
 	askContainers, askNetworks := s.local("/containers/json"), s.local("/networks")
-	f, _ := q.Facts(lane, askContainers, askNetworks)
+	f, _ := q.Ask(lane, askContainers, askNetworks)
 	containers, _ := Read[[]listedContainer](f, askContainers)
 	networks, _ := Read[[]struct{ Name, Scope, Driver string }](f, askNetworks)
 	for _, c := range containers {
@@ -75,7 +75,7 @@ func (s *Swarm) Guests(q *plan.Inquiry, f plan.Facts) (guests []Guest) {
 		return nil
 	}
 	for _, n := range s.Nodes {
-		known, _ := q.FactsBeyond(n.Name)
+		known, _ := q.AskBeyond(n.Name)
 		for _, c := range s.attachedOn(q, n.Name) {
 			// A container block ends with a destroy.
 			if unit, _ := (steps.Service{Name: c.name}).In(known); !unit.Loaded || !q.Destroy {
@@ -94,7 +94,7 @@ func (s *Swarm) guest(q *plan.Inquiry, host string, c attached) Guest {
 		}
 	}
 	ask := s.local("/containers/" + c.id + "/json")
-	f, _ := q.Facts(host, ask)
+	f, _ := q.Ask(host, ask)
 	details, _ := Read[inspected](f, ask) // it may just have ended
 	g := Guest{Name: c.name, Host: host, Names: map[string][]string{}, Env: details.Config.Env,
 		Command: slices.Concat(details.Config.Entrypoint, details.Config.Cmd)}
@@ -106,9 +106,9 @@ func (s *Swarm) guest(q *plan.Inquiry, host string, c attached) Guest {
 
 func (c attached) networks() []string { return slices.Sorted(maps.Keys(c.addresses)) }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (a attachments) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane)
+	f, _ := q.Ask(lane)
 	for _, c := range a.swarm.attachedOn(q, lane) {
 		// The service of a container block starts it again, and ends with a destroy.
 		unit, _ := steps.Service{Name: c.name}.In(f)
@@ -153,11 +153,11 @@ type networkUsers struct {
 	network string
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (u networkUsers) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	ask := u.swarm.local("/containers/json?all=1")
 	for _, n := range u.swarm.Nodes {
-		f, _ := q.FactsBeyond(n.Name, ask)
+		f, _ := q.AskBeyond(n.Name, ask)
 		containers, _ := Read[[]listedContainer](f, ask) // a node that is down must not block the plan
 		for _, c := range containers {
 			if _, joined := c.NetworkSettings.Networks[u.network]; !joined || c.Labels[serviceLabel] != "" {
@@ -214,7 +214,7 @@ var addressReused = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // restored manager hands out their addresses again. It asks the workers, so it needs no quorum.
 func (c comparison) newerAttachments() (effects []plan.Effect) {
 	for _, n := range c.Swarm.Nodes {
-		f, _ := c.q.FactsBeyond(n.Name, c.Swarm.local("/info"))
+		f, _ := c.q.AskBeyond(n.Name, c.Swarm.local("/info"))
 		own, _ := c.Swarm.engine(n.Name, f)
 		reserved := c.then.NodeStates[own.Swarm.NodeID].Attachments
 		if n.Name == c.lane || reserved == nil {

@@ -22,7 +22,7 @@ func (o operator) becomeWorker(c *plan.Change, me node) {
 		return steps.Move{Done: me.ready(), State: "the managers list the node as " + me.Status.State}
 	}))
 	if !o.Swarm.Nodes[declared].Drained {
-		c.Finders = append(c.Finders, demotion{o, me})
+		c.Guards = append(c.Guards, demotion{o, me})
 	}
 }
 
@@ -36,7 +36,7 @@ type demotion struct {
 	me       node
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (d demotion) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	w, all, _ := d.operator.survey(q, lane)
 	staying := workload{tasks: w.tasks}

@@ -50,7 +50,7 @@ func (d departure) Diff(in plan.Input) plan.Change {
 	}
 	if c.Action == plan.Delete && d.claim.Kind == nodeClaim {
 		c.Ends = append(c.Ends, docker.LeavesSwarm)
-		c.Finders = append(c.Finders, attachments{d.swarm, permanent})
+		c.Guards = append(c.Guards, attachments{d.swarm, permanent})
 	}
 	c.Cluster = id
 	return c
@@ -128,7 +128,7 @@ func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) 
 	case kind == nodeClaim:
 		c.Ops = append(c.Ops, o.leave(true))
 		c.Ends = []plan.End{{Kind: nodeClaim, ID: own.Swarm.NodeID, Shared: true}}
-		c.Finders = append(c.Finders, dissolution{o, own})
+		c.Guards = append(c.Guards, dissolution{o, own})
 		if !ours {
 			c.Ops = append(c.Ops, optional(o.remove(own.Swarm.NodeID)))
 		}
@@ -145,7 +145,7 @@ func (o operator) dissolve(c *plan.Change, kind string, own info, f plan.Facts) 
 // Find implements plan.UserFinder: the users of a swarm are the services of others.
 func (o operator) Find(q *plan.Inquiry, lane string) (users []plan.User, unknown string) {
 	list := o.Swarm.local("/services")
-	f, _ := q.Facts(lane, list)
+	f, _ := q.Ask(lane, list)
 	services, err := Read[[]service](f, list)
 	if err != nil {
 		return nil, err.Error()

@@ -61,7 +61,7 @@ func (d dissolution) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	if leader, found := all.find(node.leads); !found || leader.ID != d.own.Swarm.NodeID {
 		return nil
 	}
-	f, _ := q.Facts(lane, s.askObjects()...)
+	f, _ := q.Ask(lane, s.askObjects()...)
 	effects := s.foreignObjects(f)
 	for _, x := range w.services {
 		effects = append(effects, foreignServiceEnds.On("the service "+x.Spec.Name, endsWithSwarm, ""))

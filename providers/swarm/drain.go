@@ -32,7 +32,7 @@ func (o operator) drain(c *plan.Change, in plan.Input, own info, away absence) s
 	if v.named {
 		c.Effects = append(c.Effects, v.dataAndPorts(w, all)...)
 	}
-	c.Finders = append(c.Finders, v)
+	c.Guards = append(c.Guards, v)
 	d := draining{operator: o, id: id, before: w.shortfalls(),
 		mayKill: o.Swarm.rules.mayKill || c.Risk.Level == plan.Kills}
 	d.unfinished, d.moving = map[string]bool{}, map[string]service{}
@@ -183,14 +183,14 @@ func (e engineClient) EngineRestarts(c *plan.Change, in plan.Input) {
 	if daemon.Starts(c.Ops) {
 		before, after := e.m.aroundRestart(c, in)
 		c.Ops = slices.Concat(before, c.Ops, after)
-		c.Finders = append(c.Finders, attachments{e.m.Swarm, brief})
+		c.Guards = append(c.Guards, attachments{e.m.Swarm, brief})
 	}
 }
 
 // Evacuate implements daemon.Evacuator.
 func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	e.Ops, e.Started = m.aroundRestart(&e.Change, in)
-	e.Restarted = []plan.EffectFinder{attachments{m.Swarm, brief}}
+	e.Restarted = []plan.Guard{attachments{m.Swarm, brief}}
 	own, _ := m.Swarm.engine(m.Node.Name, in.Facts)
 	v := m.Swarm.view(in.Lanes)
 	me, listed := v.nodes.of(m.Node, own)
@@ -202,7 +202,7 @@ func (m member) Evacuate(in plan.Input) (e daemon.Evacuation) {
 	e.Notes = append(e.Notes, fmt.Sprintf("the node returns to service as declared: its availability goes "+
 		"from %q to %q", me.Spec.Availability, after.Spec.Availability))
 	e.Transition = nodeEdit{me, after}
-	e.Returned = []plan.EffectFinder{nodeChange{operator{m, v.api}, me, after}}
+	e.Returned = []plan.Guard{nodeChange{operator{m, v.api}, me, after}}
 	return e
 }
 

@@ -21,7 +21,7 @@ type nodeChange struct {
 // edit tells the finders of all changes that a node gets other settings, and adds its evictions.
 func (o operator) edit(c *plan.Change, before, after node) {
 	c.Transition = nodeEdit{before, after}
-	c.Finders = append(c.Finders, nodeChange{o, before, after})
+	c.Guards = append(c.Guards, nodeChange{o, before, after})
 }
 
 // mayEvict adds the evictions of a node to its change. It also has the tasks read, so that the node's gate waits for
@@ -30,11 +30,11 @@ func (o operator) mayEvict(c *plan.Change, in plan.Input, before, after node) {
 	o.edit(c, before, after)
 	host, answers := providers.First(o.Swarm.Managers, func(host string) bool { return in.Lanes[host] != nil })
 	if _, err := o.Swarm.workload(in.Lanes); err != nil && answers {
-		c.Wants = map[string][]plan.Query{host: askWorkload(o.Swarm.API())}
+		in.Ask(host, askWorkload(o.Swarm.API())...)
 	}
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (v nodeChange) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	w, all, listed := v.operator.survey(q, lane)
 	switch {

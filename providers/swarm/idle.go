@@ -159,7 +159,7 @@ func (s *Swarm) hasFiles(q *plan.Inquiry, host, service string, m mount) bool {
 	}
 	type volume struct{ Name string }
 	ask := s.local("/volumes")
-	f, _ := q.FactsBeyond(host, ask)
+	f, _ := q.AskBeyond(host, ask)
 	have, err := Read[struct{ Volumes []volume }](f, ask)
 	if err != nil { // a stopped engine keeps its volumes
 		q.Reject(host, ask)
@@ -170,7 +170,7 @@ func (s *Swarm) hasFiles(q *plan.Inquiry, host, service string, m mount) bool {
 // listing is empty for a host that doesn't answer.
 func listing(q *plan.Inquiry, host, dir string) steps.ListingFact {
 	ask := steps.Listing{Path: dir}
-	f, _ := q.FactsBeyond(host, ask)
+	f, _ := q.AskBeyond(host, ask)
 	answer, _ := ask.In(f)
 	return answer
 }

@@ -10,7 +10,7 @@ import (
 // jobTasks returns the unfinished tasks of services in a job mode that match a filter. A workload lacks them.
 func (o operator) jobTasks(q *plan.Inquiry, lane, matching string) []task {
 	ask := Get(o.api, "/tasks"+matching)
-	f, _ := q.Facts(lane, ask)
+	f, _ := q.Ask(lane, ask)
 	tasks, _ := Read[[]task](f, ask) // withoutSurvey reports managers that don't answer
 	return providers.Filter(tasks, func(t task) bool { return t.DesiredState == "complete" && !t.ended() })
 }

@@ -82,7 +82,7 @@ var kernelLacksESP = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	Unchecked: "whether firewalls admit IP protocol 50"}
 
 // Joining returns the finder of the traffic that a service loses in a network. A new service has none to lose.
-func (s *Swarm) Joining(f plan.Facts, name string, isNew bool) plan.EffectFinder {
+func (s *Swarm) Joining(f plan.Facts, name string, isNew bool) plan.Guard {
 	return joining{swarm: s, name: name, network: s.network(f, name), isNew: isNew}
 }
 
@@ -93,7 +93,7 @@ type joining struct {
 	isNew   bool
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (j joining) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, s := range j.network.IPAM.Config {
 		if hosts := j.hostsIn(s); hosts != nil {
@@ -129,7 +129,7 @@ func (j joining) hostsWithoutESP(q *plan.Inquiry) (hosts []string) {
 		return nil
 	}
 	for _, n := range j.swarm.Nodes {
-		f, _ := q.FactsBeyond(n.Name, askESP)
+		f, _ := q.AskBeyond(n.Name, askESP)
 		if answer, asked := askESP.In(f); asked && !answer.Late && answer.Status != 0 {
 			hosts = append(hosts, n.Name)
 		}

@@ -134,10 +134,10 @@ func (m member) enter(in plan.Input) plan.Change {
 	old, stale := v.nodes.find(m.was)
 	if stale {
 		c.Notes = append(c.Notes, "the managers still list its old node "+old.ID+", which is removed first")
-		c.Finders = append(c.Finders, rejoin{o, old})
+		c.Guards = append(c.Guards, rejoin{o, old})
 	}
 	if v.nodes != nil {
-		c.Finders = append(c.Finders, nodeChange{o, node{}, m.applied(node{}).withRole(roleWorker)})
+		c.Guards = append(c.Guards, nodeChange{o, node{}, m.applied(node{}).withRole(roleWorker)})
 	}
 	if stale || v.nodes == nil && len(v.members) > 0 {
 		c.Ops = append(c.Ops, o.remove(""))
@@ -178,9 +178,9 @@ func (m member) unlisted(in plan.Input, own info, v view) plan.Change {
 	}
 	o := m.operator(in.Lanes)
 	return plan.Change{Action: plan.Replace, Why: []string{"somebody removed its node from the swarm"},
-		Deltas:  []plan.Delta{{Field: "state", Before: "removed", After: active}},
-		Finders: []plan.EffectFinder{attachments{m.Swarm, permanent}},
-		Ops:     []plan.Operation{o.leave(true), o.remove(""), o.join(), o.configure(nil)}}
+		Deltas: []plan.Delta{{Field: "state", Before: "removed", After: active}},
+		Guards: []plan.Guard{attachments{m.Swarm, permanent}},
+		Ops:    []plan.Operation{o.leave(true), o.remove(""), o.join(), o.configure(nil)}}
 }
 
 // adjust compares a node that the managers list.
@@ -243,7 +243,7 @@ func (r role) compare(in plan.Input) plan.Change {
 		o.mayEvict(&c, in, me, me.withRole(roleManager))
 	} else if v.nodes != nil {
 		joined := r.m.applied(node{})
-		c.Finders = append(c.Finders, nodeChange{o, joined.withRole(roleWorker), joined})
+		c.Guards = append(c.Guards, nodeChange{o, joined.withRole(roleWorker), joined})
 	}
 	return c
 }

@@ -59,7 +59,7 @@ func (o object) change(in plan.Input) plan.Change {
 	case Network:
 		c.Deltas = append(c.Deltas, o.network.deltas()...)
 	case Secret:
-		c.Deltas = append(c.Deltas, plan.Delta{Field: "value", Secret: true})
+		c.Deltas = append(c.Deltas, plan.Delta{Field: "value", Secrecy: plan.Secret})
 	case Config:
 		c.Deltas = append(c.Deltas, value)
 	}
@@ -190,7 +190,7 @@ func (s *Swarm) deletion(f plan.Facts, choose selector, planned bool) plan.Chang
 		}
 		c.Deltas = append(c.Deltas, plan.Delta{Field: string(l.kind), Before: l.Name})
 		if l.kind == Network && l.Attachable {
-			c.Finders = append(c.Finders, networkUsers{s, l.Name})
+			c.Guards = append(c.Guards, networkUsers{s, l.Name})
 		}
 	}
 	if len(c.Deltas) == 0 {

@@ -29,10 +29,10 @@ func (s *Swarm) groups(in *providers.Instance, policy rolling.Policy, tasks *pla
 }
 
 // health judges a node by its own word, and by that of the managers.
-func (s *Swarm) health(serves func(plan.Facts) bool) func(string, map[string]plan.Facts) plan.Health {
-	return func(host string, lanes map[string]plan.Facts) plan.Health {
-		h := plan.Health{State: plan.Serves, Why: s.fault(host, lanes)}
-		if !serves(lanes[host]) {
+func (s *Swarm) health(serves func(plan.Facts) bool) func(plan.Input) plan.Health {
+	return func(in plan.Input) plan.Health {
+		h := plan.Health{State: plan.Serves, Why: s.fault(in.Lane, in.Lanes)}
+		if !serves(in.Facts) {
 			h.State = plan.Down
 		} else if h.Why != "" {
 			h.State = plan.Uncounted

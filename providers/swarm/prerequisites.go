@@ -61,7 +61,7 @@ func (s *Swarm) otherImages(q *plan.Inquiry, spec ServiceSpec, from string, othe
 		if !declared || own == "" {
 			continue
 		}
-		f, _ := q.FactsBeyond(host, s.askImage(image))
+		f, _ := q.AskBeyond(host, s.askImage(image))
 		if there, err := Read[storedImage](f, s.askImage(image)); err == nil && there.ID != own {
 			hosts = append(hosts, host)
 		}
@@ -133,14 +133,14 @@ func (s *Swarm) obstacle(q *plan.Inquiry, spec ServiceSpec, from, to string) str
 // kindOf says what a path is on a host. A dangling link is absent, and what can't be read is steps.Other.
 func kindOf(q *plan.Inquiry, host, path string) steps.Kind {
 	ask := steps.File{Path: path}
-	f, _ := q.FactsBeyond(host, ask)
+	f, _ := q.AskBeyond(host, ask)
 	have, read := ask.In(f)
 	if !read || have.Error != "" {
 		return steps.Other
 	}
 	if have.Kind == steps.Symlink {
 		exists := steps.Output{Script: "[ -e " + steps.Quote(path) + " ]"}
-		f, _ = q.FactsBeyond(host, exists)
+		f, _ = q.AskBeyond(host, exists)
 		if answer, asked := exists.In(f); asked && !answer.Late && answer.Status != 0 {
 			return steps.Absent
 		}
@@ -152,11 +152,11 @@ func kindOf(q *plan.Inquiry, host, path string) steps.Kind {
 func (s *Swarm) missingNetwork(q *plan.Inquiry, spec ServiceSpec, from, to string) string {
 	for _, joined := range spec.TaskTemplate.Networks {
 		ask := s.local("/networks/" + joined.Target)
-		f, _ := q.Facts(from, ask)
+		f, _ := q.Ask(from, ask)
 		network, _ := Read[struct{ ConfigFrom struct{ Network string } }](f, ask)
 		if name := network.ConfigFrom.Network; name != "" {
 			ask = s.local("/networks/" + name)
-			f, _ = q.FactsBeyond(to, ask)
+			f, _ = q.AskBeyond(to, ask)
 			if answer, _ := ask.In(f); answer.Status == http.StatusNotFound {
 				return to + " lacks the config-only network " + name
 			}
@@ -181,7 +181,7 @@ func (s *Swarm) takenPort(q *plan.Inquiry, spec ServiceSpec, host string) string
 			continue
 		}
 		ask, wanted := s.local("/containers/json"), daemon.Port{Number: p.PublishedPort, UDP: p.Protocol == "udp"}
-		f, _ := q.FactsBeyond(host, ask, wanted.Sockets())
+		f, _ := q.AskBeyond(host, ask, wanted.Sockets())
 		containers, _ := Read[[]container](f, ask)
 		sockets, _ := wanted.Sockets().In(f)
 		c, published := providers.First(containers, func(c container) bool {
@@ -213,7 +213,7 @@ func (s *Swarm) localImage(q *plan.Inquiry, image, host string) string {
 	if image == "" || strings.Contains(image, "@") {
 		return ""
 	}
-	f, _ := q.Facts(host, s.askImage(image))
+	f, _ := q.Ask(host, s.askImage(image))
 	if have, err := Read[storedImage](f, s.askImage(image)); err == nil && len(have.RepoDigests) == 0 {
 		return have.ID
 	}
@@ -225,7 +225,7 @@ func (s *Swarm) lacksImage(q *plan.Inquiry, image, from, to string) bool {
 	if s.localImage(q, image, from) == "" {
 		return false
 	}
-	f, _ := q.FactsBeyond(to, s.askImage(image))
+	f, _ := q.AskBeyond(to, s.askImage(image))
 	answer, _ := s.askImage(image).In(f)
 	return answer.Status == http.StatusNotFound
 }

@@ -20,7 +20,7 @@ type rejoin struct {
 	old      node
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (r rejoin) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	next := r.operator.applied(node{})
 	next.Description = r.old.Description

@@ -18,8 +18,8 @@ import (
 )
 
 // reverts implements daemon.Store.Reverts.
-func (m member) reverts(then backupfile.Entry) []plan.EffectFinder {
-	return []plan.EffectFinder{restoration{m, then}}
+func (m member) reverts(then backupfile.Entry) []plan.Guard {
+	return []plan.Guard{restoration{m, then}}
 }
 
 // restoration finds what a swarm loses when it goes back to a backup.
@@ -28,7 +28,7 @@ type restoration struct {
 	then backupfile.Entry
 }
 
-// Effects implements plan.EffectFinder. The backups of earlier releases record no nodes, objects or workloads.
+// Effects implements plan.Guard. The backups of earlier releases record no nodes, objects or workloads.
 func (r restoration) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	c := r.compare(q, lane)
 	if r.then.Nodes != nil {
@@ -63,7 +63,7 @@ type comparison struct {
 func (r restoration) compare(q *plan.Inquiry, lane string) comparison {
 	c := comparison{restoration: r, q: q, lane: lane, backup: r.then.Workloads[r.Swarm.Name]}
 	s := r.Swarm
-	c.facts, _ = q.Facts(lane, append(s.askObjectLists(), s.local("/networks"), s.local("/info"), s.local("/swarm"))...)
+	c.facts, _ = q.Ask(lane, append(s.askObjectLists(), s.local("/networks"), s.local("/info"), s.local("/swarm"))...)
 	c.now, c.nodes, c.listed = surveyAt(q, lane, s.localAPI())
 	c.restored = c.nodes.revertedTo(r.then.NodeStates)
 	return c

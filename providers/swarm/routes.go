@@ -47,7 +47,7 @@ func targetOf(b table.Backend, targets []census.Target) census.Target {
 }
 
 // DivertedRoutes finds the routes that lead to another port after an update, until the proxies get their new routes.
-func (s *Swarm) DivertedRoutes(u Update) plan.EffectFinder {
+func (s *Swarm) DivertedRoutes(u Update) plan.Guard {
 	return diversion{swarm: s, service: u.From.Name, from: u.From.targets(), to: u.To.targets()}
 }
 
@@ -60,7 +60,7 @@ type diversion struct {
 	reverts  bool // a restore or a rollback, whose ports aren't the declared ones
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (d diversion) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	if d.service == "" || slices.Equal(d.from, d.to) {
 		return nil
@@ -69,7 +69,7 @@ func (d diversion) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	d.reverts = d.restores || q.Rollback
 	named := map[string]bool{}
 	for _, host := range d.swarm.Proxies {
-		f, _ := q.FactsBeyond(host, proxyTable)
+		f, _ := q.AskBeyond(host, proxyTable)
 		file, _ := proxyTable.In(f)
 		var routes table.Table
 		_ = json.Unmarshal(file.Content, &routes) // a proxy that is new or down must not block the plan

@@ -34,7 +34,7 @@ func TestRoutesThatOutliveTheirPorts(t *testing.T) {
 			`[{"Spec": {"Name": "web", "TaskTemplate": {"ContainerSpec": {"Labels": {%q: %q}}}}}]`,
 			relay.PortsLabel, "["+both+"]")},
 	}
-	found := func(finder plan.EffectFinder) string {
+	found := func(finder plan.Guard) string {
 		var names []string
 		q := &plan.Inquiry{Known: map[string]plan.Facts{"p1": f, "p2": f}, Missing: map[string][]plan.Query{}}
 		for _, e := range finder.Effects(q, "p1") {
@@ -42,7 +42,7 @@ func TestRoutesThatOutliveTheirPorts(t *testing.T) {
 		}
 		return strings.Join(names, "; ")
 	}
-	restoring := func(backup []census.Workload) plan.EffectFinder {
+	restoring := func(backup []census.Workload) plan.Guard {
 		m := member{Swarm: s}
 		return restoration{m, backupOf(m, nil, backup)}
 	}

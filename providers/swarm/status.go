@@ -17,7 +17,6 @@ import (
 var (
 	_ plan.StatusReporter = member{}
 	_ plan.StatusReporter = settings{}
-	_ plan.Checker        = member{}
 )
 
 func field(name, text string) plan.ReportField {
@@ -165,6 +164,4 @@ func (m member) ports() reach.Ports {
 	return p
 }
 
-func (m member) CheckQueries() []plan.Query { return m.ports().Queries() }
-
-func (m member) Check(in plan.Input) []plan.Report { return m.ports().Check(in) }
+func (m member) Checks() plan.StatusReporter { return m.ports() }

@@ -32,7 +32,7 @@ type nodeVolume struct {
 // volumeOn returns the zero value for a missing volume, which Docker creates as its mount says.
 func (s *Swarm) volumeOn(q *plan.Inquiry, host, name string) nodeVolume {
 	ask := s.local("/volumes/" + name)
-	f, _ := q.FactsBeyond(host, ask)
+	f, _ := q.AskBeyond(host, ask)
 	have, _ := Read[nodeVolume](f, ask)
 	return have
 }

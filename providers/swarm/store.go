@@ -71,7 +71,7 @@ func (m member) store(e *docker.Engine) daemon.Store {
 			"managers for 30 s counts as down, and its tasks are replaced; see docs/operate/backup.md. For up to a " +
 			"minute after the restore, tasks on workers may not reach those on the manager through overlay networks.",
 	}
-	s.Interrupts = []plan.EffectFinder{e.Interruption(m.Node.Name), interruption{m}}
+	s.Interrupts = []plan.Guard{e.Interruption(m.Node.Name), interruption{m}}
 	s.Queries = append(s.Queries, m.Swarm.askObjectLists()...)
 	s.Reverts = m.reverts
 	if m.Swarm.rules.autolock.V {
@@ -85,7 +85,7 @@ type interruption struct{ m member }
 
 func (i interruption) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	m := i.m
-	f, _ := q.Facts(lane, m.Swarm.local("/info"))
+	f, _ := q.Ask(lane, m.Swarm.local("/info"))
 	own, _ := Read[info](f, m.Swarm.local("/info"))
 	w, all, listed := surveyAt(q, lane, m.Swarm.localAPI())
 	if !listed { // the plan notes that the swarm doesn't answer
@@ -148,7 +148,7 @@ var workerCutOff = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // disconnection finds the workers that can't reconnect to a restored manager. Nothing ends their tasks.
 func (c comparison) disconnection() (effects []plan.Effect) {
 	for _, n := range c.Swarm.Nodes {
-		f, _ := c.q.FactsBeyond(n.Name, c.Swarm.local("/info"), authority)
+		f, _ := c.q.AskBeyond(n.Name, c.Swarm.local("/info"), authority)
 		own, _ := c.Swarm.engine(n.Name, f)
 		then, known := c.then.Nodes[own.Swarm.NodeID]
 		var why string

@@ -18,7 +18,7 @@ func askSurvey(api steps.API) []plan.Query { return append(askWorkload(api), ask
 
 // surveyAt asks one API. Unless it lists everything, the results have what it did answer.
 func surveyAt(q *plan.Inquiry, lane string, api steps.API) (w workload, all nodes, listed bool) {
-	f, _ := q.Facts(lane, askSurvey(api)...)
+	f, _ := q.Ask(lane, askSurvey(api)...)
 	w, err := readWorkload(f, api)
 	all, other := Read[nodes](f, askNodes(api))
 	return w, all, err == nil && other == nil

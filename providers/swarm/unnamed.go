@@ -33,21 +33,21 @@ func (m member) unnamedOf(w workload) unnamedVolumes {
 }
 
 // UnnamedVolumes returns the finders of the data that ends with the tasks of a service on the declared nodes.
-func (s *Swarm) UnnamedVolumes(of ServiceSpec) (finders []plan.EffectFinder) {
+func (s *Swarm) UnnamedVolumes(of ServiceSpec) (finders []plan.Guard) {
 	for _, n := range s.Nodes {
 		finders = append(finders, unnamedVolumes{swarm: s, host: n.Name, services: map[string]ServiceSpec{of.Name: of}})
 	}
 	return finders
 }
 
-// Effects implements plan.EffectFinder. An engine that doesn't answer runs no tasks.
+// Effects implements plan.Guard. An engine that doesn't answer runs no tasks.
 func (u unnamedVolumes) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	type container struct {
 		Labels map[string]string
 		Mounts []struct{ Name, Destination string }
 	}
 	list := u.swarm.local("/containers/json")
-	f, _ := q.FactsBeyond(u.host, list, u.swarm.local("/info"))
+	f, _ := q.AskBeyond(u.host, list, u.swarm.local("/info"))
 	engine, _ := Read[struct{ DockerRootDir string }](f, u.swarm.local("/info"))
 	containers, _ := Read[[]container](f, list)
 	for _, c := range containers {
@@ -130,7 +130,7 @@ func (d Deployment) bypassedByImage(q *plan.Inquiry, host string) (effects []pla
 
 // imageOn returns an image, and whether a host has it.
 func (s *Swarm) imageOn(q *plan.Inquiry, host, image string) (storedImage, bool) {
-	f, _ := q.FactsBeyond(host, s.askImage(image))
+	f, _ := q.AskBeyond(host, s.askImage(image))
 	have, err := Read[storedImage](f, s.askImage(image))
 	return have, err == nil
 }

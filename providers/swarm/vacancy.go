@@ -19,7 +19,7 @@ type vacancy struct {
 	endangered []string
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (v vacancy) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	w, all, listed := v.operator.survey(q, lane)
 	if !listed {

@@ -70,7 +70,7 @@ func (s *Swarm) resolved(q *plan.Inquiry, host string, m mount) mount {
 		dir = &options.Device
 	}
 	if path.IsAbs(*dir) {
-		f, _ := q.FactsBeyond(host, askRealPath(*dir))
+		f, _ := q.AskBeyond(host, askRealPath(*dir))
 		answer, _ := askRealPath(*dir).In(f)
 		*dir = cmp.Or(answer.String(), *dir)
 	}
@@ -210,7 +210,7 @@ func (d Deployment) writers(q *plan.Inquiry, n node, m mount) (names []string) {
 		}
 	}
 	list := d.swarm.local("/containers/json")
-	f, _ := q.FactsBeyond(host, list)
+	f, _ := q.AskBeyond(host, list)
 	containers, _ := Read[[]container](f, list) // an engine that doesn't answer starts no task either
 	for _, c := range containers {
 		var mounts []mount

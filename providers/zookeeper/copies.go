@@ -13,8 +13,8 @@ import (
 
 // copies returns the checks for a server that changes to other directories, and can't get from the other servers
 // what these lack. cfg is the key of its zoo.cfg.
-func (e *ensemble) copies(me member, cfg string) func(plan.Input) []plan.EffectFinder {
-	return func(in plan.Input) (finders []plan.EffectFinder) {
+func (e *ensemble) copies(me member, cfg string) func(plan.Input) []plan.Guard {
+	return func(in plan.Input) (finders []plan.Guard) {
 		keys := e.keysOn(in.Facts)
 		if !slices.Contains(in.Changed, cfg) || keys["dataDir"] == "" || !e.used(in.Facts) ||
 			e.othersServing(me.host, in.Lanes) >= rolling.Quorum(len(e.servers)) {
@@ -55,7 +55,7 @@ func (c dataCopy) query() steps.Output {
 }
 
 func (c dataCopy) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, c.query())
+	f, _ := q.Ask(lane, c.query())
 	answer, _ := c.query().In(f)
 	return c.lost(answer.String())
 }

@@ -47,7 +47,7 @@ func TestOlderCopyNeedsConsent(t *testing.T) {
 		change := plan.Change{Action: plan.Update}
 		voter{copies: e.copies(e.servers[0], "zoo.cfg")}.Weigh(&change, in)
 		lost := ""
-		for _, finder := range change.Finders {
+		for _, finder := range change.Guards {
 			check := finder.(dataCopy)
 			for _, effect := range check.lost(shell(check.query().Script)) {
 				if effect.Needs == plan.AllowDataLoss {

@@ -133,7 +133,7 @@ func hasPackage(f plan.Facts) bool {
 // same data, and the other one would pass the checks of the new one.
 func (e *ensemble) guardService(service *plan.Resource, me member) {
 	service.Asks = append(service.Asks, askProcesses)
-	service.Refuse = func(facts map[string]plan.Facts) *plan.Refusal {
+	service.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		f := facts[me.host]
 		status, _ := srvr(me.client).In(f)
 		unit, _ := e.asksService().In(f)
@@ -146,5 +146,5 @@ func (e *ensemble) guardService(service *plan.Resource, me member) {
 		return plan.Impossiblef("The service %s already runs ZooKeeper on this host, so %s would be a second server on "+
 			"the port %d. To keep %[1]s, name it in an installed block. To replace it, follow the steps in "+
 			"docs/operate/adopt.md.", other.service, e.service, e.clientPort)
-	}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/plantest"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -22,7 +23,7 @@ func TestNoSecondServerOnAPort(t *testing.T) {
 		f := answers(e, c.mode)
 		f[askProcesses.Key()] = steps.OutputFact{Stdout: []byte(c.runs + "|root|/opt/zk/zoo.cfg\n")}
 		f[e.asksService().Key()] = steps.ServiceFact{Active: c.unit}
-		if why := service.Refuse(map[string]plan.Facts{"s0": f}); (why != nil) != c.refused {
+		if why := plantest.Guarded(service, map[string]plan.Facts{"s0": f}); (why != nil) != c.refused {
 			t.Errorf("%s: refused with %v", c.name, why)
 		}
 	}

@@ -20,7 +20,7 @@ var newerKeys = []struct{ key, from string }{
 // guardKeys refuses a zoo.cfg that gains a protection which its server would ignore. Without pkg, the version is that
 // of the running server.
 func (e *ensemble) guardKeys(cfg, pkg *plan.Resource, me member) {
-	cfg.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
+	cfg.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		f := facts[me.host]
 		status, _ := srvr(me.client).In(f)
 		version := release(status.Answer)

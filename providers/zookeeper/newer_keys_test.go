@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/plantest"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -21,9 +22,10 @@ func TestProtectionsThatAServerIgnores(t *testing.T) {
 		{"", "", "secureClientPort", "2281", false},
 	} {
 		e := ensembleOf(1).with(map[string]string{c.key: c.value})
-		cfg := &plan.Resource{Refuse: e.refuse("s0")}
+		cfg := &plan.Resource{}
+		cfg.Refuse(e.refuse("s0"))
 		e.guardKeys(cfg, nil, e.servers[0])
-		why := cfg.Refuse(map[string]plan.Facts{"s0": {
+		why := plantest.Guarded(cfg, map[string]plan.Facts{"s0": {
 			e.running().Key():     steps.FileFact{Kind: steps.Regular, Content: []byte(c.present)},
 			srvr("s0:2181").Key(): steps.TCPFact{Answer: []byte("Zookeeper version: " + c.version + "-4c25, built\n")},
 		}}).Change().Problem()

@@ -62,7 +62,7 @@ func (e *ensemble) resources(in *providers.Instance, b *Block, host *providers.H
 	e.access.Accounts, d.Service.Access = []*daemon.Account{account}, e.access
 	e.addCertificate(d, me)
 	cfg := d.Settings("zoo_cfg", e.zooCfg(me))
-	cfg.Refuse = e.refuse(host.Name)
+	cfg.Refuse(e.refuse(host.Name))
 	e.guardKeys(cfg, pkg, me)
 	if e.binds(me) != "" || len(e.servers) > 1 && keysIn(e.zooCfgOf(me))[listenOnAll] != "true" {
 		daemon.RequireAddress(cfg, me.address)

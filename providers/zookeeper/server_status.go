@@ -18,10 +18,7 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
-var (
-	_ plan.StatusReporter = gate{}
-	_ plan.Checker        = gate{}
-)
+var _ plan.StatusReporter = gate{}
 
 // ports are those on which a server listens, and what it needs of the others. Only the
 // leader listens on its peer port.
@@ -43,9 +40,7 @@ func (e *ensemble) ports(me member) reach.Ports {
 	return p
 }
 
-func (g gate) CheckQueries() []plan.Query { return g.ports.Queries() }
-
-func (g gate) Check(in plan.Input) []plan.Report { return g.ports.Check(in) }
+func (g gate) Checks() plan.StatusReporter { return g.ports }
 
 func (g gate) StatusQueries() []plan.Query {
 	qs := []plan.Query{g.own, g.ensemble.asksService(), g.mntr(), g.ensemble.files()}
@@ -63,7 +58,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		{Name: "mode", Value: string(mode), Text: string(mode)},
 		{Name: "version", Value: release(have.Answer), Text: release(have.Answer)},
 	}}
-	h := g.ensemble.health(g.host, in.Lanes)
+	h := g.ensemble.health(in)
 	r.Service, r.Serves, r.Leads = g.ensemble.addr, h.Counts(), h.Leads
 	switch mode {
 	case Standalone:
@@ -78,7 +73,7 @@ func (g gate) Status(in plan.Input) []plan.Report {
 		h.Why = "it doesn't serve: " + lastSeen(have)
 		d := g.ensemble.daemon()
 		d.Damaged = g.ensemble.data(g.host).Remedy(in.Lanes)
-		d.Report(&r, in.Facts, h)
+		d.Report(&r, in, h)
 	case Follower, Observer:
 		if why := g.ensemble.diverges(have.Answer, in.Lanes); why != "" {
 			r.Findings = append(r.Findings, plan.Finding{Problem: why, Symptom: plan.Advisory,

@@ -24,7 +24,7 @@ type voter struct {
 	spare steps.WaitFor
 	dirs  string // as declared, see dataDirs
 	// copies checks the data in directories that are new to the server.
-	copies func(plan.Input) []plan.EffectFinder
+	copies func(plan.Input) []plan.Guard
 	// ensemble and host tell whether the server has left its ensemble.
 	ensemble *ensemble
 	host     string
@@ -77,7 +77,7 @@ func (v voter) Weigh(c *plan.Change, in plan.Input) {
 		c.Why = []string{why}
 	}
 	if v.copies != nil && c.IsChange() {
-		c.Finders = append(c.Finders, v.copies(in)...)
+		c.Guards = append(c.Guards, v.copies(in)...)
 	}
 	if v.ensemble != nil && daemon.Starts(c.Ops) {
 		v.ensemble.rejoin(v.host, c, in)

@@ -271,7 +271,7 @@ func TestLeaderCountsItsFollowers(t *testing.T) {
 		if ok, last := gate(f); ok != (want == "") || !ok && last != want {
 			t.Errorf("%q: the gate says %v, %s", leader, ok, last)
 		}
-		if got := e.health("s0", map[string]plan.Facts{"s0": f}).Why; got != want {
+		if got := e.health(plan.Input{Lanes: map[string]plan.Facts{"s0": f}}.On("s0")).Why; got != want {
 			t.Errorf("%q: the fault is %q", leader, got)
 		}
 	}

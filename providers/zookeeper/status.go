@@ -67,8 +67,8 @@ func (e *ensemble) askAll() []plan.Query {
 }
 
 // health judges a server. A leaving one isn't asked with srvr: it serves if its service runs.
-func (e *ensemble) health(host string, lanes map[string]plan.Facts) plan.Health {
-	f := lanes[host]
+func (e *ensemble) health(in plan.Input) plan.Health {
+	host, f, lanes := in.Lane, in.Facts, in.Lanes
 	service, _ := e.asksService().In(f)
 	a, asked := e.own(f)
 	mode := ParseMode(a.Answer)
@@ -77,7 +77,7 @@ func (e *ensemble) health(host string, lanes map[string]plan.Facts) plan.Health 
 	case !asked && !service.Running():
 		h.State = plan.Down
 	case a.Late:
-		return e.daemon().Silent(h.As(plan.Down, lastSeen(a)), f, srvr(me.client))
+		return e.daemon().Silent(h.As(plan.Down, lastSeen(a)), in, srvr(me.client))
 	case asked && !mode.serves():
 		return h.As(plan.Down, lastSeen(a))
 	case mode == Silent:
@@ -93,7 +93,7 @@ func (e *ensemble) health(host string, lanes map[string]plan.Facts) plan.Health 
 
 // serving reports whether a server serves by its own word.
 func (e *ensemble) serving(f plan.Facts) bool {
-	return e.health("", map[string]plan.Facts{"": f}).Counts()
+	return e.health(plan.Input{Lanes: map[string]plan.Facts{"": f}}.On("")).Counts()
 }
 
 // electing says that enough servers run for a quorum and none of them serves: they are electing

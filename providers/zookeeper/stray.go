@@ -98,12 +98,10 @@ func (e *ensemble) rejoin(host string, c *plan.Change, in plan.Input) {
 		c.Refusal = e.refuseReturn("the others have no quorum", "Start the others first, or decide")
 		return
 	}
-	c.Wants = map[string][]plan.Query{}
 	var theirs []transaction
 	for _, lane := range append(voters, host) {
-		c.Wants[lane] = []plan.Query{e.logStarts()}
-		if lane != host {
-			theirs = append(theirs, e.transactions(in.Lanes[lane])...)
+		if f, _ := in.Ask(lane, e.logStarts()); lane != host {
+			theirs = append(theirs, e.transactions(f)...)
 		}
 	}
 	own := e.transactions(in.Facts)

@@ -61,7 +61,7 @@ func planValue(plans []*planfile.Outline) cty.Value {
 			}
 			after := map[string]cty.Value{}
 			for _, d := range it.Deltas {
-				if d = d.Redacted(); !d.Secret {
+				if d = d.Redacted(); !d.Secret() {
 					after[d.Field] = cty.StringVal(d.After)
 					fields[d.Field] = append(fields[d.Field], after[d.Field])
 				}

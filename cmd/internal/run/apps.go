@@ -125,7 +125,7 @@ func (s *Session) Act(ctx context.Context, name string, of Act, o plan.Options, 
 func (s *Session) alone(ctx context.Context, r *plan.Resource, spec plan.Spec, o plan.Options, how How) diag.List {
 	one, desired := *r, *s.config.Desired
 	desired.Base = s.config.Desired
-	one.Spec, one.Needs, one.Triggers, one.Refuse = spec, nil, nil, nil
+	one.Spec, one.Needs, one.Triggers, one.Guards = spec, nil, nil, nil
 	desired.Resources, desired.Groups, desired.Sequences = []*plan.Resource{&one}, nil, nil
 	o.Targets, o.Events = []string{string(r.Addr)}, s.view.Event
 	p, ds := s.makePlan(ctx, &desired, o)

@@ -181,8 +181,8 @@ func hostPart(address string) string {
 // addTasks adds the ports of an app's ready tasks. A new task has nothing to be compared with, and may not listen yet.
 // So the way to each port is also compared with those to the app's earlier tasks, on whichever host.
 func (c *clients) addTasks(addr plan.Addr, a app.App, f plan.Facts) {
-	seen, _ := a.Observe(app.Observer{Ask: (&app.Replay{Facts: f}).Ask}) // the app's own report tells of an error
-	ports := map[string]int{}                                            // by task
+	seen, _ := a.Observe(app.Observer{Ask: f.Ask}) // the app's own report tells of an error
+	ports := map[string]int{}                      // by task
 	for _, e := range seen.Endpoints {
 		host := c.hosts[hostPart(e.Address)]
 		if host == "" || !e.Ready {

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
@@ -39,9 +41,6 @@ type bystanders interface {
 // mostLogs limits the apps whose logs are read: each takes three requests.
 const mostLogs = 10
 
-// mostRounds limits the further readings. The longest chain leads from a list of tasks to the end of a log.
-const mostRounds = 5
-
 func (o *opened) diagnosis(facts map[string]plan.Facts, now time.Time) *diagnosis {
 	d := &diagnosis{facts: facts, now: now, hosts: map[string]string{}, differs: o.config.Differs,
 		logs: map[string]bool{}}
@@ -53,23 +52,23 @@ func (o *opened) diagnosis(facts map[string]plan.Facts, now time.Time) *diagnosi
 	return d
 }
 
-// of returns the reports of one reporter. It performs no I/O.
-func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
-	in := plan.Input{Facts: d.facts[r.Lane], Lanes: d.facts}
+// of returns the reports of one reporter. It performs no I/O. missing may be nil.
+func (d *diagnosis) of(r *plan.Resource, missing plan.Missing) (out []plan.Report) {
+	in := plan.Input{Lanes: d.facts, Missing: missing}.On(r.Lane)
 	switch spec := r.Spec.(type) {
 	case app.Resource:
 		report := plan.Report{Kind: app.Apps, Name: strings.TrimPrefix(string(r.Addr), "app."), Unknown: true}
 		if in.Facts != nil && spec.Written == nil {
-			report = app.DiagnoseUndeclared(spec.App, in.Facts, d.observer(r.Lane, spec.App))
+			report = app.DiagnoseUndeclared(spec.App, d.observer(in, spec.App))
 		} else if in.Facts != nil {
-			report = spec.Diagnose(r.Addr, in.Facts, d.observer(r.Lane, spec.App), d.differs)
+			report = spec.Diagnose(r.Addr, d.observer(in, spec.App), d.differs)
 		}
 		out = append(out, report)
 	case bystanders:
 		for _, a := range spec.Undeclared(in.Facts) {
-			out = append(out, app.DiagnoseUndeclared(a, in.Facts, d.observer(r.Lane, a)))
+			out = append(out, app.DiagnoseUndeclared(a, d.observer(in, a)))
 		}
-		out = append(out, spec.Room(in.Facts, d.observer(r.Lane, nil).Host)...)
+		out = append(out, spec.Room(in.Facts, d.observer(in, nil).Host)...)
 	default:
 		if l := d.ledgers[r.Lane]; l != nil && r.NotAHost {
 			if entry, known := l.Owned[string(r.Addr)]; known {
@@ -84,10 +83,9 @@ func (d *diagnosis) of(r *plan.Resource) (out []plan.Report) {
 	return out
 }
 
-func (d *diagnosis) observer(lane string, a app.App) app.Observer {
-	clock, _ := steps.Clock{}.In(d.facts[lane])
-	o := app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, Lanes: d.facts, Lost: d.lost, Use: d.use,
-		Parts: d.parts}
+func (d *diagnosis) observer(in plan.Input, a app.App) app.Observer {
+	clock, _ := steps.Clock{}.In(in.Facts)
+	o := app.Observer{Now: cmp.Or(clock.Now, d.now), Hosts: d.hosts, In: in, Lost: d.lost, Use: d.use, Parts: d.parts}
 	if a == nil {
 		return o
 	}
@@ -100,50 +98,32 @@ func (d *diagnosis) observer(lane string, a app.App) app.Observer {
 	return o
 }
 
-// explained returns the reports of some reporters, after reading what these reports want.
+// explained returns the reports of some reporters, after reading what they ask for.
 func (d *diagnosis) explained(rs []*plan.Resource, read plan.Reader) []plan.Report {
-	reports := make([][]plan.Report, len(rs))
-	for i, r := range rs {
-		reports[i] = d.of(r)
-	}
-	suspects := suspectsAmong(rs, reports)
-	for range mostRounds {
-		asked := map[string][]plan.Query{}
-		for _, r := range suspects {
-			d.ask(asked, r.Lane, checkerOf(r).CheckQueries())
-		}
+	reports, done := make([][]plan.Report, len(rs)), make([]bool, len(rs))
+	suspects := sync.OnceValue(func() []*plan.Resource { return suspectsAmong(rs, reports) }) // of the first reports
+	fleet.Inquire(func() plan.Missing {
+		all, own := plan.Missing{}, plan.Missing{}
 		for i, r := range rs {
-			for _, report := range reports[i] {
-				d.ask(asked, r.Lane, report.Wants)
+			if clear(own); !done[i] {
+				reports[i] = d.of(r, own)
+			}
+			done[i] = len(own) == 0
+			for lane, qs := range own {
+				all.Add(lane, d.facts[lane].Lacks(qs...)...)
 			}
 		}
-		answers := read(asked)
-		if len(answers) == 0 {
-			break
+		for _, r := range suspects() {
+			all.Add(r.Lane, d.facts[r.Lane].Lacks(checksOf(r).StatusQueries()...)...)
 		}
-		for lane, more := range answers {
-			maps.Copy(d.facts[lane], more)
-		}
-		for i, r := range rs {
-			if slices.ContainsFunc(reports[i], func(x plan.Report) bool { return len(x.Wants) > 0 }) {
-				reports[i] = d.of(r)
+		return all
+	}, fleet.Source{Covers: func(lane string) bool { return d.facts[lane] != nil },
+		Read: func(asked map[string][]plan.Query) {
+			for lane, more := range read(asked) {
+				maps.Copy(d.facts[lane], more)
 			}
-		}
-	}
-	return append(slices.Concat(reports...), slices.DeleteFunc(checked(suspects, d.facts, nil), plan.Report.Well)...)
-}
-
-// ask adds the queries that a reachable lane hasn't answered yet.
-func (d *diagnosis) ask(asked map[string][]plan.Query, lane string, queries []plan.Query) {
-	for _, q := range queries {
-		lane := lane
-		if on, is := q.(app.HostQuery); is {
-			lane, q = on.Host, on.Query
-		}
-		if _, answered := d.facts[lane][q.Key()]; !answered && d.facts[lane] != nil {
-			asked[lane] = append(asked[lane], q)
-		}
-	}
+		}})
+	return append(slices.Concat(reports...), slices.DeleteFunc(checked(suspects(), d.facts, nil), plan.Report.Well)...)
 }
 
 // suspectsAmong returns the members of groups if a daemon or an app lacks something: a firewall may be the cause.
@@ -154,5 +134,5 @@ func suspectsAmong(rs []*plan.Resource, reports [][]plan.Report) []*plan.Resourc
 	if !slices.ContainsFunc(reports, func(list []plan.Report) bool { return slices.ContainsFunc(list, lacks) }) {
 		return nil
 	}
-	return providers.Filter(rs, func(r *plan.Resource) bool { return r.Group != "" && checkerOf(r) != nil })
+	return providers.Filter(rs, func(r *plan.Resource) bool { return r.Group != "" && checksOf(r) != nil })
 }

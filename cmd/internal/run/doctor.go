@@ -53,7 +53,7 @@ func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
 func (o *opened) probe(ctx context.Context) []plan.Report {
 	isAccess := func(r *plan.Resource) bool { _, is := r.Spec.(*daemon.Access); return is }
 	rs, facts := readReachable(providers.Filter(o.config.Desired.Reporters, isAccess),
-		func(r *plan.Resource) []plan.Query { return r.Spec.(plan.Checker).CheckQueries() },
+		func(r *plan.Resource) []plan.Query { return plan.ChecksOf(r.Spec).StatusQueries() },
 		func(asked map[string][]plan.Query) map[string]plan.Facts {
 			facts, _ := o.read(ctx, asked) // the plan has reported the hosts that fail
 			return facts
@@ -147,21 +147,20 @@ func (o *opened) checkHosts(ctx context.Context, rs []*plan.Resource) ([]plan.Re
 
 // withChecks returns a resource that also queries what its checks need.
 func withChecks(r *plan.Resource) *plan.Resource {
-	c, ok := r.Spec.(plan.Checker)
-	if !ok {
+	c := plan.ChecksOf(r.Spec)
+	if c == nil {
 		return r
 	}
 	more := *r
-	more.Asks = slices.Concat(r.Asks, c.CheckQueries())
+	more.Asks = slices.Concat(r.Asks, c.StatusQueries())
 	return &more
 }
 
 func checked(rs []*plan.Resource, facts map[string]plan.Facts, errs map[string]error) []plan.Report {
 	var out []plan.Report
 	for _, r := range rs {
-		c, ok := r.Spec.(plan.Checker)
-		if ok && facts[r.Lane] != nil {
-			out = append(out, placed(r, c.Check(plan.Input{Facts: facts[r.Lane], Lanes: facts}), false)...)
+		if c := plan.ChecksOf(r.Spec); c != nil && facts[r.Lane] != nil {
+			out = append(out, placed(r, c.Status(plan.Input{Lanes: facts}.On(r.Lane)), false)...)
 		} else if _, isHost := r.Spec.(linux.Host); isHost && errs[r.Lane] != nil {
 			out = append(out, plan.Report{Kind: "host", Name: r.Lane, Host: r.Lane, Unknown: true})
 		}

@@ -65,10 +65,10 @@ func (e *examiner) examine(read plan.Reader, hosts []string) (out []plan.Report)
 	d := e.diagnosis(facts, time.Now())
 	clients := e.clients(rs, d)
 	for _, r := range rs {
-		in := plan.Input{Facts: facts[r.Lane], Lanes: facts}
-		reports := d.of(r)
-		if c := checkerOf(r); c != nil && in.Facts != nil {
-			reports = append(reports, placed(r, c.Check(in), false)...)
+		in := plan.Input{Lanes: facts}.On(r.Lane)
+		reports := d.of(r, nil)
+		if c := checksOf(r); c != nil && in.Facts != nil {
+			reports = append(reports, placed(r, c.Status(in), false)...)
 		}
 		for _, report := range merge(reports) {
 			report.Of, report.Peers = r.Addr, slices.Concat(report.Peers, clients.taskHosts[r.Addr])
@@ -89,8 +89,8 @@ func (e *examiner) examine(read plan.Reader, hosts []string) (out []plan.Report)
 
 func (e *examiner) queries(r *plan.Resource) []plan.Query {
 	qs := slices.Clip(statusQueries(r))
-	if c := checkerOf(r); c != nil {
-		qs = append(qs, c.CheckQueries()...)
+	if c := checksOf(r); c != nil {
+		qs = append(qs, c.StatusQueries()...)
 	}
 	_, isHost := r.Spec.(linux.Host)
 	if isHost && !e.begun {
@@ -127,11 +127,10 @@ func (e *examiner) programsOn(host string, f plan.Facts) (out []plan.Report) {
 	return out
 }
 
-// checkerOf returns the checks of a host or a member. The others are about the servers of packages and downloads.
-func checkerOf(r *plan.Resource) plan.Checker {
-	c, _ := r.Spec.(plan.Checker)
+// checksOf returns the checks of a host or a member. The others are about the servers of packages and downloads.
+func checksOf(r *plan.Resource) plan.StatusReporter {
 	if _, isHost := r.Spec.(linux.Host); isHost || r.Group != "" {
-		return c
+		return plan.ChecksOf(r.Spec)
 	}
 	return nil
 }

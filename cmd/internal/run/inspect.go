@@ -45,7 +45,7 @@ func (s *Session) inspectWorkload(ctx context.Context, r *plan.Resource) ([]plan
 	ask, w := s.asking(ctx, r), workload(r)
 	names := s.diagnosis(nil, time.Now())
 	tasks, _ := w.Tasks(ask, false) // the diagnosis reports a silent platform
-	hosts := providers.Map(tasks, func(t app.Instance) string { return names.observer("", nil).Host(t.Host) })
+	hosts := providers.Map(tasks, func(t app.Instance) string { return names.observer(plan.Input{}, nil).Host(t.Host) })
 	meters := s.meters(func(host string) bool { return slices.Contains(hosts, host) })
 
 	found := s.diagnose(ctx, append(meters, &one), focus{parts: true, earlier: s.sample(ctx, meters)})
@@ -62,7 +62,7 @@ func (s *Session) inspectWorkload(ctx context.Context, r *plan.Resource) ([]plan
 	if found.errs[r.Lane] != nil {
 		return list, nil
 	}
-	o := found.observer(r.Lane, nil)
+	o := found.observer(plan.Input{Lanes: found.facts}.On(r.Lane), nil)
 	o.Ask = ask
 	past, err := app.Past(w, "", o)
 	if err != nil && !slices.ContainsFunc(list, func(r plan.Report) bool { return !r.Well() }) {
@@ -113,7 +113,8 @@ func (s *Session) inspectHost(ctx context.Context, name string) ([]plan.Report, 
 	for i := range tasks {
 		tasks[i].Facts = withoutText(tasks[i].Facts, "host")
 	}
-	return slices.Concat(list, tasks, changesOn(host, found.ledgers[host], found.observer(host, nil).Now)), nil
+	now := found.observer(plan.Input{Facts: found.facts[host]}, nil).Now
+	return slices.Concat(list, tasks, changesOn(host, found.ledgers[host], now)), nil
 }
 
 // mostChanges is how many runs the status of a host lists.

@@ -46,11 +46,11 @@ func (s *Session) runs(ctx context.Context, name string) (*plan.Resource, []app.
 
 func (s *Session) runsOf(ctx context.Context, r *plan.Resource) ([]app.Run, diag.List) {
 	j := r.Spec.(app.JobResource).Job
-	facts, err := s.asking(ctx, r)(app.QueriesOf(j.Runs)...)
+	facts, err := s.asking(ctx, r)(plan.QueriesOf(j.Runs)...)
 	if err != nil {
 		return nil, Ended(ctx, diag.List{HostProblem(r.Lane, err)})
 	}
-	runs, err := j.Runs((&app.Replay{Facts: facts}).Ask)
+	runs, err := j.Runs(facts.Ask)
 	if err != nil {
 		return nil, Problem("Runs can't be read", "%s", Sentence(err))
 	}

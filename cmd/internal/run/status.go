@@ -236,7 +236,7 @@ func placed(r *plan.Resource, list []plan.Report, lost bool) []plan.Report {
 			x.Findings[n].Remedy = strings.ReplaceAll(x.Findings[n].Remedy, linux.OwnHost, r.Lane)
 		}
 		if lost {
-			x.Facts, x.Findings, x.Notes, x.Wants, x.Unknown = nil, nil, nil, nil, true
+			x.Facts, x.Findings, x.Notes, x.Unknown = nil, nil, nil, true
 		}
 	}
 	return list

@@ -79,7 +79,7 @@ func groupKey(it *planfile.OutlineItem, pattern string) string {
 		b.WriteString(unnamed(hostless(t, it.Lane), it.Lane) + "\x02")
 	}
 	for _, d := range it.Deltas {
-		fmt.Fprintf(&b, "%s %t\x00", d.Field, d.Secret)
+		fmt.Fprintf(&b, "%s %t\x00", d.Field, d.Secret())
 		if isLong(d) {
 			b.WriteString(unnamed(d.Before, it.Lane) + "\x01" + unnamed(d.After, it.Lane) + "\x00")
 		} else if d.Before == "" {

@@ -128,7 +128,7 @@ func (s *Stream) edit(b *strings.Builder, l planfile.Line, width int) {
 	text := fmt.Sprintf("  %s %s  %s", s.sign(l), pad(oneLine(l.Field), width), strings.TrimLeft(value+"  "+aside, " "))
 	b.WriteString(strings.TrimRight(text, " ") + "\n")
 	switch {
-	case l.Secret || !isLong(l.Delta):
+	case l.Secret() || !isLong(l.Delta):
 	case l.Restates(): // any of its lines may be the edit
 		for _, line := range prefixed("      = ", s.Secrets.RedactPlan(l.After)) {
 			b.WriteString(strings.TrimRight(oneLine(line), " ") + "\n")
@@ -147,9 +147,9 @@ func restatesValues(b planfile.Block) bool {
 // editText returns the values of an edit, unless they are long texts, and what else there is to say of it.
 func (s *Stream) editText(l planfile.Line) (value, aside string) {
 	switch {
-	case l.Secret && l.Restates():
+	case l.Secret() && l.Restates():
 		value = s.values(plan.Create, l.Delta) // it isn't known to differ
-	case l.Secret:
+	case l.Secret():
 		value = s.values(l.Action, l.Delta)
 	case isLong(l.Delta):
 	case l.Before+l.After == "" && l.Action != plan.Update && len(l.Hosts) > 0: // the hosts come or go

@@ -72,7 +72,7 @@ func summarized() *planfile.Outline {
 	}
 	mesos := planfile.Block{Addr: "mesos.prod", Source: src(31), Notes: []planfile.Note{{Text: "12 tasks run there"}},
 		Lines: []planfile.Line{line(plan.Update, "masters.quorum", "1", "2"), line(plan.Delete, "agents", "", "", "a2"),
-			{Action: plan.Update, Field: "secret", Secret: true, Remark: "rotates"}}}
+			{Action: plan.Update, Field: "secret", Secrecy: plan.Secret, Remark: "rotates"}}}
 	for i := range 5 {
 		mesos.Lines = append(mesos.Lines, line(plan.Create, "rack", "", itoa(i), "a"+itoa(i)))
 	}

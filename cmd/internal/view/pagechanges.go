@@ -149,7 +149,7 @@ func (g *pager) field(e *entry, i int) (value part, gist string) {
 		return el("pre", perHost), "(each host its own)"
 	}
 	d := e.Deltas[i].Redacted()
-	if d.Secret || !isLong(d) {
+	if d.Secret() || !isLong(d) {
 		return g.values(e.Action, d)
 	}
 	before, after := g.s.Secrets.RedactPlan(d.Before), g.s.Secrets.RedactPlan(d.After)

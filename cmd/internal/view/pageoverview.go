@@ -50,7 +50,7 @@ func (g *pager) edit(l planfile.Line) part {
 	text, aside := g.s.editText(l)
 	var value, long part = g.text(text), parts(nil)
 	switch {
-	case l.Secret:
+	case l.Secret():
 	case isLong(l.Delta) && l.Restates():
 		long = el("pre", g.lines(prefixed("= ", g.s.Secrets.RedactPlan(l.After))))
 	case isLong(l.Delta):

@@ -229,7 +229,7 @@ func ownName(text, host string) string {
 }
 
 func (s *Stream) delta(b *strings.Builder, a plan.Action, d plan.Delta, field string, o PlanOptions) {
-	if d.Secret || !isLong(d) {
+	if d.Secret() || !isLong(d) {
 		b.WriteString(field + s.values(a, d) + "\n")
 		return
 	}
@@ -270,7 +270,7 @@ func (s *Stream) values(a plan.Action, d plan.Delta) string {
 // pair returns the values of a field before and after. One of them is "" if only the other is
 // shown.
 func (s *Stream) pair(a plan.Action, d plan.Delta) (before, after string) {
-	if d.Secret {
+	if d.Secret() {
 		if a == plan.Create || a == plan.Delete {
 			return "", "(sensitive)"
 		}

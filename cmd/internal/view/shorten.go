@@ -74,14 +74,14 @@ func (s *Stream) withValuesInHeading(lines []planfile.Line, keepTexts bool) []pl
 	shown, shortened := map[string]bool{}, false
 	for _, l := range lines[1:] {
 		switch {
-		case l.Field == "" || l.Action != plan.Create || l.After == "" && !l.Secret, isNested(l),
-			keepTexts && !l.Secret && isLong(l.Delta):
+		case l.Field == "" || l.Action != plan.Create || l.After == "" && !l.Secret(), isNested(l),
+			keepTexts && !l.Secret() && isLong(l.Delta):
 			rest = append(rest, l)
 		case shown[l.Field]: // other hosts have other values
 			shortened = true
 		default:
 			value, cut := withoutMiddle(strings.TrimSuffix(s.Secrets.RedactPlan(l.After), "\n"), longestFact)
-			if value = `"` + strings.ReplaceAll(value, "\n", `\n`) + `"`; l.Secret {
+			if value = `"` + strings.ReplaceAll(value, "\n", `\n`) + `"`; l.Secret() {
 				value = secret.Redacted
 			}
 			head.After = strings.TrimPrefix(head.After+", "+l.Field+" "+value, ", ")

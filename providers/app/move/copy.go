@@ -28,7 +28,6 @@ type shipment struct {
 	in     plan.Input
 	exists bool        // the new app
 	from   *app.Origin // nil for none
-	wants  map[string][]plan.Query
 
 	pending  []transfer.Copy
 	hasFiles bool                     // in any of their sources
@@ -40,8 +39,7 @@ type shipment struct {
 
 // Copy implements app.Mover.
 func (Hosts) Copy(r app.Resource, c plan.Change, in plan.Input, s app.State) plan.Change {
-	sh := &shipment{Resource: r, in: in, exists: s.Exists, wants: map[string][]plan.Query{},
-		needed: map[string]transfer.Size{}}
+	sh := &shipment{Resource: r, in: in, exists: s.Exists, needed: map[string]transfer.Size{}}
 	err := sh.findOrigin()
 	switch {
 	case err != nil:
@@ -53,13 +51,12 @@ func (Hosts) Copy(r app.Resource, c plan.Change, in plan.Input, s app.State) pla
 		err = sh.survey()
 	}
 	if err != nil {
-		return plan.Change{Action: plan.None, Wants: sh.wants,
-			Refusal: plan.Unsafef("The app can't get its data: %v.", err)}
+		return plan.Change{Action: plan.None, Refusal: plan.Unsafef("The app can't get its data: %v.", err)}
 	}
 	if len(sh.pending) > 0 {
 		c.Ops = slices.Concat(sh.operations(), c.Ops)
 		c.Effects = slices.Concat(c.Effects, sh.effects)
-		c.Finders = append(c.Finders, strandedJobs(sh.pending))
+		c.Guards = append(c.Guards, strandedJobs(sh.pending))
 		c.Notes = append(c.Notes, fmt.Sprintf("downtime: %s stops after a first copy, and no task runs until the rest "+
 			"is copied and compared, and the new one is healthy", sh.from),
 			"only files are copied: data in the app's memory is lost, unless the app saves it before it is killed")
@@ -71,17 +68,15 @@ func (Hosts) Copy(r app.Resource, c plan.Change, in plan.Input, s app.State) pla
 	return c
 }
 
-// ask answers from the facts of the first reachable lane, and collects the queries that the plan must still read.
+// ask answers from the facts of the first reachable lane.
 func (sh *shipment) ask(lanes ...string) app.Ask {
 	lane := lanes[max(0, slices.IndexFunc(lanes, func(name string) bool { return sh.in.Lanes[name] != nil }))]
 	return func(queries ...plan.Query) (plan.Facts, error) {
-		replay := app.Replay{Facts: sh.in.Lanes[lane]}
-		f, err := replay.Ask(queries...)
-		if err != nil {
-			sh.wants[lane] = append(sh.wants[lane], replay.Missing...)
-			err = fmt.Errorf("%s can't be read", lane)
+		f, answered := sh.in.Ask(lane, queries...)
+		if !answered {
+			return f, fmt.Errorf("%s can't be read", lane)
 		}
-		return f, err
+		return f, nil
 	}
 }
 

@@ -179,7 +179,7 @@ var sharedWithJob = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // strandedJobs finds the declared jobs that stay on Mesos with the source of a copy, such as one that makes backups.
 type strandedJobs []transfer.Copy
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (copies strandedJobs) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, r := range q.Declared {
 		job, isJob := r.Spec.(app.JobResource)

@@ -85,20 +85,20 @@ func (w *relocation) plan() plan.Change {
 	deploy := plan.Change{Action: plan.Create, Ops: []plan.Operation{steps.Call{What: "deploy db"}}}
 	for {
 		c := deploy
+		in.Missing = plan.Missing{}
 		if next.Copies() {
 			c = Hosts{}.Copy(next, c, in, app.State{Asked: true, Exists: w.started})
 		}
 		c = Hosts{}.NoteAgents(next, c, in)
-		if w.copiesNothing && len(c.Wants) == 0 {
-			c.Wants = map[string][]plan.Query{}
+		if w.copiesNothing && len(in.Missing) == 0 {
 			for _, finder := range (Hosts{}).Departure(old, next) {
-				c.Effects = append(c.Effects, finder.Effects(&plan.Inquiry{Known: in.Lanes, Missing: c.Wants}, "")...)
+				c.Effects = append(c.Effects, finder.Effects(&plan.Inquiry{Known: in.Lanes, Missing: in.Missing}, "")...)
 			}
 		}
-		if len(c.Wants) == 0 {
+		if len(in.Missing) == 0 {
 			return c
 		}
-		for lane, queries := range c.Wants {
+		for lane, queries := range in.Missing {
 			in.Lanes[lane][askEngineSettings.Key()] = steps.FileFact{Kind: steps.Absent}
 			script := queries[0].(steps.Output).Script
 			command := strings.Fields(script[strings.LastIndex(script, "\n")+1:])[0]

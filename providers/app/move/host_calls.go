@@ -25,9 +25,9 @@ type hostCalls struct {
 	origins []app.Origin
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	sh := &shipment{Resource: h.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
+	sh := &shipment{Resource: h.next, in: plan.Input{Lanes: q.Known, Missing: q.Missing}}
 	c := caller{Declaration: h.next.Written, start: h.next.Start()}
 	if placer, tells := h.next.App.(app.Placer); tells {
 		c.after = placer.Hosts(q, lane)
@@ -51,7 +51,7 @@ func (h hostCalls) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 // jobCalls finds the broken calls of a job that moves. Any host may have run it.
 type jobCalls struct{ next app.JobResource }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (j jobCalls) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	placer, tells := j.next.Job.(app.Placer)
 	if !tells {

@@ -40,7 +40,7 @@ type otherFiles struct {
 	origins []app.Origin
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (o otherFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	placer, tells := o.next.App.(app.Placer)
 	volumes := comparedVolumes(o.next.Volumes)
@@ -55,7 +55,7 @@ func (o otherFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect
 }
 
 func (o otherFiles) oldHosts(q *plan.Inquiry) (hosts []string) {
-	sh := &shipment{Resource: o.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
+	sh := &shipment{Resource: o.next, in: plan.Input{Lanes: q.Known, Missing: q.Missing}}
 	for _, old := range oldSides(q, o.next, o.origins) {
 		hosts = slices.AppendSeq(hosts, maps.Keys(sh.tasksOf(old)))
 	}
@@ -65,7 +65,7 @@ func (o otherFiles) oldHosts(q *plan.Inquiry) (hosts []string) {
 // otherJobFiles is otherFiles for a job. Any host that isn't one of its new nodes may have run it.
 type otherJobFiles struct{ next app.JobResource }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (o otherJobFiles) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	placer, tells := o.next.Job.(app.Placer)
 	if !tells {
@@ -88,7 +88,7 @@ func comparedVolumes(volumes []app.Volume) []app.Volume {
 }
 
 func contentsOn(q *plan.Inquiry, host string, v app.Volume) string {
-	f, _ := q.FactsBeyond(host, askContents(v))
+	f, _ := q.AskBeyond(host, askContents(v))
 	answer, _ := askContents(v).In(f)
 	return answer.String()
 }

@@ -101,7 +101,7 @@ func (c caller) holdersOf(q *plan.Inquiry, port int) (staying, moved bool) {
 
 func listensOn(q *plan.Inquiry, host string, port int) bool {
 	tcp, udp := daemon.Port{}.Sockets(), daemon.Port{UDP: true}.Sockets()
-	f, _ := q.FactsBeyond(host, tcp, udp)
+	f, _ := q.AskBeyond(host, tcp, udp)
 	return slices.ContainsFunc([]steps.Output{tcp, udp}, func(ask steps.Output) bool {
 		sockets, _ := ask.In(f)
 		return daemon.ListeningOn(sockets, port) != nil
@@ -112,7 +112,7 @@ var askHostsFile = steps.Output{Script: `sed 's/#.*//' /etc/hosts`}
 
 // localNames returns the names in the hosts file of a host, except those for loopback and multicast.
 func localNames(q *plan.Inquiry, host string) map[string]bool {
-	f, _ := q.FactsBeyond(host, askHostsFile)
+	f, _ := q.AskBeyond(host, askHostsFile)
 	file, _ := askHostsFile.In(f)
 	names := map[string]bool{}
 	for line := range strings.Lines(strings.ToLower(file.String())) {

@@ -13,8 +13,8 @@ import (
 type Hosts struct{}
 
 // Arrival implements app.Mover.
-func (Hosts) Arrival(r app.Resource, origins []app.Origin) []plan.EffectFinder {
-	finders := []plan.EffectFinder{bypassedVolumes{r, origins}, otherFiles{r, origins}}
+func (Hosts) Arrival(r app.Resource, origins []app.Origin) []plan.Guard {
+	finders := []plan.Guard{bypassedVolumes{r, origins}, otherFiles{r, origins}}
 	if r.Written.OnMesos() { // on another Marathon, it keeps its network and may keep its agents
 		return finders
 	}
@@ -22,14 +22,14 @@ func (Hosts) Arrival(r app.Resource, origins []app.Origin) []plan.EffectFinder {
 }
 
 // JobArrival implements app.Mover.
-func (Hosts) JobArrival(r app.JobResource) []plan.EffectFinder {
-	return []plan.EffectFinder{jobCalls{r}, otherJobFiles{r}}
+func (Hosts) JobArrival(r app.JobResource) []plan.Guard {
+	return []plan.Guard{jobCalls{r}, otherJobFiles{r}}
 }
 
 // Departure implements app.Mover.
-func (Hosts) Departure(old, next app.Resource) []plan.EffectFinder {
+func (Hosts) Departure(old, next app.Resource) []plan.Guard {
 	if next.Copies() { // a copy ends the old task in its own step
 		return nil
 	}
-	return []plan.EffectFinder{unnamedVolumes{old, next}}
+	return []plan.Guard{unnamedVolumes{old, next}}
 }

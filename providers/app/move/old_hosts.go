@@ -25,10 +25,10 @@ var (
 // NoteAgents implements app.Mover. It notes the search domains that an app leaves on its agents, and the agents that
 // aren't declared. It skips unreadable hosts.
 func (Hosts) NoteAgents(r app.Resource, c plan.Change, in plan.Input) plan.Change {
-	if c.Action != plan.Create || len(c.Wants) > 0 {
+	if c.Action != plan.Create {
 		return c
 	}
-	sh := &shipment{Resource: r, in: in, wants: map[string][]plan.Query{}}
+	sh := &shipment{Resource: r, in: in}
 	for _, old := range app.OriginsOf(in) {
 		for _, host := range slices.Sorted(maps.Keys(sh.tasksOf(old))) {
 			if sh.notes == nil {
@@ -38,18 +38,15 @@ func (Hosts) NoteAgents(r app.Resource, c plan.Change, in plan.Input) plan.Chang
 		sh.checkUndeclared(old)
 	}
 	c.Notes = append(c.Notes, sh.notes...)
-	if len(sh.wants) > 0 {
-		c.Wants = sh.wants
-	}
 	return c
 }
 
 // unnamedVolumes finds the volumes of its image that end with an app that has moved. It skips unreadable hosts.
 type unnamedVolumes struct{ old, next app.Resource }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (u unnamedVolumes) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
+	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known, Missing: q.Missing}}
 	tasks := sh.tasksOf(app.Origin{Resource: u.old, Lane: lane})
 	for _, host := range slices.Sorted(maps.Keys(tasks)) {
 		_ = sh.checkUnnamed(unnamedDeleted, tasks[host], host)
@@ -64,9 +61,9 @@ type bypassedVolumes struct {
 	origins []app.Origin
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (b bypassedVolumes) Effects(q *plan.Inquiry, _ string) []plan.Effect {
-	sh := &shipment{Resource: b.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
+	sh := &shipment{Resource: b.next, in: plan.Input{Lanes: q.Known, Missing: q.Missing}}
 	check := func(old app.Resource) {
 		if _, isSource := old.App.(app.Source); isSource {
 			for _, host := range q.Hosts {

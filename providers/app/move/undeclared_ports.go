@@ -24,12 +24,12 @@ type undeclaredPorts struct {
 	origins []app.Origin
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (u undeclaredPorts) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	if u.next.Start().HostNetwork {
 		return nil
 	}
-	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known}, wants: q.Missing}
+	sh := &shipment{Resource: u.next, in: plan.Input{Lanes: q.Known, Missing: q.Missing}}
 	hosts := map[transfer.Listener][]string{}
 	var ports []transfer.Listener
 	for _, old := range oldSides(q, u.next, u.origins) {

@@ -45,7 +45,6 @@ func ReadProbe(q steps.HTTP) Probe {
 
 var (
 	_ plan.StatusReporter = (*Access)(nil)
-	_ plan.Checker        = (*Access)(nil)
 )
 
 // NewAccess begins the access of a block. closed says that the secret closes it.
@@ -78,11 +77,11 @@ var createdOpen = plan.Rule{Kind: plan.Opens, Needs: plan.AllowAccess,
 		"or read its secrets.",
 	Unless: "There is no such effect with `open = true`, for a new member, or in `restore` and `test`."}
 
-// Effects implements plan.EffectFinder, for the first start of a member. The first of them speaks for all.
+// Effects implements plan.Guard, for the first start of a member. The first of them speaks for all.
 func (a *Access) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	starts := func(host string) bool {
 		return slices.ContainsFunc(q.PlannedOn(host), func(p plan.Planned) bool {
-			return slices.ContainsFunc(p.Change.Finders, func(f plan.EffectFinder) bool {
+			return slices.ContainsFunc(p.Change.Guards, func(f plan.Guard) bool {
 				other, _ := f.(*Access)
 				return other == a
 			})
@@ -121,12 +120,11 @@ func (a *Access) Status(plan.Input) []plan.Report {
 	return nil
 }
 
-func (a *Access) CheckQueries() []plan.Query {
-	return providers.Map(a.Probes(), func(p Probe) plan.Query { return p.Query })
+func (a *Access) Checks() plan.StatusReporter {
+	return plan.Reporter(a.check, providers.Map(a.Probes(), func(p Probe) plan.Query { return p.Query })...)
 }
 
-// Check implements plan.Checker.
-func (a *Access) Check(in plan.Input) []plan.Report {
+func (a *Access) check(in plan.Input) []plan.Report {
 	working := providers.Filter(a.Probes(), func(p Probe) bool { return p.Works(in.Facts) })
 	if len(working) == 0 {
 		return nil

@@ -25,7 +25,7 @@ func TestOnlyANewClusterIsRefusedForBeingOpen(t *testing.T) {
 	account := &Account{Declared: func(setting.List) setting.List { return nil },
 		Protections: Protections{{Setting: "login", Holds: IsSet, Closes: "API"}}}
 	a := &Access{Block: "store.main", Service: unit.Name, Hosts: []string{"h1", "h2"}, Accounts: []*Account{account}}
-	starts := plan.Planned{Resource: &plan.Resource{Lane: "h2"}, Change: plan.Change{Finders: []plan.EffectFinder{a}}}
+	starts := plan.Planned{Resource: &plan.Resource{Lane: "h2"}, Change: plan.Change{Guards: []plan.Guard{a}}}
 	for peer, want := range map[bool]string{
 		false: "opens store.main to strangers: no login protects its API access", true: ""} {
 		known := map[string]plan.Facts{"h1": {unit.Key(): steps.ServiceFact{Loaded: peer}}}

@@ -21,7 +21,7 @@ func RequireAddress(r *plan.Resource, address string) {
 	if ip, err := netip.ParseAddr(address); err != nil || !ip.Is4() || ip.IsLoopback() {
 		return
 	}
-	r.AlsoRefuse(func(lanes map[string]plan.Facts) *plan.Refusal {
+	r.Refuse(func(lanes map[string]plan.Facts) *plan.Refusal {
 		answer, _ := ownAddresses.In(lanes[r.Lane])
 		return plan.Impossible(LacksAddress(address, strings.Fields(answer.String())))
 	}, ownAddresses)
@@ -44,7 +44,7 @@ var connections = steps.Output{Script: `cat /proc/net/tcp /proc/net/tcp6 2>/dev/
 // Clients returns the addresses that are connected to ports of some hosts, except for the known ones.
 func Clients(q *plan.Inquiry, hosts []string, ports []int, known []string) (clients []string) {
 	for _, host := range hosts {
-		f, _ := q.Facts(host, connections)
+		f, _ := q.Ask(host, connections)
 		answer, _ := connections.In(f)
 		for line := range strings.Lines(answer.String()) {
 			own, other, _ := strings.Cut(strings.TrimSpace(line), " ")

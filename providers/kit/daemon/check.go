@@ -141,7 +141,8 @@ func (s Service) Healthy(f plan.Facts) (ok bool, why string) {
 
 // Health is the verdict on a member that is this service. One that keeps crashing doesn't count, even if it passes its
 // check now.
-func (s Service) Health(f plan.Facts) plan.Health {
+func (s Service) Health(in plan.Input) plan.Health {
+	f := in.Facts
 	have, _ := steps.Service{Name: s.Name}.In(f)
 	h := plan.Health{State: plan.Serves, Restarts: have.Restarts}
 	ok, why := s.Healthy(f)
@@ -154,13 +155,12 @@ func (s Service) Health(f plan.Facts) plan.Health {
 	h = h.As(plan.Down, cmp.Or(crashes, why))
 	d, page := linux.Daemon{Unit: s.Name, Start: s.Check.Timeout}, steps.HTTP{URL: s.Check.URL}
 	if answer, _ := page.In(f); answer.Late {
-		return d.Silent(h, f, linux.Probe(page, f))
+		return d.Silent(h, in, linux.Probe(page, f))
 	}
 	if role, tells := s.Role.(Watchdog); tells && have.Running() && s.Check.asked(f) {
 		stuck := role.Stuck(f)
 		d.Unit = cmp.Or(stuck, d.Unit)
-		h = d.Stuck(h, f, stuck != "")
-		h.Wants = append(h.Wants, role.Probes()...)
+		h = d.Stuck(h, in, stuck != "", role.Probes()...)
 	}
 	return h
 }
@@ -200,14 +200,14 @@ func (s Service) StatusQueries() []plan.Query {
 func (s Service) Status(in plan.Input) []plan.Report {
 	reports := s.Service.Status(in)
 	if ok, why := s.Check.Passes(in.Facts); !ok && len(reports) > 0 {
-		h := s.Health(in.Facts)
-		if s.group == "" && !s.Watched { // plans restart only members
-			h.Hung, h.Wants = "", nil
+		var h plan.Health
+		if s.group != "" || s.Watched { // plans restart only members that hang
+			h = s.Health(in)
 		}
 		if h.Why = why; h.Hung == "" {
 			h.Why = "it fails its health check: " + why
 		}
-		linux.Daemon{Unit: s.Name}.Report(&reports[0], in.Facts, h)
+		linux.Daemon{Unit: s.Name}.Report(&reports[0], in, h)
 	}
 	for i := range reports {
 		reports[i].Service, reports[i].Serves = s.Provides, reports[i].Well()

@@ -65,11 +65,8 @@ func (s Service) offerRepair(c *plan.Change, in plan.Input) {
 		return
 	}
 	q := steps.Logs(s.Name)
-	log, read := q.In(in.Facts)
-	if !read {
-		c.Wants = map[string][]plan.Query{s.host: {q}}
-		return
-	}
+	f, _ := in.Ask(in.Lane, q)
+	log, _ := q.In(f)
 	line := s.known(nil).Damage(strings.Split(log.String(), "\n"))
 	if line == "" {
 		return

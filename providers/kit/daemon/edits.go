@@ -60,7 +60,7 @@ func ensembleEdits(before, after string) (edits []plan.Edit) {
 	servers, path := split(after)
 	if oldServers != servers {
 		edits = plan.Edited(Ensemble, oldServers, servers)
-		edits[0].Secret = strings.Contains(before+after, "@")
+		edits[0].Secrecy = plan.Secret.If(strings.Contains(before+after, "@"))
 	}
 	if oldPath != path {
 		edits = append(edits, plan.Edited("zk_path", oldPath, path)...)
@@ -108,7 +108,7 @@ func (a *Account) explain(x accountedFile, f plan.Facts) (edits []plan.Edit, ok 
 		attribute, known := a.Attribute(s)
 		ok = ok && known
 		for _, one := range attribute.Edit(before, after) {
-			one.Closed = closed
+			one.Secrecy = max(one.Secrecy, plan.Closed.If(closed))
 			edits = append(edits, one)
 		}
 	}

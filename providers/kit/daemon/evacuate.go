@@ -16,11 +16,11 @@ type Evacuation struct {
 	// Started follows the next start of the host's services, before the gates.
 	Started []plan.Operation
 	// Restarted finds what is lost if the host or its services restart.
-	Restarted []plan.EffectFinder
+	Restarted []plan.Guard
 	// Rebooted finds what only a restart of the host loses.
-	Rebooted []plan.EffectFinder
+	Rebooted []plan.Guard
 	// Returned finds what is lost when the gates take the host back into service.
-	Returned []plan.EffectFinder
+	Returned []plan.Guard
 	// Undrain has the operations, notes and refusal with which undrain begins, if the gates alone wouldn't return the
 	// member to service.
 	Undrain plan.Change

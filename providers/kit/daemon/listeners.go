@@ -64,7 +64,7 @@ var portTaken = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 // completes a sentence.
 func TakenPorts(q *plan.Inquiry, host string, ports []Port, consequence string) (effects []plan.Effect) {
 	for _, port := range ports {
-		f, _ := q.FactsBeyond(host, port.Sockets())
+		f, _ := q.AskBeyond(host, port.Sockets())
 		if sockets, _ := port.Sockets().In(f); ListeningOn(sockets, port.Number) != nil {
 			effects = append(effects, portTaken.On(fmt.Sprintf("%s on %s", port, host),
 				"a program listens on it, and "+consequence, takenRemedy))

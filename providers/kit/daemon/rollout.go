@@ -73,12 +73,12 @@ func (f *fleet) ask(host string) []plan.Query {
 }
 
 // health judges a host. One that leaves is judged by the check that was asked there.
-func (f *fleet) health(host string, lanes map[string]plan.Facts) plan.Health {
-	if s, declared := f.services[host]; declared {
-		return s.Health(lanes[host])
+func (f *fleet) health(in plan.Input) plan.Health {
+	if s, declared := f.services[in.Lane]; declared {
+		return s.Health(in)
 	}
 	for _, s := range f.checks {
-		if ok, _ := s.Healthy(lanes[host]); ok {
+		if ok, _ := s.Healthy(in.Facts); ok {
 			return plan.Health{State: plan.Serves}
 		}
 	}

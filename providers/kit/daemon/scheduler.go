@@ -111,7 +111,7 @@ func (e emptyStart) find(q *plan.Inquiry) []plan.Effect {
 		return nil
 	}
 	for lane, queries := range unread {
-		q.FactsBeyond(lane, queries...)
+		q.AskBeyond(lane, queries...)
 	}
 	if len(hosts) == 0 && !e.ranBefore {
 		return nil
@@ -135,13 +135,13 @@ func allEmpty(q *plan.Inquiry, members map[string]Service) bool {
 	empty := true
 	for lane, s := range members {
 		if q.Known[lane] != nil {
-			q.FactsBeyond(lane, s.Queries()...) // of a member that is left out, the plan only asks whether it serves
+			q.AskBeyond(lane, s.Queries()...) // of a member that is left out, the plan only asks whether it serves
 			empty = s.Store.Empty(q, lane) && empty
 		}
 	}
 	for lane, s := range members {
 		if empty && q.Known[lane] == nil {
-			q.FactsBeyond(lane, slices.Concat(s.Queries(), s.Store.Queries)...)
+			q.AskBeyond(lane, slices.Concat(s.Queries(), s.Store.Queries)...)
 			return false
 		}
 	}

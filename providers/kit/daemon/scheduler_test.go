@@ -45,7 +45,7 @@ func TestEmptyStartReadsBeyondTheLimit(t *testing.T) {
 	task, data := steps.File{Path: "/task"}, steps.File{Path: "/data"}
 	store := &Store{Name: "registry", Queries: []plan.Query{data}, Read: func(plan.Facts) Replica { return Replica{} },
 		Empty: func(q *plan.Inquiry, lane string) bool {
-			f, _ := q.Facts(lane, data)
+			f, _ := q.Ask(lane, data)
 			return !exists(f, data)
 		}}
 	worker := &Worker{Registry: store.Name, AskTasks: []plan.Query{task},

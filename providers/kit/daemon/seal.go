@@ -80,17 +80,17 @@ func (s Seal) Diff(in plan.Input) plan.Change {
 	if check == s.check() {
 		return plan.NoChange()
 	}
-	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "secret", Secret: true, Action: plan.Create}},
+	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "secret", Secrecy: plan.Secret, Action: plan.Create}},
 		Ops: append(slices.Clip(s.Finish), steps.MakeDir{Path: path.Dir(s.Path)},
 			steps.WriteFile{Path: s.Path, Content: []byte(s.text()), Mode: 0o600})}
 	if check != "" {
 		c.Action, c.Deltas[0].Action = plan.Update, ""
 	}
-	c.Finders = []plan.EffectFinder{s}
+	c.Guards = []plan.Guard{s}
 	return c
 }
 
-// Effects implements plan.EffectFinder. The first host whose seal changes speaks for all.
+// Effects implements plan.Guard. The first host whose seal changes speaks for all.
 func (s Seal) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	first := q.Once("seal of "+s.Title, func() string {
 		isSeal := func(p plan.Planned) bool { planned, _ := p.Spec.(Seal); return planned.Path == s.Path }

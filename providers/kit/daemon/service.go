@@ -160,16 +160,15 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	if s.Role != nil {
 		s.Role.Weigh(&c, in)
 	}
-	c.KeepsProcess = c.IsChange() && !Starts(c.Ops) && c.Risk.Level == plan.Safe
 	if why := s.MustNotStart(in.Facts); why != "" && Starts(c.Ops) {
 		c.Refusal = plan.Unsafe(why)
 	}
 	if s.Store != nil && s.Store.Empty != nil && Starts(c.Ops) {
-		c.Finders = append(c.Finders, emptyStart{store: s.Store, ranBefore: in.Owned != nil && !in.Interrupted})
+		c.Guards = append(c.Guards, emptyStart{store: s.Store, ranBefore: in.Owned != nil && !in.Interrupted})
 	}
 	if unit, _ := (steps.Service{Name: s.Name}).In(in.Facts); s.Access != nil && !s.Access.Intended && !s.Restored &&
 		in.Owned == nil && !unit.Running() && Starts(c.Ops) {
-		c.Finders = append(c.Finders, s.Access)
+		c.Guards = append(c.Guards, s.Access)
 	}
 	s.offerRepair(&c, in)
 	return c
@@ -265,3 +264,6 @@ func (s Service) Return(past plan.Snapshot) plan.Spec {
 	}
 	return s
 }
+
+// KeepsProcess reports whether a change doesn't make the process read any settings, so that their baselines still hold.
+func (Service) KeepsProcess(c plan.Change) bool { return !Starts(c.Ops) && c.Risk.Level == plan.Safe }

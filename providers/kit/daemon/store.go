@@ -47,9 +47,9 @@ type Store struct {
 	Stopped, Started []plan.Operation
 	Replaced         func(run string) []plan.Operation
 	// Interrupts find what else is lost when a restore stops the service.
-	Interrupts []plan.EffectFinder
+	Interrupts []plan.Guard
 	// Reverts returns the finders of the effects of going back to a copy. May be nil.
-	Reverts func(backupfile.Entry) []plan.EffectFinder
+	Reverts func(backupfile.Entry) []plan.Guard
 	// Instead has the keys of resources whose work these operations do. A restore leaves them alone.
 	Instead []string
 	// Membership selects resources that only say who the members are. A restore also applies them on installed

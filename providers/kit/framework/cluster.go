@@ -46,7 +46,7 @@ func (d declared) State(lanes map[string]plan.Facts) mesos.FrameworkState {
 		}
 		c := r.Compare(plan.Input{Facts: lanes[r.Lane]})
 		switch {
-		case c.Action == plan.Update && slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool { return d.Secret }):
+		case c.Action == plan.Update && slices.ContainsFunc(c.Deltas, func(d plan.Delta) bool { return d.Secret() }):
 			s.Secret = plan.Update
 		case c.Action == plan.Create: // a new instance doesn't hide that the others have an old secret
 			s.Secret = cmp.Or(s.Secret, plan.Create)

@@ -68,7 +68,7 @@ func (e formerEnsemble) addresses(q *plan.Inquiry, lane string, servers []string
 			continue
 		}
 		ask := steps.Output{Script: "getent ahosts " + steps.Quote(server)}
-		f, _ := q.Facts(lane, ask)
+		f, _ := q.Ask(lane, ask)
 		said, _ := ask.In(f)
 		for line := range strings.Lines(string(said.Stdout)) {
 			address, _, _ := strings.Cut(line, " ")

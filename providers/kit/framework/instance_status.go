@@ -11,10 +11,7 @@ import (
 	"github.com/clusterform/clusterform/providers/mesos/message"
 )
 
-var (
-	_ plan.StatusReporter = gate{}
-	_ plan.Checker        = gate{}
-)
+var _ plan.StatusReporter = gate{}
 
 // ports returns where an instance listens and what it connects to: the other instances, to
 // which it forwards requests, ZooKeeper and the masters.
@@ -33,10 +30,12 @@ func (f *Framework) ports(i Instance) reach.Ports {
 	return p
 }
 
-func (g gate) CheckQueries() []plan.Query { return g.f.ports(g.i).Queries() }
+func (g gate) Checks() plan.StatusReporter {
+	return plan.Reporter(g.check, g.f.ports(g.i).StatusQueries()...)
+}
 
-func (g gate) Check(in plan.Input) []plan.Report {
-	return append(g.f.ports(g.i).Check(in), g.f.checkLibrary(g.i.Host.Name, in.Facts)...)
+func (g gate) check(in plan.Input) []plan.Report {
+	return append(g.f.ports(g.i).Status(in), g.f.checkLibrary(g.i.Host.Name, in.Facts)...)
 }
 
 func (g gate) StatusQueries() []plan.Query {
@@ -45,16 +44,15 @@ func (g gate) StatusQueries() []plan.Query {
 
 // Status reports one instance. The leader is well only if the masters count the framework.
 func (g gate) Status(in plan.Input) []plan.Report {
-	host := g.i.Host.Name
-	h := g.f.health(host, map[string]plan.Facts{host: in.Facts})
+	h := g.f.health(in)
 	r := plan.Report{Kind: g.f.Title, Service: g.f.Addr, Leads: h.Leads, Serves: h.Leads && h.State == plan.Serves}
 	if exit := g.f.lastExit(in.Facts); exit.down {
-		g.f.diagnoseExit(&r, in.Facts, exit)
+		g.f.diagnoseExit(&r, in, exit)
 	} else {
-		g.f.daemon().Report(&r, in.Facts, h)
+		g.f.daemon().Report(&r, in, h)
 	}
 	if len(r.Findings) > 0 && g.f.Mesos != nil {
-		g.f.diagnoseRemoval(&r, g.i, in.Facts)
+		g.f.diagnoseRemoval(&r, g.i, in)
 	}
 	role := "standby"
 	switch {
@@ -83,8 +81,8 @@ func (f *Framework) daemon() linux.Daemon {
 }
 
 // diagnoseExit explains the end of the last process. Its status may name only a consequence of a logged error.
-func (f *Framework) diagnoseExit(r *plan.Report, facts plan.Facts, e exit) {
-	e.errors = append(e.errors, f.daemon().Log(r, facts)...)
+func (f *Framework) diagnoseExit(r *plan.Report, in plan.Input, e exit) {
+	e.errors = append(e.errors, f.daemon().Log(in)...)
 	found := f.explain(e)
 	if c, _ := e.cause(); c.passes && c.remedy == "" {
 		found.Lacks = f.services
@@ -94,9 +92,8 @@ func (f *Framework) diagnoseExit(r *plan.Report, facts plan.Facts, e exit) {
 
 // diagnoseRemoval takes the word of the masters. A leader that they have removed keeps answering, and only its
 // successor logs why it can't register.
-func (f *Framework) diagnoseRemoval(r *plan.Report, i Instance, facts plan.Facts) {
-	r.Wants = append(r.Wants, f.Mesos.AskFrameworks())
-	if f.removed(i, facts) {
+func (f *Framework) diagnoseRemoval(r *plan.Report, i Instance, in plan.Input) {
+	if facts, _ := in.Ask(in.Lane, f.Mesos.AskFrameworks()); f.removed(i, facts) {
 		r.Findings = []plan.Finding{{Remedy: f.remedy(cause{remedy: newFrameworkID}),
 			Problem: "Mesos has removed the framework and ended its tasks, after a teardown or its failover_timeout"}}
 	}

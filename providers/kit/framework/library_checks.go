@@ -44,7 +44,7 @@ func (l library) validate(at diag.Range) diag.List {
 // guardLibrary checks the changes of an instance's library l, and of the cluster's if it leaves that.
 func (f *Framework) guardLibrary(host string, l library) {
 	if l.bring != nil {
-		l.bring.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
+		l.bring.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 			if coming := l.coming(facts[host]); coming.Bindings == source.WithoutJava {
 				return plan.Impossible(minimum.JavaBindings.Refusal(coming.Why))
 			}
@@ -61,7 +61,7 @@ func (f *Framework) guardLibrary(host string, l library) {
 // before the framework does, so one run can't do both.
 func (f *Framework) guardFormerLibrary(host string, old, l library) {
 	inUse := func(facts plan.Facts) bool { return f.loads(facts) == old.path && old.path != l.path }
-	old.bring.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
+	old.bring.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		coming := old.coming(facts[host])
 		if coming.Bindings != source.WithoutJava || !inUse(facts[host]) {
 			return nil

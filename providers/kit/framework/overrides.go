@@ -32,7 +32,7 @@ func (o overrides) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 		return nil
 	}
 	query := daemon.Start{Service: o.f.Name}.Query("")
-	facts, read := q.Facts(lane, query)
+	facts, read := q.Ask(lane, query)
 	if answer, _ := query.In(facts); !read || answer.Late {
 		e := settingOverridden.On("the settings of other drop-ins", "possibly, because they can't be read", "")
 		return []plan.Effect{e.Assumed("no answer from " + lane)}

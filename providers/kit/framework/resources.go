@@ -41,7 +41,7 @@ func (f *Framework) resources(in *providers.Instance, i Instance) []*plan.Resour
 	for _, x := range files {
 		r := d.Settings(x.sub, x.File, makers[path.Dir(x.Path)]...)
 		if x.Path == f.EnvironmentPath() || f.directory() && x.Path == f.Directory+"/mesos_role" {
-			r.Asks, r.Refuse = f.asksPast(), f.refusePast
+			r.Refuse(f.refusePast, f.asksPast()...)
 		}
 		if x.Path == f.SecretsPath() {
 			etc = []string{r.Key()}

@@ -36,12 +36,12 @@ func (s Role) Weigh(c *plan.Change, in plan.Input) {
 		return
 	}
 	if s.f.beginsAnew(in.Facts) {
-		c.Finders = append(c.Finders, formerPath{s.f, pathOf(s.f.past(in.Facts)["zk"])})
+		c.Guards = append(c.Guards, formerPath{s.f, pathOf(s.f.past(in.Facts)["zk"])})
 	} else if zk := s.f.past(in.Facts)["zk"]; zk != "" {
-		c.Finders = append(c.Finders, formerEnsemble{s.f, s.i, serversOf(zk)})
+		c.Guards = append(c.Guards, formerEnsemble{s.f, s.i, serversOf(zk)})
 	}
 	if c.Risk.Level >= plan.Restart && !s.f.directory() && !s.f.contained() {
-		c.Finders = append(c.Finders, overrides(s))
+		c.Guards = append(c.Guards, overrides(s))
 	}
 	s.refuseLockout(c, in)
 	s.ownPath(c, in)
@@ -64,8 +64,7 @@ func (s Role) refuseLockout(c *plan.Change, in plan.Input) {
 	if !in.Partial || !slices.ContainsFunc(in.Changed, isSecret) || slices.Contains(in.Earlier, s.f.Mesos.Restarted) {
 		return
 	}
-	var host string
-	if host, c.Wants = s.f.Mesos.OldSecret(s.f.principal, in.Lanes); host != "" {
+	if host := s.f.Mesos.OldSecret(s.f.principal, in); host != "" {
 		c.Refusal = plan.Unsafef("The master on %s would refuse the new secret of %s, and this plan doesn't change it. "+
 			"Apply without -target and -limit.", host, s.f.Title)
 	}

@@ -108,7 +108,7 @@ func (f *Framework) install(d *daemon.Daemon) {
 	} else {
 		first = d.Install(f.src, f.src.Package(f.Name, f.Version.Original()))
 	}
-	first.Asks, first.Refuse = f.asksVersion(), f.refuseVersion
+	first.Refuse(f.refuseVersion, f.asksVersion()...)
 }
 
 // Java finds the Java runtime. Packages depend on one.
@@ -154,7 +154,7 @@ func (s *Software) Settle(rs []*plan.Resource) diag.List {
 				others = append(others, o)
 			}
 		}
-		r.AlsoRefuse(func(all map[string]plan.Facts) *plan.Refusal {
+		r.Refuse(func(all map[string]plan.Facts) *plan.Refusal {
 			facts := all[r.Lane]
 			mayBring := slices.ContainsFunc(others, func(o *plan.Resource) bool { return changes(o, facts) })
 			if why := own.f.lacks(r.Lane, facts); why != "" && !mayBring {

@@ -149,8 +149,8 @@ func (f *Framework) exports(in *providers.Instance) (map[string]cty.Value, map[s
 }
 
 // health judges an instance by its own answer. If the masters were asked too, they must count a leader's framework.
-func (f *Framework) health(host string, lanes map[string]plan.Facts) plan.Health {
-	facts, h := lanes[host], plan.Health{State: plan.Serves}
+func (f *Framework) health(in plan.Input) plan.Health {
+	host, facts, h := in.Lane, in.Facts, plan.Health{State: plan.Serves}
 	if service, asked := (steps.Service{Name: f.Name}).In(facts); asked && !service.Running() {
 		return h.As(plan.Down, "its service isn't running")
 	}
@@ -164,7 +164,7 @@ func (f *Framework) health(host string, lanes map[string]plan.Facts) plan.Health
 	case !asked:
 		return h
 	case own.Late:
-		return f.silent(i, facts, why)
+		return f.silent(i, in, why)
 	case own.Error != "" && !own.Taken && !f.switchesProtocol(facts):
 		return h.As(plan.Down, why)
 	case own.Error != "", own.Denied():
@@ -185,13 +185,14 @@ func (f *Framework) health(host string, lanes map[string]plan.Facts) plan.Health
 }
 
 // silent judges an instance that gave no answer in time. If it answers a probe, it waits for the leader.
-func (f *Framework) silent(i Instance, facts plan.Facts, why string) plan.Health {
+func (f *Framework) silent(i Instance, in plan.Input, why string) plan.Health {
+	facts := in.Facts
 	probe := linux.Probe(f.leader(i), facts)
 	h := plan.Health{Why: why}
 	if answer, _ := probe.In(facts); answer.Open && !answer.Late {
 		h.State = plan.Waits
 	}
-	return f.daemon().Silent(h, facts, probe)
+	return f.daemon().Silent(h, in, probe)
 }
 
 // switchesProtocol reports whether an instance has yet to change between HTTP and HTTPS.

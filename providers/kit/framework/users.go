@@ -64,7 +64,7 @@ func (s left) Find(q *plan.Inquiry, _ string) (out []plan.User, unknown string) 
 // listAll returns the apps and pods, or the jobs, of a framework. unknown says why it can't.
 func (s *Software) listAll(q *plan.Inquiry, lane string, api steps.API) (all []listed, unknown string) {
 	ask := steps.Ask{API: api, Path: lists[s.Keeps].path, Timeout: 20 * time.Second}
-	facts, _ := q.Facts(lane, ask)
+	facts, _ := q.Ask(lane, ask)
 	answer, _ := ask.In(facts)
 	if answer.Status != http.StatusOK {
 		return nil, cmp.Or(answer.Error, fmt.Sprintf("%s answered %d", s.Title, answer.Status))

@@ -80,7 +80,7 @@ func (r Row) Guard(guarded, pkg *plan.Resource) {
 		guarded.Asks = append(guarded.Asks, where)
 		purpose = " for " + r.For
 	}
-	guarded.AlsoRefuse(func(facts map[string]plan.Facts) *plan.Refusal {
+	guarded.Refuse(func(facts map[string]plan.Facts) *plan.Refusal {
 		if answer, _ := where.In(facts[pkg.Lane]); r.Where != "" && len(answer.Stdout) == 0 {
 			return nil
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/plantest"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -80,7 +81,7 @@ func TestGuard(t *testing.T) {
 			pkg.Triggers = []string{"repository"}
 		}
 		Swarm.Guard(pkg, pkg)
-		if why := pkg.Refuse(map[string]plan.Facts{"w1": facts}); (why != nil) != c.refused {
+		if why := plantest.Guarded(pkg, map[string]plan.Facts{"w1": facts}); (why != nil) != c.refused {
 			t.Errorf("%+v: %v", c, why)
 		}
 	}

@@ -188,11 +188,11 @@ func Settle(all []*plan.Resource) (ds diag.List) {
 				l.pkg = r
 			}
 		}
-		service.AlsoRefuse(l.refuse, l.Version)
+		service.Refuse(l.refuse, l.Version)
 		if l.pkg == nil {
 			continue
 		}
-		l.pkg.AlsoRefuse(l.refuse, append(service.Spec.Queries(), l.Version)...)
+		l.pkg.Refuse(l.refuse, append(service.Spec.Queries(), l.Version)...)
 		l.pkg.AlsoVerify(l.verify)
 		if v := l.declared(); v != "" && !reported[l.pkg.Source] {
 			reported[l.pkg.Source] = true

@@ -83,8 +83,8 @@ type Ports struct {
 	Needs   []Server
 }
 
-// Queries ask for all of them.
-func (p Ports) Queries() []plan.Query {
+// StatusQueries ask for all of them.
+func (p Ports) StatusQueries() []plan.Query {
 	var qs []plan.Query
 	for _, a := range p.Listens {
 		qs = append(qs, steps.TCP{Address: a})
@@ -95,9 +95,9 @@ func (p Ports) Queries() []plan.Query {
 	return qs
 }
 
-// Check reports a connection for each server that is needed. A port on which nothing
+// Status reports a connection for each server that is needed. A port on which nothing
 // listens yet is fine where the server's host answers.
-func (p Ports) Check(in plan.Input) []plan.Report {
+func (p Ports) Status(in plan.Input) []plan.Report {
 	var out []plan.Report
 	done := slices.Clone(p.Listens)
 	for _, s := range p.Needs {

@@ -23,15 +23,15 @@ func TestConnections(t *testing.T) {
 		{p, late, refused, "no connection within 3s"},
 		{elsewhere, refused, refused, "nothing listens on this port"},
 	} {
-		q := c.ports.Queries()[len(c.ports.Queries())-1].Key()
+		q := c.ports.StatusQueries()[len(c.ports.StatusQueries())-1].Key()
 		lanes := map[string]plan.Facts{"a1": {q: c.here}, "m1": {q: c.there}}
-		got := c.ports.Check(plan.Input{Facts: lanes["a1"], Lanes: lanes})
+		got := c.ports.Status(plan.Input{Facts: lanes["a1"], Lanes: lanes})
 		if len(got) != 1 || got[0].Well() != (c.want == "") || c.want != "" && got[0].Findings[0].Problem != c.want {
 			t.Errorf("%+v, %+v: %+v", c.here, c.there, got)
 		}
 	}
 	lost := map[string]plan.Facts{"a1": {steps.TCP{Address: at}.Key(): late}}
-	if got := p.Check(plan.Input{Facts: lost["a1"], Lanes: lost}); got != nil {
+	if got := p.Status(plan.Input{Facts: lost["a1"], Lanes: lost}); got != nil {
 		t.Errorf("a host that can't be read is told once more: %+v", got)
 	}
 }

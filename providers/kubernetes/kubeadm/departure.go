@@ -46,7 +46,7 @@ func (d departure) Diff(in plan.Input) plan.Change {
 			c.Risk.Level, c.Notes = plan.Irreversible, []string{"the cluster ends, with all its objects"}
 			c.Ends = append(c.Ends, plan.End{Kind: "cluster", ID: d.claim.Data["cluster"],
 				Users: users{d.cluster == nil}})
-			c.Finders = []plan.EffectFinder{abandoned{}}
+			c.Guards = []plan.Guard{abandoned{}}
 		}
 		return c
 	}

@@ -131,7 +131,7 @@ func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
 	host, admin := m.admin(in.Lanes)
 	l, flags := loadOf(admin.facts, m.name()), ""
 	_, stays := m.Cluster.Node(m.Host)
-	c.Finders = append(c.Finders, localData{node: m.Node, block: m.Cluster.Name, admin: host, declared: m.Nodes,
+	c.Guards = append(c.Guards, localData{node: m.Node, block: m.Cluster.Name, admin: host, declared: m.Nodes,
 		moves: m.hasRoom(admin.facts), leaves: !stays})
 	kills := func(n int, flag, note string) {
 		c.Risk, c.Agreed, flags = plan.Risk{Level: plan.Kills, Tasks: n}, m.mayKill, flag
@@ -152,7 +152,7 @@ func (m member) drain(c *plan.Change, in plan.Input) plan.Operation {
 		flags = "--force"
 	}
 	if m.hasRoom(admin.facts) {
-		c.Finders = append(c.Finders, obstacles{node: m.Node, admin: host, restarted: l.alone["Deployment"]})
+		c.Guards = append(c.Guards, obstacles{node: m.Node, admin: host, restarted: l.alone["Deployment"]})
 	}
 	if names := l.alone["Deployment"]; names != nil {
 		c.Notes = append(c.Notes, "these Deployments run only here, so they are first restarted on other nodes: "+
@@ -238,7 +238,7 @@ type users struct{ withOwn bool }
 
 // Find implements plan.UserFinder.
 func (u users) Find(q *plan.Inquiry, lane string) ([]plan.User, string) {
-	f, _ := q.Facts(lane, appsTable)
+	f, _ := q.Ask(lane, appsTable)
 	apps, why := rows(f, appsTable)
 	apps = providers.Filter(apps, func(a []string) bool {
 		return !strings.HasPrefix(a[0], systemPrefix) && (u.withOwn || a[4] != q.Name)

@@ -136,9 +136,9 @@ var addressesTable = table("nodes", `.status.addresses[?(@.type=="InternalIP")].
 var nodeNameIsTaken = plan.Rule{Kind: plan.TakesOver, Needs: plan.AllowTakeover,
 	When: "A joining host has the name of a ready node with another address."}
 
-// Effects implements plan.EffectFinder. A cluster that doesn't answer deletes nothing either.
+// Effects implements plan.Guard. A cluster that doesn't answer deletes nothing either.
 func (n namesake) Effects(q *plan.Inquiry, _ string) []plan.Effect {
-	f, _ := q.Facts(n.admin, addressesTable)
+	f, _ := q.Ask(n.admin, addressesTable)
 	nodes, _ := rows(f, addressesTable)
 	for _, row := range nodes {
 		if row[0] == "/"+n.node.name() && row[2] == "True" && !slices.Contains(strings.Fields(row[1]), n.node.Address) {

@@ -128,7 +128,7 @@ func (m member) Diff(in plan.Input) plan.Change {
 		return plan.Unsafe(why).Change()
 	}
 	if cluster.joined {
-		c.Finders = []plan.EffectFinder{namesake{m.Node, admin}}
+		c.Guards = []plan.Guard{namesake{m.Node, admin}}
 	}
 	c.Ops = []plan.Operation{m.join(in), m.delegate(in, m.command("revoke the token of "+m.Host, "revoke"))}
 	return c

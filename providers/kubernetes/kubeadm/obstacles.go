@@ -26,9 +26,9 @@ var drainIsHeldUp = plan.Rule{Kind: plan.WaitsFor,
 		"eviction.",
 	Unchecked: "taints, capacity, and affinities between pods"}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (o obstacles) Effects(q *plan.Inquiry, _ string) (out []plan.Effect) {
-	f, _ := q.Facts(o.admin, podsOn(o.node), budgetsList, nodesList)
+	f, _ := q.Ask(o.admin, podsOn(o.node), budgetsList, nodesList)
 	pods, _ := items(f, podsOn(o.node)) // localData reports an API server that doesn't answer
 	budgets, _ := items(f, budgetsList)
 	nodes, _ := items(f, nodesList)

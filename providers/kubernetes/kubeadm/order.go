@@ -38,15 +38,15 @@ func (c *Cluster) groups(in *providers.Instance, policy rolling.Policy) []*plan.
 	return []*plan.Group{planes, workers}
 }
 
-func planeHealth(host string, lanes map[string]plan.Facts) plan.Health {
-	if why := stateOf(lanes[host]).unhealthy(); why != "" {
+func planeHealth(in plan.Input) plan.Health {
+	if why := stateOf(in.Facts).unhealthy(); why != "" {
 		return plan.Health{State: plan.Down, Why: why}
 	}
 	return plan.Health{State: plan.Serves}
 }
 
-func workerHealth(host string, lanes map[string]plan.Facts) plan.Health {
-	s := stateOf(lanes[host])
+func workerHealth(in plan.Input) plan.Health {
+	s := stateOf(in.Facts)
 	switch cordoned, byUs := s.cordoned(); {
 	case s.unready() != "":
 		return plan.Health{State: plan.Down, Why: s.unready()}

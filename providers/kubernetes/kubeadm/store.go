@@ -37,7 +37,7 @@ func (m member) store(instead ...string) daemon.Store {
 			own := stateOf(f)
 			return daemon.Replica{Rank: 1, Version: own.Version, Last: own.revision()}
 		},
-		Interrupts: []plan.EffectFinder{handEdits{}},
+		Interrupts: []plan.Guard{handEdits{}},
 		Stopped:    []plan.Operation{m.command("stop the control plane", "stop_plane")},
 		Replaced: func(run string) []plan.Operation {
 			return []plan.Operation{m.kubeadm("make a control plane from the backup", "revive", configuration,

@@ -120,7 +120,7 @@ func (u upgrade) Diff(in plan.Input) plan.Change {
 	}
 	if configures || upgrades {
 		c.Ops = append(c.Ops, m.kubeadm(label, "upgrade", "", "HOW", how, "IGNORE", strings.Join(m.ignored, ",")))
-		c.Finders = append(c.Finders, handEdits{})
+		c.Guards = append(c.Guards, handEdits{})
 	}
 	return c
 }
@@ -135,9 +135,9 @@ var editsAreOverwritten = plan.Rule{Kind: plan.Drops, Needs: plan.AllowDrops,
 		"and somebody has edited it.",
 	Unchecked: "edits of the ConfigMaps `kubeadm-config` and `kubelet-config`, which new settings replace"}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (handEdits) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
-	f, _ := q.Facts(lane, editedFiles)
+	f, _ := q.Ask(lane, editedFiles)
 	text, why := answer(f, editedFiles)
 	if why != "" {
 		return []plan.Effect{editsAreOverwritten.On("any edits of kubeadm's files", "they are unknown: "+why, "").

@@ -50,9 +50,9 @@ func items(f plan.Facts, q steps.Output) (_ []object, why string) {
 var localDataIsUnknown = plan.Rule{Kind: plan.Deletes, Needs: plan.AllowDataLoss,
 	When: "A node is drained, and its pods or the volumes of the cluster can't be listed."}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (d localData) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
-	f, _ := q.Facts(d.admin, podsOn(d.node), volumesList, appsTable)
+	f, _ := q.Ask(d.admin, podsOn(d.node), volumesList, appsTable)
 	pods, noPods := items(f, podsOn(d.node))
 	volumes, noVolumes := items(f, volumesList)
 	if why := cmp.Or(noPods, noVolumes); why != "" {
@@ -140,7 +140,7 @@ func (d localData) returns(q *plan.Inquiry, pod object) bool {
 	if !d.moves || d.leaves {
 		return false
 	}
-	f, _ := q.Facts(d.admin, nodesList)
+	f, _ := q.Ask(d.admin, nodesList)
 	nodes, _ := items(f, nodesList)
 	for _, n := range d.declared {
 		node, listed := providers.First(nodes, func(o object) bool { return o.Name() == n.name() })
@@ -209,9 +209,9 @@ func (d localData) pins(volume, node object) bool {
 // abandoned finds the volumes of a cluster that ends. Nothing deletes their data.
 type abandoned struct{}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (abandoned) Effects(q *plan.Inquiry, lane string) (out []plan.Effect) {
-	f, _ := q.Facts(lane, volumesList)
+	f, _ := q.Ask(lane, volumesList)
 	volumes, _ := items(f, volumesList) // the plan notes that the users of the cluster are unknown
 	for _, v := range volumes {
 		if v.Text("status.phase") == "Bound" {

@@ -46,10 +46,10 @@ func (a App) Compare(in plan.Input) app.State {
 	s.Wanted, s.ExternallyScaled = a.instances, a.instances < 0 || in.Ignores("instances")
 	s.Replacing = len(in.Predecessors) > 0
 	present, next := templateOf(v.main), templateOf(v.wantMain)
-	s.Consequences.Finders = append(s.Consequences.Finders, a.secondWriters(in, present, next)...)
-	s.Consequences.Finders = append(s.Consequences.Finders, newHostPorts{a.workload, present, next})
+	s.Consequences.Guards = append(s.Consequences.Guards, a.secondWriters(in, present, next)...)
+	s.Consequences.Guards = append(s.Consequences.Guards, newHostPorts{a.workload, present, next})
 	if v.main == nil && a.needsPaths() {
-		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{a.workload, next, s.Replacing})
+		s.Consequences.Guards = append(s.Consequences.Guards, missingPaths{a.workload, next, s.Replacing})
 	}
 	if v.main == nil && a.records == eachPod {
 		s.Notes = append(s.Notes, "a route restricts access to it, so its SRV records have the addresses of pods; "+
@@ -104,7 +104,7 @@ func (a App) Capacity(in plan.Input, s app.State) app.Capacity {
 		return c
 	}
 	if live := a.view(in.Facts, a.owned).main; live != nil && s.Wanted != s.Instances {
-		c.Finders = kubernetes.Scaling(live, a.completed(live, s.Wanted))
+		c.Guards = kubernetes.Scaling(live, a.completed(live, s.Wanted))
 	}
 	main := d.Objects[0]
 	c.NoHealthCheck = !slices.ContainsFunc(templateOf(main).Items("spec.containers"), func(c object) bool {

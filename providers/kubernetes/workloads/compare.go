@@ -162,7 +162,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 	var transitions kubernetes.Transitions
 	s.Consequences, transitions = w.pruning(v)
 	if !s.Exists && in.Owned == nil {
-		s.Consequences.Finders = append(s.Consequences.Finders, w.clusters.Creation(v.wantMain, false))
+		s.Consequences.Guards = append(s.Consequences.Guards, w.clusters.Creation(v.wantMain, false))
 	}
 	unsettled := false
 	for _, want := range v.want {
@@ -198,7 +198,7 @@ func (w workload) compare(in plan.Input) (app.State, view) {
 		}
 	}
 	if transitions != nil {
-		s.Consequences.Finders, s.Transition = append(s.Consequences.Finders, transitions), transitions
+		s.Consequences.Guards, s.Transition = append(s.Consequences.Guards, transitions), transitions
 	}
 	for _, o := range w.surplus(v) {
 		if o["kind"] != secretKind.Name && !o.Deleting() {
@@ -271,7 +271,7 @@ func (w workload) deltas(v view, d kube.DryRun, owned bool) (out []plan.Delta) {
 		case field == "replicas", d.Live == nil && !essential.MatchString(field):
 		case hidden[field] != nil:
 			same := before[field] != nil && after[field] != nil && value(before[field]) == value(after[field])
-			if one = (plan.Delta{Field: field, Secret: true}); !same && !slices.Contains(out, one) {
+			if one = (plan.Delta{Field: field, Secrecy: plan.Secret}); !same && !slices.Contains(out, one) {
 				out = append(out, one)
 			}
 		case isVariable && slices.Contains(w.implied, variable):

@@ -34,20 +34,20 @@ type secondWriter struct {
 }
 
 // secondWriters returns the finder for the directories that the next template of an app adds to the present one.
-func (w workload) secondWriters(in plan.Input, present, next object) []plan.EffectFinder {
+func (w workload) secondWriters(in plan.Input, present, next object) []plan.Guard {
 	dirs := providers.Filter(writtenDirs(next), func(dir string) bool {
 		return providers.UseOf(dir) == providers.DataPath && !slices.Contains(writtenDirs(present), dir)
 	})
 	if dirs == nil || w.instances == 0 {
 		return nil
 	}
-	return []plan.EffectFinder{secondWriter{w, dirs, next, in.Predecessors}}
+	return []plan.Guard{secondWriter{w, dirs, next, in.Predecessors}}
 }
 
-// Effects implements plan.EffectFinder. Many logins can't list the pods of other namespaces.
+// Effects implements plan.Guard. Many logins can't list the pods of other namespaces.
 func (h secondWriter) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	near := kube.List{Kind: podKind, Namespace: h.workload.namespace, Optional: true}
-	f, _ := q.Facts(lane, near, allPods, allNodes)
+	f, _ := q.Ask(lane, near, allPods, allNodes)
 	nodes, _ := allNodes.In(f)
 	here, _ := near.In(f)
 	everywhere, _ := allPods.In(f)

@@ -31,7 +31,7 @@ func (w workload) Hosts(q *plan.Inquiry, lane string) []string {
 
 // hostsFor returns the declared hosts that are nodes, and admit a pod.
 func (w workload) hostsFor(q *plan.Inquiry, lane string, pod object) (hosts []string) {
-	f, _ := q.Facts(lane, allNodes)
+	f, _ := q.Ask(lane, allNodes)
 	nodes, _ := allNodes.In(f)
 	key := fmt.Sprint("names of hosts ", len(w.hosts)) // a workload whose block is gone knows none
 	byName := q.Once(key, func() map[string]string { return hostsByName(w.hosts, q.Hosts) })
@@ -79,7 +79,7 @@ var pathIsMissing = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	Unless:    "None unless it replaces another one, or is the second side of a move.",
 	Unchecked: "nodes that aren't declared hosts"}
 
-// Effects implements plan.EffectFinder. It reads only the nodes that are declared hosts.
+// Effects implements plan.Guard. It reads only the nodes that are declared hosts.
 func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	hosts := m.workload.hostsFor(q, lane, m.pod)
 	for _, source := range slices.Concat(m.workload.expected, m.workload.fetched) {
@@ -104,7 +104,7 @@ func (m missingPaths) Effects(q *plan.Inquiry, lane string) (effects []plan.Effe
 // lacks reports whether a path is missing on a host, and no change of the plan makes it.
 func lacks(q *plan.Inquiry, host, source string) bool {
 	ask := steps.File{Path: source}
-	f, _ := q.Facts(host, ask)
+	f, _ := q.Ask(host, ask)
 	have, read := ask.In(f)
 	return read && have.Error == "" && have.Kind == steps.Absent && !app.ChangesPath(q, host, source)
 }

@@ -32,10 +32,10 @@ func (j Job) Compare(in plan.Input) app.State {
 	s, v := j.compare(in)
 	pod, replaces := templateOf(v.wantMain), len(in.Predecessors) > 0
 	if v.main == nil && j.needsPaths() {
-		s.Consequences.Finders = append(s.Consequences.Finders, missingPaths{j.workload, pod, replaces})
+		s.Consequences.Guards = append(s.Consequences.Guards, missingPaths{j.workload, pod, replaces})
 	}
 	if pod != nil && (v.main == nil || s.Replaces) {
-		s.Consequences.Finders = append(s.Consequences.Finders, pendingRuns{pod, replaces})
+		s.Consequences.Guards = append(s.Consequences.Guards, pendingRuns{pod, replaces})
 	}
 	for _, r := range slices.Backward(j.runs(in.Facts, j.all(jobKind))) {
 		switch {

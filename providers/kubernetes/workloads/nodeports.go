@@ -52,7 +52,7 @@ type newHostPorts struct {
 	present, next object // the templates of its pods
 }
 
-// Effects implements plan.EffectFinder. Many logins can't list the Services of other namespaces.
+// Effects implements plan.Guard. Many logins can't list the Services of other namespaces.
 func (n newHostPorts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	added := providers.Filter(n.next.HostPorts(), func(name string) bool {
 		return !slices.Contains(n.present.HostPorts(), name)
@@ -61,7 +61,7 @@ func (n newHostPorts) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		return nil
 	}
 	near := kube.List{Kind: service, Namespace: n.workload.namespace, Optional: true}
-	f, _ := q.Facts(lane, near, allServices)
+	f, _ := q.Ask(lane, near, allServices)
 	services, _ := allServices.In(f)
 	if services.Unread {
 		services, _ = near.In(f)

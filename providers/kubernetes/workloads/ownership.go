@@ -182,9 +182,9 @@ func (w workload) Removal(f plan.Facts) (app.Ending, bool) {
 	w.text = secret.Text{}
 	v := w.view(f, w.owned)
 	c, transitions := w.pruning(v)
-	c.Finders, c.Transition = []plan.EffectFinder{transitions}, transitions
+	c.Guards, c.Transition = []plan.Guard{transitions}, transitions
 	kept := kubernetes.Transitions(providers.Map(w.unwanted(v), kubernetes.Release))
-	return app.Ending{Consequences: c, IfKept: []plan.EffectFinder{kept}}, kubernetes.Foreign(v.main)
+	return app.Ending{Consequences: c, IfKept: []plan.Guard{kept}}, kubernetes.Foreign(v.main)
 }
 
 var (

@@ -29,9 +29,9 @@ var runsStayPending = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	Unless:    "None unless it replaces another job.",
 	Unchecked: "the pods of apps, and everything if the login can't list nodes and all pods"}
 
-// Effects implements plan.EffectFinder. It finds nothing if the login can't list the nodes.
+// Effects implements plan.Guard. It finds nothing if the login can't list the nodes.
 func (p pendingRuns) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, allNodes, allPods)
+	f, _ := q.Ask(lane, allNodes, allPods)
 	nodes, _ := allNodes.In(f)
 	pods, _ := allPods.In(f)
 	byNode := q.Once("lasting pods of "+lane, func() map[string][]object { return lastingPods(pods.All()) })

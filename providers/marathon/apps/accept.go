@@ -25,7 +25,7 @@ func (a App) Undeclared(f plan.Facts, next app.Successor) (fields []string, ok b
 		return nil, false
 	}
 	for _, d := range w.app().differs(now, plan.Input{}) {
-		if (d.Before != "" || d.Secret) && d.Field != "id" && d.Field != "instances" {
+		if (d.Before != "" || d.Secret()) && d.Field != "id" && d.Field != "instances" {
 			fields = append(fields, d.Field)
 		}
 	}

@@ -190,7 +190,7 @@ func (s strayTasks) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 		if a.Mesos == nil || w.Cluster != a.Mesos.Name || !strings.HasPrefix(t.ID, prefix) {
 			return false
 		}
-		f, _ := q.Facts(lane, a.ask(infoPath))
+		f, _ := q.Ask(lane, a.ask(infoPath))
 		info, _ := a.ask(infoPath).Decode[identity](f) // without an answer, any id may be a former one
 		return a.Scheduler.Framework == t.Framework && info.FrameworkID != t.FrameworkID && !s.hasOwner(q, w, t)
 	})
@@ -210,7 +210,7 @@ func (s strayTasks) hasOwner(q *plan.Inquiry, w *daemon.Worker, t daemon.Task) b
 			continue
 		}
 		listed := q.Once("workloads of "+r.Key(), func() []census.Workload {
-			f, _ := q.Facts(r.Lane, other.Queries...)
+			f, _ := q.Ask(r.Lane, other.Queries...)
 			listed, _ := other.Read(f) // one that doesn't answer lists nothing
 			return listed
 		})

@@ -219,9 +219,9 @@ func (a App) Compare(in plan.Input) app.State {
 		all, _ := a.underWay(in.Facts) // none where that isn't known
 		out.Ending = a.left && why == "" && slices.ContainsFunc(all, a.isIn)
 		if why == "" && !out.Replacing {
-			out.Consequences.Finders = []plan.EffectFinder{strayTasks{a}}
+			out.Consequences.Guards = []plan.Guard{strayTasks{a}}
 		}
-		out.Consequences.Finders = append(out.Consequences.Finders, a.pullFinders()...)
+		out.Consequences.Guards = append(out.Consequences.Guards, a.pullFinders()...)
 		return out
 	}
 	out.Owner = s.owner()
@@ -252,7 +252,7 @@ func (a App) Compare(in plan.Input) app.State {
 	out.Replaces = out.Redefines()
 	if out.Replaces {
 		out.OnlyLabels = onlyIn(out.Deltas, "labels")
-		out.Consequences.Finders = a.pullFinders()
+		out.Consequences.Guards = a.pullFinders()
 	}
 	out.Submitted = onlyIn(out.Deltas, "upgradeStrategy") // see strategy
 	out.Version, out.Healthy = s.Version, s.Version
@@ -309,7 +309,7 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 		c.Effects = mesos.MisfitEffects("the app "+a.id, a.misfit)
 	}
 	if c.Unchecked != noAgents && needsCurl(a.def) && !needsCurl(now.def) {
-		c.Finders = append(c.Finders, curlOfAgents{a.id, a.declared})
+		c.Guards = append(c.Guards, curlOfAgents{a.id, a.declared})
 	}
 	// A new cluster can't have the app yet, so no answer of Marathon would change this.
 	c.Certain = a.unwritable() != "" && a.Mesos != nil && a.Mesos.IsNew(in.Lanes)

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/steps"
 )
 
@@ -17,7 +16,7 @@ func TestNeighboursRunOnTheSameHost(t *testing.T) {
 			"tasks": []any{object{"host": host, "state": "TASK_RUNNING"}}})
 	}
 	answer := steps.HTTPFact{Status: 200, Body: encoded(object{"apps": all})}
-	replay := app.Replay{Facts: plan.Facts{a.each().Key(): answer}}
+	replay := plan.Facts{a.each().Key(): answer}
 	if got, err := a.Neighbours(replay.Ask, []string{"a1"}); err != nil || len(got) != 1 || len(got["/gallery"]) != 1 {
 		t.Errorf("got %v, %v", got, err)
 	}

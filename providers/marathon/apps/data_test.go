@@ -63,7 +63,7 @@ func TestDataThatARenameLeavesBehind(t *testing.T) {
 
 func TestRemovalNamesPersistentVolumes(t *testing.T) {
 	const volume = `"container": {"volumes": [{"containerPath": "pgdata", "persistent": {"size": 64}}]}`
-	finders := removeDB(t, &Marathons{}, volume, plan.Input{}).Finders
+	finders := removeDB(t, &Marathons{}, volume, plan.Input{}).Guards
 	for destroy, needs := range map[bool]string{false: plan.AllowDataLoss, true: ""} {
 		var got []plan.Effect
 		for _, finder := range finders {

@@ -27,11 +27,11 @@ func (a App) pulledByMesos() bool {
 func (a App) Site() app.Site { return a.Tenant.Site(a.pulledByMesos()) }
 
 // pullFinders returns the finders for an app that gets new tasks.
-func (a App) pullFinders() []plan.EffectFinder {
+func (a App) pullFinders() []plan.Guard {
 	if !a.oci || a.Mesos == nil || a.pulledByMesos() {
 		return nil
 	}
-	return []plan.EffectFinder{oldEngines{a}}
+	return []plan.Guard{oldEngines{a}}
 }
 
 func (o oldEngines) Effects(q *plan.Inquiry, _ string) []plan.Effect {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/plantest"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 	"github.com/clusterform/clusterform/providers/app/move"
@@ -245,7 +246,8 @@ func TestPin(t *testing.T) {
 			t.Fatal(ds)
 		}
 		got := member(r.Spec.(app.Resource).App.(App).def, "container", "docker")["image"]
-		if refused := r.Refuse != nil && strings.Contains(r.Refuse(nil).Problem, "no such image"); got != want || refused != (image == "other:1") {
+		refused := strings.Contains(plantest.Guarded(r, nil).Change().Problem(), "no such image")
+		if got != want || refused != (image == "other:1") {
 			t.Errorf("%s: %s, refused %v", image, got, refused)
 		}
 	}

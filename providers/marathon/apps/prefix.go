@@ -24,7 +24,7 @@ func (p Platform) guardVariables(resources []*plan.Resource) {
 		}
 		r.Weigh = func(c *plan.Change, in plan.Input) {
 			if was, ran := role.Former(in.Facts, "env_vars_prefix"); ran && was != p.VariablePrefix {
-				c.Finders = append(c.Finders, newPrefix{p, was})
+				c.Guards = append(c.Guards, newPrefix{p, was})
 			}
 		}
 	}
@@ -40,7 +40,7 @@ func (p newPrefix) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect)
 	if q.Rollback {
 		return nil
 	}
-	f, _ := q.Facts(lane, p.ask(list))
+	f, _ := q.Ask(lane, p.ask(list))
 	// The change may repair a Marathon that doesn't answer.
 	running, _ := p.ask(list).DecodeCopy[struct{ Apps []object }](f)
 	for _, def := range running.Apps {

@@ -119,7 +119,7 @@ func (a App) ended(ask app.Ask, now shown) (out []sandbox.Task, _ error) {
 		return nil, err
 	}
 	index := func() taskIndex {
-		all, err := cluster.Tasks((&app.Replay{Facts: f}).Ask)
+		all, err := cluster.Tasks(f.Ask)
 		byStem := map[string][]sandbox.Task{}
 		for _, t := range all {
 			if t.Ended() {

@@ -37,7 +37,7 @@ func VolumeOwner(dir string) string {
 // findData makes the change of an agent name the data that its tasks lose. flags are those that it gets.
 func (a State) findData(c *plan.Change, flags map[string]string, now process.Running, in plan.Input) {
 	if c.Risk.Tasks > 0 {
-		c.Finders = append(c.Finders, hostData{metrics: a.Metrics, window: a.Window, flags: flags})
+		c.Guards = append(c.Guards, hostData{metrics: a.Metrics, window: a.Window, flags: flags})
 	}
 	id, replaced := providers.First(c.Deltas, func(d plan.Delta) bool { return d.Field == "agent_id" })
 	if !replaced {
@@ -56,7 +56,7 @@ func (a State) findData(c *plan.Change, flags map[string]string, now process.Run
 				"flags: the agent then keeps its id. Otherwise: "
 		}
 	}
-	c.Finders = append(c.Finders, volumes)
+	c.Guards = append(c.Guards, volumes)
 }
 
 var volumeStranded = plan.Rule{Kind: plan.LeavesBehind, Needs: plan.AllowDataLoss,
@@ -78,7 +78,7 @@ func (s strandedVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.E
 	}
 	for _, search := range append([]steps.Search{volumesIn(s.workDir)}, s.disks(q.Known)...) {
 		remedy := s.instead + "Copy the data, and remove the volume or its app first."
-		f, read := q.Facts(lane, search)
+		f, read := q.Ask(lane, search)
 		if !read {
 			e := volumeStranded.On(search.Dir, "it is unknown whether it has persistent volumes; "+s.why, remedy)
 			effects = append(effects, e.Assumed("no answer from "+lane))
@@ -176,7 +176,7 @@ func mountpoint(volume string) steps.Output {
 func mayHaveFiles(q *plan.Inquiry, lane string, s message.Storage) bool {
 	dir := s.Dir
 	if s.Volume != "" {
-		f, _ := q.Facts(lane, mountpoint(s.Volume))
+		f, _ := q.Ask(lane, mountpoint(s.Volume))
 		answer, _ := mountpoint(s.Volume).In(f)
 		dir = answer.String()
 	}
@@ -184,7 +184,7 @@ func mayHaveFiles(q *plan.Inquiry, lane string, s message.Storage) bool {
 		return true
 	}
 	search := steps.Search{Dir: dir, Local: true}
-	f, read := q.Facts(lane, search)
+	f, read := q.Ask(lane, search)
 	return !read || len(search.Holders(f)) > 0
 }
 

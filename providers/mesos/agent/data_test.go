@@ -131,7 +131,7 @@ func agentWithTask(c datatest.Case) (State, plan.Facts) {
 }
 
 func effectsOf(c plan.Change, q *plan.Inquiry) (effects []plan.Effect) {
-	for _, finder := range c.Finders {
+	for _, finder := range c.Guards {
 		effects = append(effects, finder.Effects(q, "a1")...)
 	}
 	return effects

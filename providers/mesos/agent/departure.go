@@ -53,7 +53,7 @@ func (l Departure) Diff(in plan.Input) plan.Change {
 		return c
 	}
 	if l.WorkDir != "" {
-		c.Finders = append(c.Finders,
+		c.Guards = append(c.Guards,
 			strandedVolumes{l.WorkDir, idOf(l.Latest, in.Facts), l.Masters, "its agent leaves", ""},
 			hostData{metrics: l.Metrics, window: l.Window})
 	}

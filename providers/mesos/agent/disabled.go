@@ -20,7 +20,7 @@ func (d Disabled) Diff(in plan.Input) plan.Change {
 	workDir := in.Owned.Data[process.OfWorkDir]
 	c.Notes = append(c.Notes, "the host stays a master, so its agent isn't drained; move its tasks first")
 	c.Ends = append(c.Ends, linux.Abandons("the agent", workDir))
-	c.Finders = append(c.Finders, strandedVolumes{workDir: workDir, why: "its agent stops"})
+	c.Guards = append(c.Guards, strandedVolumes{workDir: workDir, why: "its agent stops"})
 	return c
 }
 

@@ -56,7 +56,7 @@ func (a State) EvacuateDocker(s process.Daemon, in plan.Input) (c plan.Change) {
 	c.Refusal = plan.Unsafe(a.foreign(known, true, f))
 	keeps := a.keepsOthers(id, f, in.Lanes)
 	if n > 0 {
-		c.Finders = []plan.EffectFinder{hostData{metrics: a.Metrics, window: w, onlyDocker: keeps}}
+		c.Guards = []plan.Guard{hostData{metrics: a.Metrics, window: w, onlyDocker: keeps}}
 	}
 	switch metrics, _ := a.Metrics.Where(f); {
 	case keeps:

@@ -18,7 +18,7 @@ func (a State) Evacuate(s process.Daemon, now process.Running, in plan.Input) (e
 	f, c := in.Facts, &e.Change
 	h, id := operator.HealthOf(f, a.Metrics), idOf(a.Latest(), f)
 	if h.Tasks() > 0 {
-		c.Finders = append(c.Finders, hostData{metrics: a.Metrics, window: a.Window})
+		c.Guards = append(c.Guards, hostData{metrics: a.Metrics, window: a.Window})
 	}
 	known := a.known(s, id, now.Flags, in)
 	if a.Window != nil {

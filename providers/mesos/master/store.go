@@ -87,7 +87,7 @@ func (m State) lostLog(q *plan.Inquiry, lane string) bool {
 	if log, _ := m.Log().In(q.Known[lane]); log.Kind == steps.Absent {
 		return true
 	}
-	f, _ := q.Facts(lane, files)
+	f, _ := q.Ask(lane, files)
 	log, _ := files.In(f)
 	return len(log.Entries) == 0 && log.Error == ""
 }

@@ -20,7 +20,7 @@ func (p *Preflight) advise(c *plan.Change, now Running, f plan.Facts) {
 		return
 	}
 	if p.Want["zk"] != "" || strings.HasPrefix(p.Want["master"], "zk://") {
-		c.NoteFinders = append(c.NoteFinders, zooKeeperReaders{})
+		c.Guards = append(c.Guards, zooKeeperReaders{})
 	}
 	if p.Of != release.Agent {
 		return
@@ -97,7 +97,7 @@ func LacksCurl(q *plan.Inquiry, lane string) bool {
 	if comes {
 		return false
 	}
-	facts, _ := q.Facts(lane, curl)
+	facts, _ := q.Ask(lane, curl)
 	have, read := curl.In(facts)
 	return read && have.Kind == steps.Absent
 }
@@ -111,7 +111,7 @@ func installsCurl(op plan.Operation) bool {
 // of Marathon and Chronos read it, unless they are given the masters.
 type zooKeeperReaders struct{}
 
-func (zooKeeperReaders) Notes(q *plan.Inquiry, lane string) (notes []string) {
+func (zooKeeperReaders) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	changes := slices.ContainsFunc(q.PlannedOn(lane), func(c plan.Planned) bool {
 		return slices.Contains(steps.FilesOf(c.Change.Ops), ZooKeeperPath)
 	})
@@ -121,13 +121,13 @@ func (zooKeeperReaders) Notes(q *plan.Inquiry, lane string) (notes []string) {
 	for _, name := range []string{"Marathon", "Chronos"} {
 		service := strings.ToLower(name)
 		program := steps.File{Path: "/usr/bin/" + service}
-		facts, _ := q.Facts(lane, program)
+		facts, _ := q.Ask(lane, program)
 		if have, read := program.In(facts); read && have.Kind != steps.Absent && !declares(q, lane, service) {
-			notes = append(notes, fmt.Sprintf("%s on this host also reads %s, and picks up its change when it restarts",
+			q.Note(fmt.Sprintf("%s on this host also reads %s, and picks up its change when it restarts",
 				name, ZooKeeperPath))
 		}
 	}
-	return notes
+	return nil
 }
 
 // declares reports whether the configuration has a service on a host.

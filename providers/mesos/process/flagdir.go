@@ -199,12 +199,12 @@ func (s FlagDir) file(in plan.Input, c *plan.Change, field, p string, want setti
 	if have.Kind == steps.Regular && !have.Truncated && string(have.Content) == content && have.Mode == uint32(want.Mode()) {
 		return
 	}
-	d := plan.Delta{Field: field, Secret: settings.Withheld(want.Secret, want.Value, string(have.Content))}
-	if !d.Secret {
+	d := plan.Delta{Field: field, Secrecy: plan.Secret.If(settings.Withheld(want.Secret, want.Value, string(have.Content)))}
+	if !d.Secret() {
 		d.Before, d.After = strings.TrimRight(string(have.Content), "\n"), want.Value
 	}
 	if have.Kind == steps.Regular && !have.Truncated && strings.TrimRight(string(have.Content), "\n") == want.Value {
-		d.Secret = false // what differs isn't the value
+		d.Secrecy = plan.Public // what differs isn't the value
 		d.Field, d.Before, d.After = field+".mode", fmt.Sprintf("0%o", have.Mode), fmt.Sprintf("0%o", want.Mode())
 		if have.Mode == uint32(want.Mode()) {
 			d.Field, d.Before, d.After = field, "different white space at the end", "a line break"

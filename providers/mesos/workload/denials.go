@@ -28,7 +28,7 @@ func Denials(clusters []*Cluster) plan.JointEffects {
 		for _, c := range clusters {
 			for _, p := range q.Planned {
 				if c.writesRules(p) {
-					facts, _ := q.Facts(p.Lane, c.frameworks(), c.tasks())
+					facts, _ := q.Ask(p.Lane, c.frameworks(), c.tasks())
 					effects[p.Key()] = c.denied(facts)
 				}
 			}

@@ -78,7 +78,7 @@ var appCases = []testCase{
 	}},
 	{"secrets", func(s *suite) {
 		s.secret += "-new"
-		if deltas := s.apply("update").Items[0].Change.Deltas; len(deltas) != 1 || !deltas[0].Secret {
+		if deltas := s.apply("update").Items[0].Change.Deltas; len(deltas) != 1 || !deltas[0].Secret() {
 			s.Errorf("%+v", deltas)
 		}
 		s.hasSecret()

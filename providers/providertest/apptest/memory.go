@@ -230,7 +230,7 @@ func (w workload) Compare(in plan.Input) app.State {
 	differs("ports", now.Ports, w.def.Ports)
 	differs("instances", now.Instances, s.Wanted)
 	if now.Token.Reveal() != w.def.Token.Reveal() {
-		s.Deltas = append(s.Deltas, plan.Delta{Field: "env.TOKEN", Secret: true})
+		s.Deltas = append(s.Deltas, plan.Delta{Field: "env.TOKEN", Secrecy: plan.Secret})
 	}
 	return s
 }

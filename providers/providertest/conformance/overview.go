@@ -45,7 +45,7 @@ func RenderOverview(p *planner.Plan) string {
 
 func values(l planfile.Line) string {
 	switch {
-	case l.Secret:
+	case l.Secret():
 		return "(sensitive)"
 	case strings.Contains(l.Before+l.After, "\n"):
 		return fmt.Sprintf("%q -> %q", l.Before, l.After)

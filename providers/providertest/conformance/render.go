@@ -35,7 +35,7 @@ func renderChange(c plan.Change) string {
 	var b strings.Builder
 	for _, d := range c.Deltas {
 		switch {
-		case d.Secret:
+		case d.Secret():
 			fmt.Fprintf(&b, "    %s: %s\n", d.Field, secret.Redacted)
 		case d.Text:
 			fmt.Fprintf(&b, "    %s: text %q -> %q\n", d.Field, d.Before, d.After)

@@ -145,7 +145,7 @@ func comesFromElsewhere(q *plan.Inquiry, p plan.Planned) bool {
 var clientsUnknown = plan.Rule{Kind: plan.Breaks, Needs: plan.AllowInUse,
 	When: "An app gains or loses a name on a network while the swarm's services or networks can't be listed."}
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (n naming) Effects(q *plan.Inquiry, lane string) []plan.Effect {
 	before, after := residentOf(n.before, nil), residentOf(n.after, nil)
 	if slices.Equal(before.names, after.names) {
@@ -313,7 +313,7 @@ func (n naming) configs(q *plan.Inquiry, lane string, spec object) (texts []stri
 	}
 	for _, file := range items(spec, container+"Configs") {
 		list := n.app.swarm.List(swarm.Config)
-		f, _ := q.Facts(lane, list)
+		f, _ := q.Ask(lane, list)
 		all, _ := swarm.Shared[[]config](f, list) // then they are as unknown as the files of an image
 		found, _ := providers.First(all, func(c config) bool { return c.ID == text(file, "ConfigID") })
 		texts = append(texts, inFirstTask(spec, string(found.Spec.Data)))

@@ -75,11 +75,11 @@ func TestNamesOnNetworks(t *testing.T) {
 			}
 			n := naming{transition{app: a, before: one.before, after: one.after}, f}
 			q.Planned = append(q.Planned, plan.Planned{Replaced: one.replaced,
-				Change: plan.Change{Finders: []plan.EffectFinder{n}, Transition: n.transition}})
+				Change: plan.Change{Guards: []plan.Guard{n}, Transition: n.transition}})
 		}
 		var effects []plan.Effect
 		for _, p := range q.Planned {
-			effects = append(effects, p.Change.Finders[0].Effects(q, "")...)
+			effects = append(effects, p.Change.Guards[0].Effects(q, "")...)
 		}
 		if got := needed(effects); got != c.want {
 			t.Errorf("%s: %q", name, got)
@@ -109,7 +109,7 @@ func TestContainersUseAndHoldNames(t *testing.T) {
 		for range 3 { // the list of containers, their details, the result
 			known, _ := e.ask(asked...)
 			q := &plan.Inquiry{Known: map[string]plan.Facts{"w1": known}, Missing: map[string][]plan.Query{},
-				Planned: []plan.Planned{{Change: plan.Change{Finders: []plan.EffectFinder{n}, Transition: n.transition}}}}
+				Planned: []plan.Planned{{Change: plan.Change{Guards: []plan.Guard{n}, Transition: n.transition}}}}
 			got = needed(n.Effects(q, ""))
 			asked = append(asked, q.Missing["w1"]...)
 		}

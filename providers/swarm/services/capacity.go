@@ -62,11 +62,11 @@ func (a App) Capacity(in plan.Input, s app.State) (c app.Capacity) {
 	if s.Unread == "" {
 		change := transition{a, v.Spec, want, u}
 		c.Effects, c.Transition = a.effects(in, s, v, want), change
-		c.Finders = append(a.unnamedVolumes(s, v),
+		c.Guards = append(a.unnamedVolumes(s, v),
 			deployment{a.swarm.Deployment(in.Facts, u, a.writers(in, v, u)), a.swarm},
 			a.listeners(in.Facts, s, v, want), naming{change, in.Facts},
 			a.swarm.DivertedRoutes(u))
-		c.Finders = slices.Concat(c.Finders, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
+		c.Guards = slices.Concat(c.Guards, a.reruns(s, v), a.unusableNetworks(in.Facts, v.Spec, want))
 	}
 	c.NoHealthCheck = !hasHealthCheck(want)
 	startsFirst := s.Replaces && text(want, updateOrder) == "start-first"

@@ -166,7 +166,7 @@ func (a App) deltas(have, want map[string]any, in plan.Input) (out []plan.Delta)
 		if d.Before == d.After { // they differ in a detail
 			d.Before, d.After = codec.JSON(have[path]), codec.JSON(want[path])
 		}
-		d.Hidden = showsCredential(d, path, have[path]) || showsCredential(d, path, want[path])
+		d.Secrecy = plan.Hidden.If(showsCredential(d, path, have[path]) || showsCredential(d, path, want[path]))
 		if name, isVariable := strings.CutPrefix(path, variables+"."); isVariable {
 			public := slices.Contains(a.public, name)
 			once := in.Owned != nil && slices.Contains(strings.Fields(in.Owned.Data[sensitiveKey]), name)
@@ -188,7 +188,7 @@ func detailsDelta(d plan.Delta, path string, have, want any) []plan.Delta {
 	if d.Before == d.After {
 		return nil
 	}
-	d.Hidden = showsCredential(d, path, have) || showsCredential(d, path, want)
+	d.Secrecy = plan.Hidden.If(showsCredential(d, path, have) || showsCredential(d, path, want))
 	return []plan.Delta{d}
 }
 

@@ -46,11 +46,11 @@ func (a App) effects(in plan.Input, s app.State, v view, want object) []plan.Eff
 }
 
 // reruns returns the finder for an update of a service that lacks tasks, and that Swarm may not restart.
-func (a App) reruns(s app.State, v view) []plan.EffectFinder {
+func (a App) reruns(s app.State, v view) []plan.Guard {
 	if v.restartsAlways() || !s.Replaces || s.Restarts || s.Wanted == 0 || s.Running >= s.Instances {
 		return nil
 	}
-	return []plan.EffectFinder{rerun{a}}
+	return []plan.Guard{rerun{a}}
 }
 
 var workRepeats = plan.Rule{Kind: plan.Starts, Needs: plan.AllowDataLoss,
@@ -60,9 +60,9 @@ var workRepeats = plan.Rule{Kind: plan.Starts, Needs: plan.AllowDataLoss,
 // rerun finds that an update repeats the work of tasks that have completed.
 type rerun struct{ service App }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (r rerun) Effects(q *plan.Inquiry, lane string) []plan.Effect {
-	f, _ := q.Facts(lane, r.service.queries(r.service.alone())...)
+	f, _ := q.Ask(lane, r.service.queries(r.service.alone())...)
 	v, err := r.service.view(f, r.service.alone())
 	if err == nil && v.count(isComplete) == 0 {
 		return nil
@@ -180,7 +180,7 @@ func (a App) removalEffects(in plan.Input, s app.State, v view) []plan.Effect {
 }
 
 // unnamedVolumes finds the files that go with the tasks that a change ends.
-func (a App) unnamedVolumes(s app.State, v view) []plan.EffectFinder {
+func (a App) unnamedVolumes(s app.State, v view) []plan.Guard {
 	if !s.Exists || !s.Replaces && s.Wanted >= s.Instances {
 		return nil
 	}
@@ -192,8 +192,8 @@ func (a App) Removal(f plan.Facts) (_ app.Ending, found bool) {
 	v, _ := a.view(f, a.everything()) // Compare reports the error
 	removal := transition{app: a, before: v.Spec}
 	finders := append(a.swarm.UnnamedVolumes(as[swarm.ServiceSpec](v.Spec)), naming{removal, f}, fewerTasks{v.Spec})
-	return app.Ending{Finders: finders, Transition: removal,
-		IfKept: []plan.EffectFinder{keptData{a}}}, false
+	return app.Ending{Guards: finders, Transition: removal,
+		IfKept: []plan.Guard{keptData{a}}}, false
 }
 
 // successors returns the new services that take the place of one. If the label of a block is new, only their equal
@@ -222,7 +222,7 @@ func programOf(spec object) string {
 // keptData finds the data that stays with an adopted service, while a new one takes its place.
 type keptData struct{ service App }
 
-// Effects implements plan.EffectFinder. It is enough that one of several successors gets the data.
+// Effects implements plan.Guard. It is enough that one of several successors gets the data.
 func (k keptData) Effects(q *plan.Inquiry, lane string) (effects []plan.Effect) {
 	f := q.Known[lane]
 	v, err := k.service.view(f, k.service.everything())
@@ -249,7 +249,7 @@ type fewerTasks struct{ old object }
 // String keeps the variables of the spec out of printed changes.
 func (r fewerTasks) String() string { return "the replicas of " + text(r.old, "Name") }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (r fewerTasks) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	name, tasks := text(r.old, "Name"), int(amount(r.old, replicas))
 	likely := successors(q, r.old, programOf)

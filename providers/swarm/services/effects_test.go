@@ -159,20 +159,20 @@ func TestEndedTasksNameUnnamedVolumes(t *testing.T) {
 	} {
 		a := database(t, outer, orders)
 		f, _ := e.ask(a.Queries()...)
-		finders := app.Resource{App: a}.State(plan.Input{Facts: f}).Finders
+		finders := app.Resource{App: a}.State(plan.Input{Facts: f}).Guards
 		if got := unnamed(finders); (got == "leaves behind the data in /db of the service plain") != ends {
 			t.Errorf("%s: %q", outer, got)
 		}
 	}
 	a := database(t, "", orders)
 	f, _ := e.ask(a.Queries()...)
-	if removal, _ := a.Removal(f); unnamed(removal.Finders) == "" {
+	if removal, _ := a.Removal(f); unnamed(removal.Guards) == "" {
 		t.Error("a removal names nothing")
 	}
 }
 
 // unnamed returns what finders say if s1 has a task with a volume from its image.
-func unnamed(finders []plan.EffectFinder) (names string) {
+func unnamed(finders []plan.Guard) (names string) {
 	node := engine{"/containers/json": []object{{"Labels": object{"com.docker.swarm.service.name": "plain"},
 		"Mounts": []object{{"Name": strings.Repeat("a", 64), "Destination": "/db"}}}}}
 	for _, finder := range finders {
@@ -219,7 +219,7 @@ func TestSecondWriter(t *testing.T) {
 		{fmt.Sprintf(directory, "/srv/mysql2"), onS1, ""},
 	} {
 		var effects []plan.Effect
-		for _, finder := range e.state(declare(t, c.outer+"\nswarm {\n"+c.inner+"\n}"), plan.Input{}).Finders {
+		for _, finder := range e.state(declare(t, c.outer+"\nswarm {\n"+c.inner+"\n}"), plan.Input{}).Guards {
 			q := &plan.Inquiry{Known: map[string]plan.Facts{}, Missing: map[string][]plan.Query{}}
 			finder.Effects(q, "")
 			q.Known["s1"], _ = e.ask(q.Missing["s1"]...)
@@ -243,7 +243,7 @@ func TestNewAppsSeeEachOthersVolumes(t *testing.T) {
 		q.Planned = append(q.Planned, plan.Planned{Resource: resource, Change: change})
 	}
 	var effects []plan.Effect
-	for _, finder := range q.Planned[0].Change.Finders {
+	for _, finder := range q.Planned[0].Change.Guards {
 		effects = append(effects, finder.Effects(q, "s1")...)
 	}
 	if len(effects) != 1 || effects[0].Name() != "shares the volume orders on s1" || effects[0].Needs != "" {
@@ -260,7 +260,7 @@ func TestRenamedAppKeepsItsReplicas(t *testing.T) {
 		q := &plan.Inquiry{Planned: []plan.Planned{{Change: plan.Change{Action: plan.Create},
 			Resource: &plan.Resource{Spec: app.Resource{App: declare(t, next)}}}}}
 		removal, _ := a.Removal(f)
-		if got := needed(removal.Finders[len(removal.Finders)-1].Effects(q, "")); got != want {
+		if got := needed(removal.Guards[len(removal.Guards)-1].Effects(q, "")); got != want {
 			t.Errorf("%s: %q", next, got)
 		}
 	}
@@ -299,7 +299,7 @@ func TestAdoptedServiceStaysAsASecondWriter(t *testing.T) {
 		old := plan.Orphan{Adopted: c.adopted, Data: map[string]string{nameKey: "plain"}}
 		q := &plan.Inquiry{Missing: map[string][]plan.Query{}}
 		var effects []plan.Effect
-		for _, finder := range e.state(next, plan.Input{Predecessors: []plan.Orphan{old}}).Finders {
+		for _, finder := range e.state(next, plan.Input{Predecessors: []plan.Orphan{old}}).Guards {
 			effects = append(effects, finder.Effects(q, "s1")...)
 		}
 		if got := needed(effects); strings.Contains(got, "shares the volume orders") != c.shares {
@@ -356,7 +356,7 @@ func TestDeltasHideCredentialsOfDrivers(t *testing.T) {
 		{logOption + "tag", "a", "b", false},
 	} {
 		d := App{}.deltas(map[string]any{c.path: c.have}, map[string]any{c.path: c.want}, plan.Input{})
-		if len(d) != 1 || d[0].Hidden != c.hidden || strings.Contains(fmt.Sprint(d[0].Shown()), "sesame") {
+		if len(d) != 1 || d[0].Secrecy != plan.Hidden.If(c.hidden) || strings.Contains(fmt.Sprint(d[0].Shown()), "sesame") {
 			t.Errorf("%v -> %v: %+v", c.have, c.want, d)
 		}
 	}

@@ -81,8 +81,8 @@ func (a App) lostEncryption(f plan.Facts, have, want object) []plan.Effect {
 }
 
 // unusableNetworks checks the networks that a service gains.
-func (a App) unusableNetworks(f plan.Facts, have, want object) []plan.EffectFinder {
-	return providers.Map(gained(have, want), func(name string) plan.EffectFinder {
+func (a App) unusableNetworks(f plan.Facts, have, want object) []plan.Guard {
+	return providers.Map(gained(have, want), func(name string) plan.Guard {
 		return a.swarm.Joining(f, name, have == nil)
 	})
 }

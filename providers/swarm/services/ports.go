@@ -212,7 +212,7 @@ func (a App) listeners(f plan.Facts, s app.State, v view, want object) (l listen
 	return l
 }
 
-// Effects implements plan.EffectFinder. A new app that can't start loses nothing, and the program may end in the same
+// Effects implements plan.Guard. A new app that can't start loses nothing, and the program may end in the same
 // run, so that needs no consent.
 func (l listeners) Effects(q *plan.Inquiry, _ string) (effects []plan.Effect) {
 	for _, host := range l.hosts {

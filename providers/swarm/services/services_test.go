@@ -238,7 +238,7 @@ func TestDeltas(t *testing.T) {
 		}
 		slices.SortFunc(s.Deltas, func(a, b plan.Delta) int { return strings.Compare(a.Field, b.Field) })
 		for _, d := range s.Deltas {
-			if got += "; " + d.Field + " "; d.Secret {
+			if got += "; " + d.Field + " "; d.Secret() {
 				got += "secret" + d.Before + d.After
 			} else {
 				got += d.Before + ">" + d.After
@@ -254,7 +254,7 @@ func TestPrintedFindersHaveNoSecret(t *testing.T) {
 	e, a := captured(t), declare(t, strings.Replace(plain, "8080", "8081", 1))
 	f, _ := e.ask(a.Queries()...)
 	removal, _ := a.Removal(f)
-	finders := append(e.state(a, plan.Input{}).Capacity.Finders, removal.Finders...)
+	finders := append(e.state(a, plan.Input{}).Capacity.Guards, removal.Guards...)
 	if printed := fmt.Sprintf("%+v", finders); len(finders) == 0 || strings.Contains(printed, "hunter2") {
 		t.Errorf("the finders are %.2000s", printed)
 	}

@@ -38,7 +38,7 @@ type deployment struct {
 	in *swarm.Swarm
 }
 
-// Effects implements plan.EffectFinder.
+// Effects implements plan.Guard.
 func (d deployment) Effects(q *plan.Inquiry, _ string) []plan.Effect {
 	writers := q.Once("writers in "+d.in.Name, func() []swarm.Update {
 		var updates []swarm.Update
