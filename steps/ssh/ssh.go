@@ -99,8 +99,9 @@ var _ plan.Lanes = (*Lanes)(nil)
 // New makes the lanes of targets; nothing is dialled yet.
 func New(targets map[string]Target, o Options) *Lanes {
 	o.Name = cmp.Or(o.Name, "default")
+	terminal := make(chan struct{}, 1)
 	if o.Prompt != nil {
-		o.Prompt = serialized(o.Prompt)
+		o.Prompt = serialized(o.Prompt, terminal)
 	}
 	l := &Lanes{o: o, beat: beat, targets: map[string]Target{}, lanes: map[string]*opening{},
 		stats: map[string]*counters{}, recorded: map[string]Target{}}
@@ -116,15 +117,14 @@ func New(targets map[string]Target, o Options) *Lanes {
 	l.client.DialSocket, l.client.DialThere, l.client.Aside = l.DialSocket, l.dialThere, l.Aside
 	l.direct = l.client.Direct()
 	l.paths = steps.PathsFor(o.Name, "")
-	l.dialer = dial.New(dial.Options{Prompt: o.Prompt, Lookup: l.jumpSpec, Keep: o.Keep})
+	l.dialer = dial.New(dial.Options{Prompt: o.Prompt, Terminal: terminal, Lookup: l.jumpSpec, Keep: o.Keep})
 	return l
 }
 
 type prompter = func(ctx context.Context, question string, echo bool) (string, error)
 
 // serialized keeps two hosts from asking at the same terminal at a time.
-func serialized(prompt prompter) prompter {
-	turn := make(chan struct{}, 1)
+func serialized(prompt prompter, turn chan struct{}) prompter {
 	return func(ctx context.Context, question string, echo bool) (string, error) {
 		select {
 		case turn <- struct{}{}:

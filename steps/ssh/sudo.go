@@ -151,6 +151,12 @@ func (h *lane) use(sess *session.Session) (*session.Session, error) {
 	return sess, nil
 }
 
+// fromSudo reports whether sudo may have ended a session. sshd has other words for an expired password, and so has a
+// forced command.
+func fromSudo(said string) bool {
+	return said == "" || strings.Contains(strings.ToLower(said), "sudo") || strings.Contains(said, "not allowed to")
+}
+
 // aboutSudo explains why sudo started no shell. Its words are the only account
 // of the reason; they are matched to give advice and are always shown.
 func aboutSudo(host, user string, t Target, said string, wrong bool) string {

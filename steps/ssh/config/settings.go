@@ -52,13 +52,14 @@ type Settings struct {
 	NoKbdInteractive  bool
 	ProxyJump         []Jump
 	ProxyCommand      string // expanded, "" for none
-	ControlPath       string // of a connection that others share, "" for none
-	ConnectTimeout    time.Duration
-	ServerAlive       time.Duration
-	ServerAliveCount  int
-	BindAddress       string
-	AddressFamily     string // "tcp", "tcp4", "tcp6"
-	PreferredAuth     []string
+	// ControlPath is that of a connection that others share, "" for none. It keeps %C; see SharedAt.
+	ControlPath      string
+	ConnectTimeout   time.Duration
+	ServerAlive      time.Duration
+	ServerAliveCount int
+	BindAddress      string
+	AddressFamily    string // "tcp", "tcp4", "tcp6"
+	PreferredAuth    []string
 
 	raw map[string][]string // for the comparison with ssh -G
 }
@@ -155,7 +156,8 @@ func (r *resolver) settings() (*Settings, error) {
 	s.CertificateFiles, _ = paths("certificatefile")
 	s.UserKnownHosts, _ = paths("userknownhostsfile", "~/.ssh/known_hosts", "~/.ssh/known_hosts2")
 	s.GlobalKnownHosts, _ = paths("globalknownhostsfile", "/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2")
-	s.RevokedHostKeys, s.ControlPath = path(r.given("revokedhostkeys")), path(r.given("controlpath"))
+	s.RevokedHostKeys = path(r.given("revokedhostkeys"))
+	s.ControlPath = path(strings.ReplaceAll(r.given("controlpath"), hashToken, "%"+hashToken))
 	switch v := r.first("identityagent"); {
 	case v == "" || v == "SSH_AUTH_SOCK":
 	case strings.EqualFold(v, "none"):

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -25,9 +26,10 @@ type attempt struct {
 	// connected: the host itself accepted a connection; somebody on the way may
 	// accept one for a host that is down.
 	connected bool
-	barred    bool // the host refuses everybody from this address
-	turn      bool // it may ask for passwords and codes
-	waits     bool // until another host has its answers
+	barred    bool        // the host refuses everybody from this address
+	turn      bool        // it may ask for passwords and codes
+	waits     atomic.Bool // until another host has its answers
+	attending sync.WaitGroup
 
 	mu       sync.Mutex
 	notes    []string // identities that could not be used
@@ -47,21 +49,31 @@ type attempt struct {
 // (LoginGraceTime in sshd_config(5)), so another attempt begins when its turn has come.
 var errNotNow = errors.New("somebody is answering another host")
 
-// ask asks the person at the terminal. All questions of a host come one after the other.
-func (a *attempt) ask(ctx context.Context, question string, echo bool) (string, error) {
+// takeTurn reports whether the attempt may use the terminal now.
+func (a *attempt) takeTurn() bool {
 	if !a.turn {
 		select {
 		case a.d.turn <- struct{}{}:
 			a.turn = true
 		default:
-			a.waits = true
-			return "", errNotNow
+			a.waits.Store(true)
 		}
+	}
+	return a.turn
+}
+
+// ask asks the person at the terminal. All questions of a host come one after the other.
+func (a *attempt) ask(ctx context.Context, question string, echo bool) (string, error) {
+	if a.attending.Wait(); !a.takeTurn() {
+		return "", errNotNow
 	}
 	a.timer.Stop()
 	defer a.timer.Reset(a.h.login())
 	return a.d.prompt(ctx, question, echo)
 }
+
+// keyExchanges are the library's defaults, and the large groups to which hardened servers are limited.
+var keyExchanges = append(ssh.SupportedAlgorithms().KeyExchanges, ssh.InsecureKeyExchangeDH14SHA1)
 
 func (a *attempt) clientConfig(ctx context.Context) (*ssh.ClientConfig, error) {
 	h := a.h
@@ -74,6 +86,7 @@ func (a *attempt) clientConfig(ctx context.Context) (*ssh.ClientConfig, error) {
 	cfg := &ssh.ClientConfig{
 		User:              h.user(),
 		ClientVersion:     "SSH-2.0-clusterform",
+		KeyExchanges:      keyExchanges,
 		HostKeyAlgorithms: check.Offer(),
 		HostKeyCallback: func(name string, remote net.Addr, k ssh.PublicKey) error {
 			err := check.Check(name, remote, k)

@@ -33,7 +33,8 @@ type Dialer struct {
 	jumps map[string]*jump
 	keep  keeper
 
-	turn chan struct{} // held by the login that asks the person at the terminal
+	turn     chan struct{} // held by the login that asks the person at the terminal
+	terminal chan struct{} // see Options
 }
 
 type jump struct {
@@ -56,7 +57,9 @@ func (j *jump) ended() bool {
 // called by several goroutines at a time.
 type Options struct {
 	Prompt func(ctx context.Context, question string, echo bool) (string, error)
-	Lookup func(name string) (Spec, bool)
+	// Terminal has room for one token, which is there while Prompt or a ProxyCommand asks.
+	Terminal chan struct{}
+	Lookup   func(name string) (Spec, bool)
 	// Keep leaves connections open for later runs, until they are unused for so long.
 	Keep time.Duration
 }
@@ -66,6 +69,7 @@ func New(o Options) *Dialer {
 	const maxDials = 64 // handshakes at a time
 	d := &Dialer{lookup: o.Lookup, slots: make(chan struct{}, maxDials), known: map[string]*hostkey.DB{},
 		jumps: map[string]*jump{}, prompt: o.Prompt, keep: keeper{period: o.Keep}, turn: make(chan struct{}, 1)}
+	d.terminal = o.Terminal
 	d.keys = &keyring{prompt: d.prompt, patience: 10 * time.Second}
 	return d
 }
@@ -198,7 +202,7 @@ func (d *Dialer) through(ctx context.Context, h *host, way []string) (*Conn, err
 		}
 	}
 	if len(spec.Identities) == 0 {
-		if set, err := config.Resolve(ctx, config.Query{Host: spec.Address, User: spec.User, Port: spec.Port, File: expandHome(spec.ConfigFile)}); err == nil && len(set.IdentityFiles) == 0 {
+		if set, err := config.Resolve(ctx, spec.query()); err == nil && len(set.IdentityFiles) == 0 {
 			spec.Identities, spec.IdentitiesOnly, spec.Passphrase, spec.Certificate = h.Identities, h.IdentitiesOnly, h.Passphrase, h.Certificate
 		}
 	}
@@ -255,13 +259,13 @@ func (d *Dialer) once(ctx context.Context, h *host, through *Conn, turn bool) (*
 		return nil, context.Cause(ctx)
 	}
 	a := &attempt{d: d, h: h, turn: turn}
+	dctx, cancel := context.WithCancelCause(ctx)
 	defer func() {
-		if a.turn && !turn {
+		cancel(nil)
+		if a.attending.Wait(); a.turn && !turn {
 			<-d.turn
 		}
 	}()
-	dctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	a.timer = time.AfterFunc(h.timeout, func() { cancel(errTimeout) })
 	defer a.timer.Stop()
 
@@ -291,7 +295,7 @@ func (d *Dialer) once(ctx context.Context, h *host, through *Conn, turn bool) (*
 	}
 	if err != nil {
 		raw.Close()
-		if a.waits && ctx.Err() == nil {
+		if a.waits.Load() && ctx.Err() == nil {
 			return nil, errNotNow
 		}
 		a.barred = conn.wire.barred.Load()
@@ -318,7 +322,14 @@ func (a *attempt) connect(ctx context.Context, through *Conn) (net.Conn, error) 
 		}
 		return c, nil
 	case h.command != "":
-		return command(h.command)
+		c, err := command(h.command)
+		if err != nil {
+			return nil, err
+		}
+		if a.d.prompt != nil {
+			a.attending.Go(func() { a.attend(ctx, c) })
+		}
+		return c, nil
 	}
 	nd := net.Dialer{KeepAlive: 30 * time.Second}
 	if h.set.BindAddress != "" {

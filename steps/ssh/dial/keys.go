@@ -226,9 +226,9 @@ type LockedKeyError struct{ Path, Why string }
 func (e *LockedKeyError) Error() string { return "the key " + e.Path + " cannot be used: " + e.Why }
 
 // candidates lists the keys to offer a host, the likeliest first, since hosts
-// cut clients off after a few: certificates, chosen identities, the agent's
-// other keys, and the default files when nothing was chosen. notes says why
-// something chosen is not among them.
+// cut clients off after a few: certificates, chosen identities, the default
+// ones that the agent holds, its other keys, and the other default files. notes
+// says why something chosen is not among them.
 func (d *Dialer) candidates(ctx context.Context, h *host) (out []key, notes []string) {
 	var held []key
 	socket := cmp.Or(h.set.IdentityAgent, os.Getenv("SSH_AUTH_SOCK"))
@@ -261,8 +261,10 @@ func (d *Dialer) candidates(ctx context.Context, h *host) (out []key, notes []st
 		}
 	}
 	out = append(out, certs...)
-	if h.explicit {
-		out = append(out, chosen...)
+	for _, k := range chosen {
+		if h.explicit || find(held, k.PublicKey()) >= 0 {
+			out = append(out, k)
+		}
 	}
 	if !h.only || !h.explicit && len(h.identities) == 0 {
 		out = with(out, held...)

@@ -8,12 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
 
 // command runs a ProxyCommand and is the connection to it.
-func command(line string) (net.Conn, error) {
+func command(line string) (*proxyConn, error) {
 	shell := cmp.Or(os.Getenv("SHELL"), "/bin/sh")
 	// exec, so that ending the shell ends the command.
 	cmd := exec.Command(shell, "-c", "exec "+line)
@@ -47,6 +48,8 @@ type proxyConn struct {
 	out  io.ReadCloser
 	tail tail
 	once sync.Once
+	// answered says that Read has returned.
+	answered atomic.Bool
 }
 
 // exitError carries what the command wrote before its output ended.
@@ -58,7 +61,12 @@ type exitError struct {
 func (e *exitError) Error() string { return e.err.Error() }
 func (e *exitError) Unwrap() error { return e.err }
 
-func (c *proxyConn) Read(b []byte) (int, error)  { return c.ended(c.out.Read(b)) }
+func (c *proxyConn) Read(b []byte) (int, error) {
+	n, err := c.out.Read(b)
+	c.answered.Store(true)
+	return c.ended(n, err)
+}
+
 func (c *proxyConn) Write(b []byte) (int, error) { return c.ended(c.in.Write(b)) }
 
 // ended adds what the command said on its standard error; that comes through
@@ -84,6 +92,7 @@ func (c *proxyConn) Close() error {
 		c.in.Close()
 		c.out.Close()
 		_ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGHUP) // with what it started
+		_ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGCONT)
 		go c.cmd.Wait()
 	})
 	return nil

@@ -3,8 +3,10 @@ package dial
 import (
 	"context"
 
-	"github.com/clusterform/clusterform/steps/ssh/control"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clusterform/clusterform/steps/ssh/config"
+	"github.com/clusterform/clusterform/steps/ssh/control"
 )
 
 // borrow gives a connection through the one that a running OpenSSH client shares at the host's
@@ -14,7 +16,7 @@ func (d *Dialer) borrow(ctx context.Context, h *host) *Conn {
 	if h.Own {
 		return nil
 	}
-	for _, path := range []string{h.set.ControlPath, d.keep.socket(h)} {
+	for _, path := range []string{config.SharedAt(ctx, h.query(), h.set.ControlPath), d.keep.socket(h)} {
 		if path == "" {
 			continue
 		}

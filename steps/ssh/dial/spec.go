@@ -91,10 +91,13 @@ func (h *host) String() string {
 	return h.Name + " (" + at + ")"
 }
 
+func (s Spec) query() config.Query {
+	return config.Query{Host: s.Address, User: s.User, Port: s.Port, File: expandHome(s.ConfigFile)}
+}
+
 func resolve(ctx context.Context, s Spec) (*host, error) {
 	s.Address = cmp.Or(s.Address, s.Name)
-	file := expandHome(s.ConfigFile)
-	set, err := config.Resolve(ctx, config.Query{Host: s.Address, User: s.User, Port: s.Port, File: file})
+	set, err := config.Resolve(ctx, s.query())
 	if err != nil {
 		return nil, err
 	}
