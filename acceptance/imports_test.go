@@ -19,6 +19,8 @@ var layers = []struct {
 	{"acceptance", 110}, // tests may see everything
 	{"hcl/adopt", 82},
 	{"hcl/bake", 82},
+	{"hcl/from", 82},
+	{"hcl/inventory", 82},
 	{"hcl/eval", 80},
 	{"hcl/lsp", 85},
 	{"hcl/fetch", 78},
@@ -27,6 +29,7 @@ var layers = []struct {
 	{"hcl/guard", 70},
 	{"modules", 10},
 	{"providers/all", 62},
+	{"providers/diagnosis", 62},
 	{"providers", 60},
 	{"providers/providertest", 90}, // test kits evaluate what users write
 	{"steps/ssh", 55},

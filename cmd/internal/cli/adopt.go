@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/clusterform/clusterform/cmd/internal/inventory"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/hcl/inventory"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/planner"

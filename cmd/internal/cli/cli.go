@@ -20,11 +20,11 @@ import (
 	"golang.org/x/term"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
-	"github.com/clusterform/clusterform/cmd/internal/from"
 	"github.com/clusterform/clusterform/cmd/internal/run"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/hcl/fetch"
+	"github.com/clusterform/clusterform/hcl/from"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/secret"
 )

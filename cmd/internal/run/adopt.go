@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/cmd/internal/inventory"
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/hcl/adopt"
 	"github.com/clusterform/clusterform/hcl/eval"
+	"github.com/clusterform/clusterform/hcl/inventory"
 	"github.com/clusterform/clusterform/hcl/write"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"github.com/clusterform/clusterform/cmd/internal/inventory"
 	"github.com/clusterform/clusterform/hcl/config"
+	"github.com/clusterform/clusterform/hcl/inventory"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/limits"
 	"github.com/clusterform/clusterform/providers"
