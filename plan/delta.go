@@ -11,7 +11,8 @@ type Delta struct {
 	Text    bool    `json:"text,omitempty"`
 	// Effect: this isn't a difference but a consequence of the change, such as a restart.
 	Effect bool `json:"-"`
-	// Inherited: After isn't in the resource's own declaration but follows another block, so the difference is no drift.
+	// Inherited: After isn't in the resource's own declaration but follows another block, so the difference is no
+	// drift.
 	Inherited bool `json:"-"`
 	// Drift: the last apply left After there, so the difference is drift even if other fields were edited.
 	Drift bool `json:"-"`

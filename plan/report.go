@@ -1,5 +1,11 @@
 package plan
 
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
 // Report is the state of one thing: a host, a server, an agent, a certificate, a connection.
 // The commands status and doctor show reports.
 type Report struct {
@@ -41,6 +47,33 @@ func (r Report) Fact(name string) ReportField {
 		}
 	}
 	return ReportField{}
+}
+
+// The kinds of the reports about the parts of a host.
+const KindDaemon, KindChange = "daemon", "change"
+
+// About names a thing beside its host.
+func (r Report) About() string {
+	switch {
+	case r.Kind == "host", r.Kind == "service", r.Kind == "resource": // the findings name it
+		return ""
+	case r.Name == r.Host, r.Name == "":
+		return r.Kind
+	case strings.HasPrefix(r.Name, r.Kind+"."): // the address of its block
+		return r.Name
+	}
+	return r.Kind + " " + r.Name
+}
+
+// Total adds up a numeric fact of the reports of one kind.
+func Total(list []Report, kind, fact string) (sum float64) {
+	for _, r := range list {
+		if r.Kind == kind {
+			n, _ := strconv.ParseFloat(fmt.Sprint(r.Fact(fact).Value), 64) // an unknown one adds nothing
+			sum += n
+		}
+	}
+	return sum
 }
 
 // ReportField is a fact with a name for programs and a text for people.

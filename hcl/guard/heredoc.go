@@ -18,8 +18,9 @@ func heredocSpace(src []byte, ds hcl.Diagnostics) hcl.Diagnostics {
 		}
 		start := bytes.LastIndexByte(src[:min(d.Subject.Start.Byte, len(src))], '\n') + 1
 		if line, _, _ := bytes.Cut(src[start:], []byte("\n")); spaceAfterMarker.Match(line) {
-			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Space after a heredoc marker", Subject: d.Subject,
-				Detail: "The marker must follow << or <<- directly, and end the line. Remove the spaces."}}
+			return hcl.Diagnostics{{Severity: hcl.DiagError, Summary: "Space after a heredoc marker",
+				Subject: d.Subject,
+				Detail:  "The marker must follow << or <<- directly, and end the line. Remove the spaces."}}
 		}
 	}
 	return ds

@@ -243,8 +243,9 @@ func (t *tree) tooLarge(r Report) []Finding {
 		parts = append(parts, fmt.Sprintf("%s with %s", p.Path, codec.Size(p.Size)))
 	}
 	return []Finding{{Rule: "max-size", Kind: Size, Severity: Error, Size: r.Size - r.MaxSize,
-		Why: fmt.Sprintf("All layers take %s; the limit is %s (%d bytes). The largest parts are %s.", codec.Size(r.Size), codec.Size(r.MaxSize), r.MaxSize, strings.Join(parts, ", ")),
-		Do:  "Remove what the other findings list, or raise the limit."}}
+		Why: fmt.Sprintf("All layers take %s; the limit is %s (%d bytes). The largest parts are %s.",
+			codec.Size(r.Size), codec.Size(r.MaxSize), r.MaxSize, strings.Join(parts, ", ")),
+		Do: "Remove what the other findings list, or raise the limit."}}
 }
 
 // sizes adds up what is seen of the file system by its first part.

@@ -82,3 +82,27 @@ type problemSpec struct {
 func (s problemSpec) Diff(Input) Change {
 	return Change{Action: None, Refusal: &Refusal{Problem: "It would be lost.", Unsafe: s.unsafe}}
 }
+
+// needsKey refuses a change unless the thing that "pointer" names exists.
+type needsKey struct{}
+
+func (needsKey) Effects(q *Inquiry, lane string) []Effect {
+	f, _ := q.Ask(lane, Get{Name: "pointer"})
+	name, _ := f["pointer"].(string)
+	if f, _ = q.Ask(lane, Get{Name: name}); f[name] != "there" {
+		q.Refuse(Unsafe("It lacks " + name + "."))
+	}
+	q.Note("it needs " + name)
+	return nil
+}
+
+func TestGuardRefusesAndNotesAfterFurtherReads(t *testing.T) {
+	for value, refused := range map[string]bool{"there": false, "other": true} {
+		w, r := NewWorld("a"), NewThing("a", "here", "v")
+		w.Lanes["a"].Values["pointer"], w.Lanes["a"].Values["key"], r.Guards = "key", value, []Guard{needsKey{}}
+		p, ds := planner.Make(context.Background(), Declare(r), w, Options{})
+		if notes := p.Items[0].Change.Notes; ds.HasErrors() != refused || strings.Join(notes, ";") != "it needs key" {
+			t.Errorf("%s: %v, %q", value, ds, notes)
+		}
+	}
+}

@@ -192,7 +192,8 @@ func (v foreignVolumes) Effects(q *plan.Inquiry, lane string) (effects []plan.Ef
 		return nil
 	}
 	search := steps.Search{Dir: path.Join(v.root, "volumes"), Depth: 2} // NAME/_data
-	f, _ := q.Ask(lane, search)                                         // managerState reports a host that can't be read
+	// managerState reports a host that can't be read
+	f, _ := q.Ask(lane, search)
 	for _, dir := range search.Holders(f) {
 		m := mounted{Name: path.Base(path.Dir(dir))}
 		declared := slices.ContainsFunc(q.DeclaredOn(lane), func(r *plan.Resource) bool {

@@ -121,7 +121,8 @@ func (s Image) Diff(in plan.Input) plan.Change {
 			After: images.ShortDigest(input.Bases[ref])})
 	}
 	if f.Files > 0 {
-		c.Deltas = append(c.Deltas, plan.Delta{Field: "context", After: filesText(f.Files) + ", " + codec.Size(f.Bytes)})
+		c.Deltas = append(c.Deltas, plan.Delta{Field: "context",
+			After: filesText(f.Files) + ", " + codec.Size(f.Bytes)})
 	}
 	// An image that is built already is only delivered to the outputs that lack it.
 	if current == "" {

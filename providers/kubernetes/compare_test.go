@@ -133,7 +133,8 @@ func TestNewOrderInTemplateIsShown(t *testing.T) {
 }
 
 func TestKeyOfARouteIsHidden(t *testing.T) {
-	if got := Deltas(stored(t, routeKind, "a", "", "tls: {key: private}"), nil, nil); len(got) != 1 || !got[0].Secret() {
+	if got := Deltas(stored(t, routeKind, "a", "", "tls: {key: private}"), nil, nil); len(got) != 1 ||
+		!got[0].Secret() {
 		t.Error(got)
 	}
 }

@@ -30,7 +30,8 @@ func rewritten(t *testing.T, hosts conformance.Hosts, arguments string) (planfil
 		t.Fatal(ds)
 	}
 	shown := p.Outline().Items[0]
-	if stored := p.Redacted("", res.Secrets.RedactPlan, nil).Items[0].Deltas[0]; !stored.Secret() || stored.After != "" {
+	if stored := p.Redacted("", res.Secrets.RedactPlan, nil).Items[0].Deltas[0]; !stored.Secret() ||
+		stored.After != "" {
 		t.Errorf("a saved plan has %+v", stored)
 	}
 	if _, ds := apply.Walk(t.Context(), p, hosts, apply.Options{}); ds.HasErrors() {

@@ -70,7 +70,8 @@ func removeFile(c plan.Orphan) plan.Spec {
 				return plan.NoChange()
 			}
 			return plan.Change{
-				Why:    []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is restored"},
+				Why: []string{"it is no longer declared; the " + string(was.Kind) + " that was there before is " +
+					"restored"},
 				Ops:    []plan.Operation{steps.Copy{From: original.Path, To: c.ID, Backup: true}},
 				Guards: []plan.Guard{stillDeclared{path: c.ID}},
 			}

@@ -94,7 +94,8 @@ func (k tokenKey) Diff(in plan.Input) plan.Change {
 	case have.Kind != steps.Absent:
 		return plan.NoChange()
 	}
-	return plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "content", Secrecy: plan.Secret, Action: plan.Create}},
+	return plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "content", Secrecy: plan.Secret,
+		Action: plan.Create}},
 		Ops: []plan.Operation{makeKey(k)}}
 }
 

@@ -311,10 +311,12 @@ func (h *lane) broken(conn *dial.Conn, doing string, err error) error {
 		return failed("sudo", "%s", aboutSudo(conn.Host, conn.User, h.target, sudo.Said, sudo.WrongPassword))
 	case errors.As(err, &refused) && h.elevation(conn).Terminal:
 		return failed("sudo", "On %s, sudo requires a terminal (requiretty), which takes further sessions, and sshd "+
-			"rejects them (%s). Raise its MaxSessions, or remove requiretty for %s.", conn.Host, refused.Message, conn.User)
+			"rejects them (%s). Raise its MaxSessions, or remove requiretty for "+
+			"%s.", conn.Host, refused.Message, conn.User)
 	case errors.As(err, &refused):
 		return failed("login", "%s accepted the login of %s but rejects sessions (%s). Its sshd may have MaxSessions 0.", conn.Host, conn.User, refused.Message)
-	case errors.As(err, &ended) && !ended.Greeted && h.elevation(conn).Sudo && ended.Err == nil && conn.Cause() == nil &&
+	case errors.As(err, &ended) && !ended.Greeted && h.elevation(conn).Sudo && ended.Err == nil &&
+		conn.Cause() == nil &&
 		fromSudo(ended.Said):
 		return failed("sudo", "%s", aboutSudo(conn.Host, conn.User, h.target, ended.Said, false))
 	case errors.As(err, &ended) && !ended.Greeted && conn.Cause() == nil:

@@ -74,7 +74,8 @@ func Bundle(ctx context.Context, opened *run.Session, o Request) ([]view.BundleI
 	if err != nil {
 		return nil, append(ds, run.Ended(ctx, run.Problems(err, "Bundle can't be written"))...)
 	}
-	s.View().Say(fmt.Sprintf("Wrote %s, %s, SHA-256 %s; downloaded %s. To use it: clusterform apply -bundle=%s", o.File, codec.Size(saved.Size), saved.Digest, codec.Size(m.Got()), path.Base(o.File)))
+	s.View().Say(fmt.Sprintf("Wrote %s, %s, SHA-256 %s; downloaded %s. To use it: clusterform apply -bundle=%s", o.File,
+		codec.Size(saved.Size), saved.Digest, codec.Size(m.Got()), path.Base(o.File)))
 	b, err := bundle.Open(o.File)
 	if err != nil {
 		return nil, append(ds, run.Problems(err, "Bundle can't be read")...)

@@ -21,6 +21,7 @@ import (
 	"github.com/clusterform/clusterform/plan/overview"
 	"github.com/clusterform/clusterform/plan/planfile"
 	"github.com/clusterform/clusterform/plan/planner"
+	"github.com/clusterform/clusterform/providers/diagnosis"
 )
 
 // How says what Apply may do without asking.
@@ -322,7 +323,7 @@ func (s *Session) walk(ctx context.Context, p *planner.Plan, how How, again bool
 	res, ds := apply.Walk(ctx, p, s.lanes, apply.Options{Head: head, Modified: modified, Operation: how.operation,
 		Command: how.Command,
 		Program: s.o.Program, Holder: by, Stop: stop, LockTimeout: how.LockTimeout,
-		Parallelism: p.Options.Parallelism, Events: events, ClockError: clockError(p.Read.Facts, p.Read.At)})
+		Parallelism: p.Options.Parallelism, Events: events, ClockError: diagnosis.ClockError(p.Read.Facts, p.Read.At)})
 	end()
 	ds = Ended(ctx, ds)
 	if again && len(ds) == 1 && ds[0].Kind == diag.Stale {

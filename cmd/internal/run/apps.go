@@ -32,14 +32,8 @@ func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 		one.Via = nil // its lane is the first that answers
 		list, names[r.Addr] = append(list, &one), workload(r).Name()
 	}
-	for _, r := range s.config.Desired.Reporters {
-		if _, finds := r.Spec.(bystanders); finds {
-			list = append(list, r)
-		}
-	}
-	meters := s.meters(func(string) bool { return true })
-	found := s.diagnose(ctx, slices.Concat(list, meters), focus{parts: true, earlier: s.sample(ctx, meters)})
-	for _, r := range found.reports {
+	found := s.diagnosis(ctx).Apps(ctx, list)
+	for _, r := range found.Reports {
 		if (r.Kind == app.Apps || r.Kind == app.KindUndeclared) && !r.Unknown {
 			out = append(out, view.App{Report: r, OnPlatform: cmp.Or(names[r.Of], r.Name)})
 		}
@@ -47,10 +41,10 @@ func (s *Session) Apps(ctx context.Context) (out []view.App, _ diag.List) {
 	slices.SortStableFunc(out, func(a, b view.App) int {
 		return cmp.Compare(app.Reserved(b.Report), app.Reserved(a.Report))
 	})
-	maps.DeleteFunc(found.errs, func(lane string, _ error) bool { // the use of other hosts is only unknown
+	maps.DeleteFunc(found.Lost, func(lane string, _ error) bool { // the use of other hosts is only unknown
 		return !slices.ContainsFunc(list, func(r *plan.Resource) bool { return r.Lane == lane && names[r.Addr] != "" })
 	})
-	return out, Ended(ctx, HostProblems(found.errs))
+	return out, Ended(ctx, HostProblems(found.Lost))
 }
 
 // sayCrowded names the apps whose tasks share one host after a run that has moved tasks.
@@ -59,7 +53,7 @@ func (s *Session) sayCrowded(ctx context.Context, p *planner.Plan) {
 	if !slices.ContainsFunc(p.Items, moves) {
 		return
 	}
-	for _, r := range s.diagnose(ctx, apps(s.config), focus{}).reports {
+	for _, r := range s.diagnosis(ctx).Of(apps(s.config)).Reports {
 		if note, crowded := r.Fact("crowded").Value.(string); crowded {
 			s.view.Say(fmt.Sprintf("%s: %s", r.Of, note))
 		}

@@ -42,7 +42,7 @@ type taskStream struct {
 func (s *Session) openTaskLogs(ctx context.Context, res *plan.Resource, r *LogRequest, selects func(string) bool,
 	window *logWindow) (logReader, diag.List) {
 	t := &taskLogs{w: workload(res), addr: res.Addr, ask: s.asking(ctx, res), window: window, selects: selects,
-		host: s.diagnosis(nil, time.Now()).observer(plan.Input{}, nil).Host}
+		host: s.diagnosis(ctx).Namer()}
 	tasks, err := app.LoggedTasks(t.w, t.ask, r.LogOptions)
 	if err != nil {
 		return nil, Ended(ctx, t.unreadable(err))

@@ -10,7 +10,6 @@ import (
 	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
-	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/providers/maintenance"
 	"github.com/clusterform/clusterform/steps"
 )
@@ -122,23 +121,4 @@ func (s *Session) echo(e plan.Event) {
 	if s.view.Event(e); e.Type == plan.ApplyLine && e.Line != "" && e.Addr.Block() == maintenance.CommandStep {
 		s.view.Say(e.Lane + " | " + e.Line)
 	}
-}
-
-// withDrains adds to the reports of status who drained a host, when and why.
-func withDrains(list []plan.Report, ledgers map[string]*ledger.Ledger) []plan.Report {
-	drains := ledger.Drains(ledgers)
-	for i := range list {
-		r := &list[i]
-		d, drained := drains[r.Host]
-		if !drained {
-			continue
-		}
-		r.Findings = slices.DeleteFunc(r.Findings, func(f plan.Finding) bool { return f.OutOfService })
-		if r.Kind == "host" {
-			r.Facts = append(r.Facts, plan.ReportField{Name: "drained", Value: d})
-			r.Findings = append([]plan.Finding{{Problem: d.String(),
-				Remedy: "When the work is done, return it to service: clusterform undrain " + r.Host}}, r.Findings...)
-		}
-	}
-	return list
 }

@@ -106,15 +106,11 @@ func (s *Session) Read(ctx context.Context, asked map[string][]plan.Query) (map[
 
 func (o *opened) read(ctx context.Context, asked map[string][]plan.Query) (map[string]plan.Facts, map[string]error) {
 	read, errs := o.readings(ctx, asked)
-	return factsOf(read), errs
-}
-
-func factsOf(read map[string]plan.Reading) map[string]plan.Facts {
 	facts := make(map[string]plan.Facts, len(read))
 	for lane, r := range read {
 		facts[lane] = r.Facts
 	}
-	return facts
+	return facts, errs
 }
 
 func (o *opened) readings(ctx context.Context, asked map[string][]plan.Query) (map[string]plan.Reading, map[string]error) {

@@ -137,7 +137,7 @@ func (s *Session) open(ctx context.Context) diag.List {
 		s.before = append(s.before, s.opened)
 	}
 	s.opened = &opened{res, s.o.withBuilders(res, hosts, v.Event), v, values.pending, broken.HasErrors()}
-	res.Desired.Examiner = s.examiner
+	res.Desired.Examiner = s.diagnosis(ctx).Examiner
 	if s.broken {
 		return broken
 	}

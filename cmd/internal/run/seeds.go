@@ -16,9 +16,8 @@ import (
 func (s *Session) TakeSeeds(ctx context.Context, limit []string) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	within := focus{excludes: plan.Options{Limit: limit}.Excludes}
 	// The command itself reports the hosts that fail.
-	s.seals, _ = s.read(ctx, within.lanes(daemon.SealQueries(s.config.Desired.Resources)))
+	s.seals, _ = s.read(ctx, within(limit, daemon.SealQueries(s.config.Desired.Resources)))
 	seeds := daemon.Seeds(s.config.Desired.Resources, s.seals)
 	if len(seeds) == 0 {
 		return nil
@@ -47,17 +46,7 @@ func (s *Session) refuseOtherSecret(p *planner.Plan, ds diag.List) diag.List {
 func (s *Session) Unapplied(ctx context.Context) diag.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	rs, facts := readReachable(daemon.Witnesses(s.config.Desired.Resources), statusQueries,
-		func(asked map[string][]plan.Query) map[string]plan.Facts {
-			facts, _ := s.read(ctx, asked) // logins are also needed to repair a host
-			return facts
-		})
-	var others []string
-	for _, r := range rs {
-		if status(r, plan.Input{Facts: facts[r.Lane]}) != nil {
-			others = union(others, []string{string(r.Addr.Instance())})
-		}
-	}
+	others := s.diagnosis(ctx).Objecting(daemon.Witnesses(s.config.Desired.Resources))
 	if others == nil {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
+	"github.com/clusterform/clusterform/providers/diagnosis"
 	"github.com/clusterform/clusterform/providers/kit/daemon"
 )
 
@@ -75,7 +76,7 @@ func (o *opened) findWorkload(ctx context.Context, block, name string) *plan.Res
 
 func (o *opened) undeclaredApp(ctx context.Context, name string) *plan.Resource {
 	for _, r := range o.reached(ctx, o.config.Desired.Reporters...) {
-		platform, lists := r.Spec.(bystanders)
+		platform, lists := r.Spec.(diagnosis.Bystanders)
 		if !lists {
 			continue
 		}

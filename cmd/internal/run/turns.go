@@ -37,17 +37,6 @@ func (s *Session) finishTurns(ctx context.Context, of *planner.Plan, how How) (d
 	return true, slices.DeleteFunc(ds, func(d diag.Diagnostic) bool { return d.Kind != diag.Interrupted })
 }
 
-// openTurns reports those in the ledger of a host.
-func openTurns(host string, l *ledger.Ledger) (out []plan.Report) {
-	for _, t := range l.Turns {
-		out = append(out, plan.Report{Kind: "host", Name: host, Host: host, Findings: []plan.Finding{{
-			Problem:      "a run took " + t.Subject(host) + " out of service, and hasn't finished",
-			OutOfService: t.Group != "",
-			Remedy:       "If no run is at work (clusterform lock status), finish it: clusterform apply"}}})
-	}
-	return out
-}
-
 // unfinishedPasses reports a change in passes that the last apply has left halfway. A plan says what remains.
 func (s *Session) unfinishedPasses(ctx context.Context, ledgers map[string]*ledger.Ledger) (out []plan.Report) {
 	last, _ := providers.First(ledger.Runs(ledgers), func(r ledger.Run) bool { return r.Later || !r.Partial })

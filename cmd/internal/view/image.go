@@ -75,7 +75,8 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 	row("command", quoted(c.Config.Cmd))
 	row("workdir", c.Config.WorkingDir)
 	row("ports", strings.Join(slices.Sorted(maps.Keys(c.Config.ExposedPorts)), " "))
-	row("size", fmt.Sprintf("%s in all layers, %s of it seen by a container, %s to pull", codec.Size(i.Report.Size), codec.Size(i.Report.Visible), codec.Size(i.Report.Compressed)))
+	row("size", fmt.Sprintf("%s in all layers, %s of it seen by a container, %s to pull", codec.Size(i.Report.Size),
+		codec.Size(i.Report.Visible), codec.Size(i.Report.Compressed)))
 	fmt.Fprintf(&b, "\n%s\n", s.paint(bold, "Layers"))
 	for _, l := range i.Report.Layers {
 		text := oneLine(l.CreatedBy)
@@ -92,7 +93,8 @@ func (s *Stream) PrintInspection(i *buildkit.Inspection, asJSON bool) {
 		if f.Link != "" {
 			name += " -> " + f.Link
 		}
-		fmt.Fprintf(&b, "  %2d  %s  %s  %s\n", f.Layer, pad(codec.Size(f.Size), 9), oneLine(name), s.paint(dim, "("+oneLine(f.Why)+")"))
+		fmt.Fprintf(&b, "  %2d  %s  %s  %s\n", f.Layer, pad(codec.Size(f.Size), 9), oneLine(name),
+			s.paint(dim, "("+oneLine(f.Why)+")"))
 	}
 	b.WriteString("\n")
 	if len(i.Report.Findings) == 0 {

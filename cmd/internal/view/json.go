@@ -273,7 +273,8 @@ func (j *JSON) Applied(a Applied) {
 
 // Outputs writes the outputs as one object.
 func (j *JSON) Outputs(list []eval.Output) {
-	j.Out.Reveal(codec.JSON(message("outputs", "info", fmt.Sprintf("Outputs: %d", len(list)), map[string]any{"outputs": outputsObject(list)})) + "\n")
+	j.Out.Reveal(codec.JSON(message("outputs", "info", fmt.Sprintf("Outputs: %d", len(list)),
+		map[string]any{"outputs": outputsObject(list)})) + "\n")
 }
 
 // Close has nothing to end.

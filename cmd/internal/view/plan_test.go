@@ -45,7 +45,8 @@ func samplePlan() *planfile.Outline {
 			{Field: "mode", Before: "0600", After: "0644"}}})
 	add(planfile.OutlineItem{Addr: `file.token`, Lane: "a1", Source: src(99), Within: `file "token"`,
 		Action: plan.Replace, Deltas: []plan.Delta{
-			{Field: "content", Secrecy: plan.Secret}, {Field: "owner", Before: "", After: "root"}, {Field: "note", Before: " padded ", After: "uses hunter22"}}})
+			{Field: "content", Secrecy: plan.Secret}, {Field: "owner", Before: "", After: "root"}, {Field: "note",
+				Before: " padded ", After: "uses hunter22"}}})
 	long := strings.Repeat("line\n", 30)
 	add(planfile.OutlineItem{Addr: `file.long`, Lane: "a1", Source: src(100), Within: `file "long"`,
 		Action: plan.Create, Deltas: []plan.Delta{{Field: "content", After: long, Text: true}}})

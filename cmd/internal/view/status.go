@@ -73,10 +73,10 @@ func problemsOf(list []plan.Report, of func(plan.Report) []plan.Finding) (out []
 	known := map[[4]string]*problem{}
 	for _, r := range list {
 		for _, f := range of(r) {
-			key := [4]string{subject(r), f.Problem, f.Quote, f.Remedy}
+			key := [4]string{r.About(), f.Problem, f.Quote, f.Remedy}
 			p := known[key]
 			if p == nil {
-				p = &problem{Finding: f, about: subject(r)}
+				p = &problem{Finding: f, about: r.About()}
 				known[key], out = p, append(out, p)
 			}
 			p.Impact = cmp.Or(p.Impact, f.Impact)
@@ -162,44 +162,6 @@ func (s *Stream) paragraph(text, prefix string) string {
 	return wrap(oneLineEach(s.Secrets.Redact(text), "\n"), s.width(), prefix)
 }
 
-// subject names a thing beside its host.
-func subject(r plan.Report) string {
-	switch {
-	case r.Kind == "host", r.Kind == "service", r.Kind == "resource": // the findings name it
-		return ""
-	case r.Name == r.Host, r.Name == "":
-		return r.Kind
-	case strings.HasPrefix(r.Name, r.Kind+"."): // the address of its block
-		return r.Name
-	}
-	return r.Kind + " " + r.Name
-}
-
-// Subject names a thing with its host: "master on m1".
-func Subject(r plan.Report) string { return joined(" on ", subject(r), r.Host) }
-
-// Enumerate names things by their kinds: "master m1; apps web, api".
-func Enumerate(list []plan.Report) string {
-	var parts []string
-	for _, same := range byKind(list) {
-		var names []string
-		for _, r := range same {
-			names = append(names, r.Name)
-		}
-		names = slices.Compact(names)
-		switch kind := same[0].Kind; {
-		case kind == "cluster", kind == "check": // they repeat their members
-		case len(names) == 1 && names[0] == same[0].Host:
-			parts = append(parts, Subject(same[0]))
-		case len(names) == 1:
-			parts = append(parts, cmp.Or(subject(same[0]), names[0]))
-		default:
-			parts = append(parts, pluralOf(kind)+" "+someOf(names, 6))
-		}
-	}
-	return cmp.Or(strings.Join(parts, "; "), "the cluster")
-}
-
 // byKind groups reports, in the order of the first of each kind.
 func byKind(list []plan.Report) [][]plan.Report {
 	return groupedBy(list, func(r plan.Report) string { return r.Kind })
@@ -215,17 +177,6 @@ func groupedBy(list []plan.Report, key func(plan.Report) string) (groups [][]pla
 		groups[at[k]] = append(groups[at[k]], r)
 	}
 	return groups
-}
-
-// Total adds up a fact of the reports of one kind.
-func Total(list []plan.Report, kind, fact string) (sum float64) {
-	for _, r := range list {
-		if r.Kind == kind {
-			n, _ := gaugeValue(r.Fact(fact).Value) // an unknown one adds nothing
-			sum += n
-		}
-	}
-	return sum
 }
 
 func upperFirst(s string) string {

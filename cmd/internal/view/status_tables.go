@@ -27,9 +27,6 @@ var columns = map[string][]column{
 	"app": appColumns, "undeclared app": appColumns, "used name": useColumns, "used port": useColumns,
 }
 
-// The kinds of the reports about the parts of a host.
-const KindDaemon, KindChange = "daemon", "change"
-
 // partColumns has those of the kinds that only the status of one thing shows. They have no health of their own.
 var partColumns = map[string][]column{
 	app.KindTask: {{"OF", "of"}, {"HOST", "host"}, {"STATE", "state"}, {"VERSION", "version"}, {"AGE", "age_seconds"},
@@ -38,8 +35,8 @@ var partColumns = map[string][]column{
 	app.KindDeployment: {{"STATE", "state"}},
 	app.KindVersion:    {{"AGE", "age_seconds"}, {"CHANGE", "change"}},
 	app.KindRun:        {{"STATE", "state"}, {"AGE", "age_seconds"}, {"TOOK", "seconds"}},
-	KindDaemon:         {{"STATE", "state"}, {"AGE", "age_seconds"}, {"AUTOMATIC RESTARTS", "restarts"}},
-	KindChange: {{"AGO", "age_seconds"}, {"BY", "by"}, {"COMMAND", "operation"}, {"OUTCOME", "outcome"},
+	plan.KindDaemon:    {{"STATE", "state"}, {"AGE", "age_seconds"}, {"AUTOMATIC RESTARTS", "restarts"}},
+	plan.KindChange: {{"AGO", "age_seconds"}, {"BY", "by"}, {"COMMAND", "operation"}, {"OUTCOME", "outcome"},
 		{"BLOCKS", "blocks"}},
 }
 
@@ -88,8 +85,8 @@ func freeInAll(list []plan.Report) string {
 	}
 	list = slices.DeleteFunc(slices.Clone(list), func(r plan.Report) bool { return !r.Well() })
 	text := fmt.Sprintf("%.1f CPUs and %.1f GB of memory unused",
-		Total(list, "agent", "cpus_free"), Total(list, "agent", "mem_free")/1024)
-	if offered := Total(list, "agent", "cpus_offered"); offered > 0 {
+		plan.Total(list, "agent", "cpus_free"), plan.Total(list, "agent", "mem_free")/1024)
+	if offered := plan.Total(list, "agent", "cpus_offered"); offered > 0 {
 		text += fmt.Sprintf(", %.1f CPUs offered", offered)
 	}
 	return text

@@ -92,7 +92,8 @@ func (w *relocation) plan() plan.Change {
 		c = Hosts{}.NoteAgents(next, c, in)
 		if w.copiesNothing && len(in.Missing) == 0 {
 			for _, finder := range (Hosts{}).Departure(old, next) {
-				c.Effects = append(c.Effects, finder.Effects(&plan.Inquiry{Known: in.Lanes, Missing: in.Missing}, "")...)
+				c.Effects = append(c.Effects, finder.Effects(&plan.Inquiry{Known: in.Lanes, Missing: in.Missing},
+					"")...)
 			}
 		}
 		if len(in.Missing) == 0 {

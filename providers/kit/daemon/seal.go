@@ -80,7 +80,8 @@ func (s Seal) Diff(in plan.Input) plan.Change {
 	if check == s.check() {
 		return plan.NoChange()
 	}
-	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "secret", Secrecy: plan.Secret, Action: plan.Create}},
+	c := plan.Change{Action: plan.Create, Deltas: []plan.Delta{{Field: "secret", Secrecy: plan.Secret,
+		Action: plan.Create}},
 		Ops: append(slices.Clip(s.Finish), steps.MakeDir{Path: path.Dir(s.Path)},
 			steps.WriteFile{Path: s.Path, Content: []byte(s.text()), Mode: 0o600})}
 	if check != "" {

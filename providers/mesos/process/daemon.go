@@ -173,7 +173,8 @@ func (s Daemon) Differences(running map[string]string) []plan.Delta {
 			continue
 		}
 		if !set || !sameFlag(name, have, s.Want[name]) {
-			d := plan.Delta{Field: "running." + name, Secrecy: plan.Secret.If(settings.Withheld(s.Secret[name], have, s.Want[name]))}
+			d := plan.Delta{Field: "running." + name,
+				Secrecy: plan.Secret.If(settings.Withheld(s.Secret[name], have, s.Want[name]))}
 			if !d.Secret() {
 				d.Before, d.After = have, s.Want[name]
 			}

@@ -199,7 +199,8 @@ func (s FlagDir) file(in plan.Input, c *plan.Change, field, p string, want setti
 	if have.Kind == steps.Regular && !have.Truncated && string(have.Content) == content && have.Mode == uint32(want.Mode()) {
 		return
 	}
-	d := plan.Delta{Field: field, Secrecy: plan.Secret.If(settings.Withheld(want.Secret, want.Value, string(have.Content)))}
+	d := plan.Delta{Field: field, Secrecy: plan.Secret.If(settings.Withheld(want.Secret, want.Value,
+		string(have.Content)))}
 	if !d.Secret() {
 		d.Before, d.After = strings.TrimRight(string(have.Content), "\n"), want.Value
 	}

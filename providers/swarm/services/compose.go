@@ -129,7 +129,8 @@ func (w *writer) composeLists(from, out object) {
 		if p.PublishedPort != 0 {
 			port["published"] = p.PublishedPort
 		}
-		repeated := slices.ContainsFunc(items(out, "ports"), func(o object) bool { return codec.JSON(o) == codec.JSON(port) })
+		repeated := slices.ContainsFunc(items(out, "ports"),
+			func(o object) bool { return codec.JSON(o) == codec.JSON(port) })
 		if !repeated && !slices.Contains(w.b.Networks.V, hostNetwork) {
 			add(out, "ports", port)
 		}

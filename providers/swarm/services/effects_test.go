@@ -356,7 +356,8 @@ func TestDeltasHideCredentialsOfDrivers(t *testing.T) {
 		{logOption + "tag", "a", "b", false},
 	} {
 		d := App{}.deltas(map[string]any{c.path: c.have}, map[string]any{c.path: c.want}, plan.Input{})
-		if len(d) != 1 || d[0].Secrecy != plan.Hidden.If(c.hidden) || strings.Contains(fmt.Sprint(d[0].Shown()), "sesame") {
+		if len(d) != 1 || d[0].Secrecy != plan.Hidden.If(c.hidden) ||
+			strings.Contains(fmt.Sprint(d[0].Shown()), "sesame") {
 			t.Errorf("%v -> %v: %+v", c.have, c.want, d)
 		}
 	}

@@ -30,7 +30,8 @@ func SharedAt(ctx context.Context, q Query, controlPath string) string {
 	if q.Port != 0 {
 		args = append(args, "-p", strconv.Itoa(q.Port))
 	}
-	settings, _ := exec.CommandContext(ctx, "ssh", append(args, "--", q.Host)...).Output() // without ssh, none is shared
+	// without ssh, none is shared
+	settings, _ := exec.CommandContext(ctx, "ssh", append(args, "--", q.Host)...).Output()
 	_, rest, _ := strings.Cut(string(settings), "\ncontrolpath ")
 	path, _, _ := strings.Cut(rest, "\n")
 	return path

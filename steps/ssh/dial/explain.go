@@ -73,7 +73,8 @@ func (a *attempt) explain(ctx, dctx context.Context, err error) error {
 		case errors.As(err, &mismatch) && mismatch.What == "host key" && slices.Contains(mismatch.RequestedAlgorithms, ssh.KeyAlgoRSA):
 			e.Reason = fmt.Sprintf("%s supports only SHA-1 signatures for its host key, as OpenSSH before 7.2 does with RSA keys. To accept them, set \"HostKeyAlgorithms +ssh-rsa\" for this host in ssh_config, or create a host key of another type.", a.h)
 		case mismatch != nil:
-			e.Reason = fmt.Sprintf("%s and clusterform support no common algorithm (%v). Its sshd is very old, or its configuration is too strict. "+
+			e.Reason = fmt.Sprintf("%s and clusterform support no common algorithm (%v). Its sshd is very old, or "+
+				"its configuration is too strict. "+
 				"If ssh logs in, share its connection: see docs/operate/ssh.md.", a.h, plain(err))
 		default:
 			e.Reason = fmt.Sprintf("The connection to %s failed: %v.", a.h, plain(err))

@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"cmp"
@@ -131,7 +131,7 @@ func (e *examiner) clients(rs []*plan.Resource, d *diagnosis) *clients {
 			platforms = append(platforms, r.Lane)
 		}
 	}
-	members := e.config.Members()
+	members := e.config.Members
 	c.vantages = slices.DeleteFunc(slices.Concat(proxies, platforms, members), func(lane string) bool {
 		return facts[lane] == nil
 	})

@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"fmt"
@@ -61,8 +61,8 @@ func clocks(facts map[string]plan.Facts, began time.Time, took time.Duration) []
 // than a plan takes.
 const wrongClock = 15 * time.Minute
 
-// clockError returns how far the clocks of most hosts were ahead of this machine's, if that matters.
-func clockError(facts map[string]plan.Facts, read time.Time) time.Duration {
+// ClockError returns how far the clocks of most hosts were ahead of this machine's, if that matters.
+func ClockError(facts map[string]plan.Facts, read time.Time) time.Duration {
 	var ahead []time.Duration
 	for _, f := range facts {
 		if now, asked := (steps.Clock{}).In(f); asked {

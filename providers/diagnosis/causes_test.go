@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"slices"
@@ -54,7 +54,7 @@ func TestDoctorHasTheProblemsOfWhatWasApplied(t *testing.T) {
 			Findings: []plan.Finding{{Problem: "down"}}}
 	}
 	ledgers := map[string]*ledger.Ledger{"old": {Owned: map[string]plan.Entry{"zookeeper.main.service": {}}}, "new": {}}
-	got := survey{diagnosis: &diagnosis{ledgers: ledgers}, reports: []plan.Report{down("old"), down("new")}}.applied()
+	got := Survey{diagnosis: &diagnosis{ledgers: ledgers}, Reports: []plan.Report{down("old"), down("new")}}.applied()
 	if found(got) != "server old: down" || !strings.HasSuffix(got[1].Notes[0].Problem, ": zookeeper.main") {
 		t.Errorf("%+v", got)
 	}

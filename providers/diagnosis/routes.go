@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"fmt"
@@ -22,7 +22,8 @@ import (
 const mostRoutes, routeTimeout = 32, 5 * time.Second
 
 // askRoutes adds to the report of each proxy the routes that have tasks, and yet give no answer.
-func (o *opened) askRoutes(s *survey, read plan.Reader) {
+func (c *Config) askRoutes(s *Survey) {
+	read := c.facts
 	routes, asked := map[*plan.Resource][]connection{}, map[string][]plan.Query{}
 	for _, r := range s.reporters {
 		proxy, advertises := r.Spec.(reach.Advertiser)
@@ -31,9 +32,9 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 		}
 		for _, server := range proxy.Advertised(plan.Input{Facts: s.facts[r.Lane], Lanes: s.facts}) {
 			if server.Site != "" && len(server.Apps) > 0 && len(routes[r]) < mostRoutes {
-				server.Address = net.JoinHostPort(o.config.Hosts[r.Lane].Address, server.Address[1:])
-				c := connection{Server: server, from: r.Lane, timeout: routeTimeout}
-				routes[r], asked[r.Lane] = append(routes[r], c), append(asked[r.Lane], c.query())
+				server.Address = net.JoinHostPort(c.Hosts[r.Lane].Address, server.Address[1:])
+				x := connection{Server: server, from: r.Lane, timeout: routeTimeout}
+				routes[r], asked[r.Lane] = append(routes[r], x), append(asked[r.Lane], x.query())
 			}
 		}
 	}
@@ -42,30 +43,30 @@ func (o *opened) askRoutes(s *survey, read plan.Reader) {
 	}
 	facts := read(asked)
 	for _, list := range routes {
-		repeat(providers.Filter(list, func(c connection) bool { return !c.InUse }), facts, read)
+		repeat(providers.Filter(list, func(x connection) bool { return !x.InUse }), facts, read)
 	}
 	for r, list := range routes {
 		found := plan.Finding{Symptom: plan.RouteDown, Remedy: "Look at their apps: clusterform app list"}
 		var failing []string
-		for _, c := range list {
-			a, _ := facts[r.Lane][c.query().Key()].(steps.HTTPFact)
+		for _, x := range list {
+			a, _ := facts[r.Lane][x.query().Key()].(steps.HTTPFact)
 			switch {
 			case a.Late && a.Taken:
-				failing = append(failing, fmt.Sprintf("%s (no answer within %s)", c.Site, routeTimeout))
-			case unanswered(a.Status), errs(a) && !c.InUse && !s.reportsErrors(r.Lane, c.Apps):
-				failing = append(failing, fmt.Sprintf("%s (status %d)", c.Site, a.Status))
+				failing = append(failing, fmt.Sprintf("%s (no answer within %s)", x.Site, routeTimeout))
+			case unanswered(a.Status), errs(a) && !x.InUse && !s.reportsErrors(r.Lane, x.Apps):
+				failing = append(failing, fmt.Sprintf("%s (status %d)", x.Site, a.Status))
 			default:
 				continue
 			}
-			found.Lacks = append(found.Lacks, c.services()...)
+			found.Lacks = append(found.Lacks, x.services()...)
 		}
 		own := reach.Proxy(r.Lane)
-		if slices.ContainsFunc(s.reports, func(x plan.Report) bool { return x.Service == own && !x.Serves }) {
+		if slices.ContainsFunc(s.Reports, func(x plan.Report) bool { return x.Service == own && !x.Serves }) {
 			found.Lacks = []string{own}
 		}
-		at := slices.IndexFunc(s.reports, func(x plan.Report) bool { return x.Of == r.Addr && x.Host == r.Lane })
+		at := slices.IndexFunc(s.Reports, func(x plan.Report) bool { return x.Of == r.Addr && x.Host == r.Lane })
 		if found.Problem = "users aren't served by " + diag.Listed(failing, 12); failing != nil && at >= 0 {
-			s.reports[at].Findings = append(s.reports[at].Findings, found)
+			s.Reports[at].Findings = append(s.Reports[at].Findings, found)
 		}
 	}
 }
@@ -80,9 +81,9 @@ const mostRepeats = 5
 func repeat(list []connection, facts map[string]plan.Facts, read plan.Reader) {
 	for range mostRepeats {
 		asked := map[string][]plan.Query{}
-		for _, c := range list {
-			if a, _ := facts[c.from][c.query().Key()].(steps.HTTPFact); errs(a) {
-				asked[c.from] = append(asked[c.from], c.query())
+		for _, x := range list {
+			if a, _ := facts[x.from][x.query().Key()].(steps.HTTPFact); errs(a) {
+				asked[x.from] = append(asked[x.from], x.query())
 			}
 		}
 		if len(asked) == 0 {
@@ -95,8 +96,8 @@ func repeat(list []connection, facts map[string]plan.Facts, read plan.Reader) {
 }
 
 // reportsErrors reports whether the proxy on a host has counted the errors of some apps.
-func (s *survey) reportsErrors(host string, apps []plan.Addr) bool {
-	return slices.ContainsFunc(s.reports, func(r plan.Report) bool {
+func (s *Survey) reportsErrors(host string, apps []plan.Addr) bool {
+	return slices.ContainsFunc(s.Reports, func(r plan.Report) bool {
 		return r.Kind == reach.Route && r.Host == host && slices.Contains(r.Findings[0].Lacks, string(apps[0]))
 	})
 }

@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"fmt"
@@ -62,7 +62,7 @@ func TestMostHostsCorrectAWrongClock(t *testing.T) {
 		0:    {"a": at(time.Second), "b": at(time.Second), "c": at(days)},
 		days: {"a": at(0), "b": at(days), "c": at(days), "d": {}},
 	} {
-		if got := clockError(facts, now); got != want {
+		if got := ClockError(facts, now); got != want {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}

@@ -1,4 +1,7 @@
-package run
+// Package diagnosis turns facts into reports, for status, doctor, app list, the metrics and the checks of a run. Each
+// provider reports on its own things; see plan.StatusReporter. This package finds the reporters, adds what only several
+// hosts can tell, and follows findings to their causes. Start reading at Config.Status.
+package diagnosis
 
 import (
 	"cmp"
@@ -16,7 +19,32 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// diagnosis turns facts into reports, for status, doctor, app list, the metrics and the checks of a run.
+// Config is a configuration, with the way to its lanes.
+type Config struct {
+	Desired *plan.Desired // nil if it has errors
+	Hosts   map[string]*providers.Host
+	Members []string // the hosts that it reads
+	// Differs reports whether deltas count as a difference from it.
+	Differs func([]plan.Delta) bool
+	// Read asks all lanes at once. It may leave some out without an error.
+	Read func(map[string][]plan.Query) (map[string]plan.Reading, map[string]error)
+}
+
+// Namer returns a function that gives the declared name of a host that a platform names.
+func (c *Config) Namer() func(string) string { return app.Observer{Hosts: c.names()}.Host }
+
+// names returns the hosts by all their names.
+func (c *Config) names() map[string]string {
+	hosts := map[string]string{}
+	for _, host := range c.Members {
+		for _, name := range c.Hosts[host].Names() {
+			hosts[name] = host
+		}
+	}
+	return hosts
+}
+
+// diagnosis makes the reports of one set of facts.
 type diagnosis struct {
 	facts   map[string]plan.Facts
 	ledgers map[string]*ledger.Ledger
@@ -31,8 +59,8 @@ type diagnosis struct {
 	parts bool
 }
 
-// bystanders is the spec of a reporter that finds the apps of a platform which no block declares.
-type bystanders interface {
+// Bystanders is the spec of a reporter that finds the apps of a platform which no block declares.
+type Bystanders interface {
 	Undeclared(plan.Facts) []app.App
 	// Room says whether all apps would fit without the largest host. name returns the declared name of a host.
 	Room(f plan.Facts, name func(string) string) []plan.Report
@@ -41,15 +69,8 @@ type bystanders interface {
 // mostLogs limits the apps whose logs are read: each takes three requests.
 const mostLogs = 10
 
-func (o *opened) diagnosis(facts map[string]plan.Facts, now time.Time) *diagnosis {
-	d := &diagnosis{facts: facts, now: now, hosts: map[string]string{}, differs: o.config.Differs,
-		logs: map[string]bool{}}
-	for _, host := range o.config.Members() {
-		for _, name := range o.config.Hosts[host].Names() {
-			d.hosts[name] = host
-		}
-	}
-	return d
+func (c *Config) diagnosis(facts map[string]plan.Facts, now time.Time) *diagnosis {
+	return &diagnosis{facts: facts, now: now, hosts: c.names(), differs: c.Differs, logs: map[string]bool{}}
 }
 
 // of returns the reports of one reporter. It performs no I/O. missing may be nil.
@@ -64,7 +85,7 @@ func (d *diagnosis) of(r *plan.Resource, missing plan.Missing) (out []plan.Repor
 			report = spec.Diagnose(r.Addr, d.observer(in, spec.App), d.differs)
 		}
 		out = append(out, report)
-	case bystanders:
+	case Bystanders:
 		for _, a := range spec.Undeclared(in.Facts) {
 			out = append(out, app.DiagnoseUndeclared(a, d.observer(in, a)))
 		}

@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 
 // examiner gives a run the reports of status, those of doctor about hosts and members, and those of connections.go.
 type examiner struct {
-	*opened
+	config    *Config
 	reporters []*plan.Resource
 	// calls are the connections that hosts had to each other before the run; see linux.Calls.
 	calls map[string]map[string]string
@@ -31,9 +31,9 @@ type examiner struct {
 	errors       map[string]erred // by key of a request
 }
 
-// examiner implements plan.Desired.Examiner.
-func (o *opened) examiner(pass *plan.Desired, foreign map[string][]plan.Claim) plan.Examiner {
-	e := &examiner{opened: o, reporters: o.reporters(pass), foreign: map[string][]uint16{},
+// Examiner implements plan.Desired.Examiner.
+func (c *Config) Examiner(pass *plan.Desired, foreign map[string][]plan.Claim) plan.Examiner {
+	e := &examiner{config: c, reporters: c.reporters(pass), foreign: map[string][]uint16{},
 		programs: map[string]plan.Addr{}, found: map[string][]string{}, errors: map[string]erred{}}
 	for _, r := range e.reporters {
 		if a, isApp := r.Spec.(app.Resource); isApp {
@@ -43,9 +43,9 @@ func (o *opened) examiner(pass *plan.Desired, foreign map[string][]plan.Claim) p
 		}
 	}
 	e.findPrograms.Script = fmt.Sprintf(programsText, strings.Join(slices.Sorted(maps.Keys(e.programs)), " "))
-	for _, lane := range o.config.Members() {
-		for _, c := range foreign[lane] {
-			if service, runs := daemon.Claimed(c); runs {
+	for _, lane := range c.Members {
+		for _, claim := range foreign[lane] {
+			if service, runs := daemon.Claimed(claim); runs {
 				e.foreign[lane] = nil
 				e.reporters = append(e.reporters, &plan.Resource{Lane: lane, Spec: service})
 			}
@@ -62,7 +62,7 @@ func (e *examiner) examine(read plan.Reader, hosts []string) (out []plan.Report)
 			e.foreign[lane] = linux.TaskPorts(facts[lane])
 		}
 	}
-	d := e.diagnosis(facts, time.Now())
+	d := e.config.diagnosis(facts, time.Now())
 	clients := e.clients(rs, d)
 	for _, r := range rs {
 		in := plan.Input{Lanes: facts}.On(r.Lane)

@@ -1,7 +1,6 @@
-package run
+package diagnosis
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -14,55 +13,41 @@ import (
 	"github.com/clusterform/clusterform/providers/linux"
 )
 
-// Doctor looks for problems that prevent the configuration from being applied or from working: in
-// the connections to hosts, on the hosts, in the connections between them, and in everything that
-// a plan would reject. It makes a plan, which changes nothing, and adds the problems of Status. If the
-// configuration has errors, it checks only the hosts that could be read from it.
-func (s *Session) Doctor(ctx context.Context) ([]plan.Report, diag.List) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rs := s.hosts()
-	for i, r := range rs {
-		rs[i] = withChecks(r)
+// Doctor makes a plan that also reads what checks need, and adds the problems of Status. Without makePlan, it checks
+// only the hosts.
+func (c *Config) Doctor(makePlan func(*plan.Desired) (*planner.Plan, diag.List)) []plan.Report {
+	rs := providers.Map(c.HostResources(), withChecks)
+	if makePlan == nil {
+		return c.checkHosts(rs)
 	}
-	if s.broken {
-		return s.checkHosts(ctx, rs)
-	}
-	desired := *s.config.Desired
-	for _, r := range desired.Resources {
-		rs = append(rs, withChecks(r))
-	}
+	desired := *c.Desired
+	rs = append(rs, providers.Map(desired.Resources, withChecks)...)
 	desired.Resources = rs
-	p, ds := s.makePlan(ctx, &desired, plan.Options{AllowUnreachable: true, Events: s.view.Event})
-	if ctx.Err() != nil {
-		return nil, Ended(ctx, ds)
+	p, ds := makePlan(&desired)
+	if p == nil {
+		return nil
 	}
 	facts, errs := p.Facts()
-	found := s.diagnose(ctx, s.allReporters(), focus{})
+	found := c.Of(c.allReporters())
 	for lane, f := range found.facts { // so that both find the same about a host
 		if facts[lane] != nil {
 			maps.Copy(facts[lane], f)
 		}
 	}
-	out := slices.Concat(checked(rs, facts, errs), resources(p.Items, ds), found.applied(), s.undeclared(lost(errs)),
-		s.probe(ctx))
-	return withCauses(merge(out)), Ended(ctx, nil)
+	return withCauses(merge(slices.Concat(checked(rs, facts, errs), resources(p.Items, ds), found.applied(),
+		c.undeclared(lost(errs)), c.probe())))
 }
 
 // probe tries the ports of the clusters without a login.
-func (o *opened) probe(ctx context.Context) []plan.Report {
+func (c *Config) probe() []plan.Report {
 	isAccess := func(r *plan.Resource) bool { _, is := r.Spec.(*daemon.Access); return is }
-	rs, facts := readReachable(providers.Filter(o.config.Desired.Reporters, isAccess),
-		func(r *plan.Resource) []plan.Query { return plan.ChecksOf(r.Spec).StatusQueries() },
-		func(asked map[string][]plan.Query) map[string]plan.Facts {
-			facts, _ := o.read(ctx, asked) // the plan has reported the hosts that fail
-			return facts
-		})
+	rs, facts := readReachable(providers.Filter(c.Desired.Reporters, isAccess),
+		func(r *plan.Resource) []plan.Query { return plan.ChecksOf(r.Spec).StatusQueries() }, c.facts)
 	return checked(rs, facts, nil)
 }
 
 // applied leaves out the reports of blocks that wait for their first apply, and names these blocks in a note.
-func (s survey) applied() (out []plan.Report) {
+func (s Survey) applied() (out []plan.Report) {
 	type place struct {
 		block plan.Addr
 		host  string // "" for any
@@ -75,7 +60,7 @@ func (s survey) applied() (out []plan.Report) {
 		}
 	}
 	var pending []string
-	for _, r := range s.reports {
+	for _, r := range s.Reports {
 		at := place{r.Of.Instance(), r.Host}
 		if s.ledgers[r.Host] == nil {
 			at.host = ""
@@ -116,13 +101,13 @@ func resources(items []*planner.Item, ds diag.List) []plan.Report {
 
 // undeclared marks reports about lanes that aren't declared hosts: builders, and hosts that only
 // ledgers remember.
-func (o *opened) undeclared(list []plan.Report) []plan.Report {
+func (c *Config) undeclared(list []plan.Report) []plan.Report {
 	for i := range list {
 		r := &list[i]
-		if r.Host == "" || o.config.Hosts[r.Host] != nil {
+		if r.Host == "" || c.Hosts[r.Host] != nil {
 			continue
 		}
-		if slices.ContainsFunc(o.config.Desired.Resources, func(x *plan.Resource) bool {
+		if slices.ContainsFunc(c.Desired.Resources, func(x *plan.Resource) bool {
 			return x.NotAHost && x.Lane == r.Host
 		}) {
 			r.Kind, r.Host = "builder", ""
@@ -134,15 +119,15 @@ func (o *opened) undeclared(list []plan.Report) []plan.Report {
 }
 
 // checkHosts looks at hosts alone.
-func (o *opened) checkHosts(ctx context.Context, rs []*plan.Resource) ([]plan.Report, diag.List) {
+func (c *Config) checkHosts(rs []*plan.Resource) []plan.Report {
 	asked := map[string][]plan.Query{}
 	for _, r := range rs {
 		asked[r.Lane] = r.Asks
 	}
 	began := time.Now()
-	facts, errs := o.read(ctx, asked)
-	took := time.Since(began)
-	return merge(append(append(checked(rs, facts, errs), clocks(facts, began, took)...), lost(errs)...)), Ended(ctx, nil)
+	got, errs := c.Read(asked)
+	facts, took := factsOf(got), time.Since(began)
+	return merge(append(append(checked(rs, facts, errs), clocks(facts, began, took)...), lost(errs)...))
 }
 
 // withChecks returns a resource that also queries what its checks need.

@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"errors"
@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/ledger"
@@ -110,8 +109,8 @@ func TestResourcesOfDoctor(t *testing.T) {
 }
 
 func TestLanesThatAreNotDeclaredHosts(t *testing.T) {
-	o := &opened{config: &eval.Result{Hosts: map[string]*providers.Host{"a": {}},
-		Desired: &plan.Desired{Resources: []*plan.Resource{{Lane: "builder.ci", NotAHost: true}}}}}
+	o := &Config{Hosts: map[string]*providers.Host{"a": {}},
+		Desired: &plan.Desired{Resources: []*plan.Resource{{Lane: "builder.ci", NotAHost: true}}}}
 	got := found(o.undeclared(lost(map[string]error{"a": errors.New("down"), "builder.ci": errors.New("down"), "old": errors.New("down")})))
 	if got != "host a: Down.; builder builder.ci: Down.; host old: Down.; host old: it is no longer declared, but clusterform still owns resources there" {
 		t.Error(got)

@@ -1,4 +1,4 @@
-package run
+package diagnosis
 
 import (
 	"errors"
@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
 )
 
 // way lists the steps of connecting to a host, in order, with the message for each failure.
@@ -21,7 +23,7 @@ var way = []struct{ step, failed string }{
 func lost(errs map[string]error) []plan.Report {
 	var out []plan.Report
 	for _, name := range slices.Sorted(maps.Keys(errs)) {
-		f := plan.Finding{Problem: HostProblem(name, errs[name]).Detail}
+		f := plan.Finding{Problem: diag.Capitalize(fleet.ReasonOf(errs[name]))}
 		var on *plan.UnreachableError
 		if errors.As(errs[name], &on) && on.API {
 			out = append(out, plan.Report{Kind: "cluster", Name: name, Findings: []plan.Finding{{Problem: on.Reason}}})

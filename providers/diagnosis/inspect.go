@@ -1,7 +1,6 @@
-package run
+package diagnosis
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,9 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
-	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/plan/fleet"
 	"github.com/clusterform/clusterform/plan/ledger"
 	"github.com/clusterform/clusterform/providers"
@@ -19,39 +16,27 @@ import (
 	"github.com/clusterform/clusterform/steps"
 )
 
-// Inspect is Status for one app, job or host, with its parts and its past. A limit selects the hosts of tasks.
-func (s *Session) Inspect(ctx context.Context, name string, limit ...string) ([]plan.Report, diag.List) {
-	selects, ds := s.selected(limit)
-	if ds != nil {
-		return nil, ds
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.reconnectIfLost()
-	var list []plan.Report
-	if r := s.findWorkload(ctx, "", name); r != nil {
-		list, ds = s.inspectWorkload(ctx, r)
-	} else {
-		list, ds = s.inspectHost(ctx, name)
-	}
-	list = slices.DeleteFunc(list, func(r plan.Report) bool { return r.Kind == app.KindTask && !selects(r.Host) })
-	return list, Ended(ctx, ds)
+// Apps reports on some apps and on those without a block, with what their tasks use.
+func (c *Config) Apps(ctx context.Context, apps []*plan.Resource) Survey {
+	finds := func(r *plan.Resource) bool { _, is := r.Spec.(Bystanders); return is }
+	meters := c.meters(func(string) bool { return true })
+	return c.diagnose(slices.Concat(apps, providers.Filter(c.Desired.Reporters, finds), meters),
+		focus{parts: true, earlier: c.sample(ctx, meters)})
 }
 
-// inspectWorkload reads only one host of the platform, and the hosts of the tasks.
-func (s *Session) inspectWorkload(ctx context.Context, r *plan.Resource) ([]plan.Report, diag.List) {
+// Workload reports on an app or a job, with its parts and its past. It reads only one host of the platform, and the
+// hosts of the tasks. The error says why the past is incomplete, unless a finding does.
+func (c *Config) Workload(ctx context.Context, r *plan.Resource, ask plan.Ask) (Survey, error) {
 	one := *r
 	one.Via = nil // its lane is the first that answers
-	ask, w := s.asking(ctx, r), workload(r)
-	names := s.diagnosis(nil, time.Now())
+	w, name := app.WorkloadOf(r), c.Namer()
 	tasks, _ := w.Tasks(ask, false) // the diagnosis reports a silent platform
-	hosts := providers.Map(tasks, func(t app.Instance) string { return names.observer(plan.Input{}, nil).Host(t.Host) })
-	meters := s.meters(func(host string) bool { return slices.Contains(hosts, host) })
+	hosts := providers.Map(tasks, func(t app.Instance) string { return name(t.Host) })
+	meters := c.meters(func(host string) bool { return slices.Contains(hosts, host) })
 
-	found := s.diagnose(ctx, append(meters, &one), focus{parts: true, earlier: s.sample(ctx, meters)})
-	s.lost = len(found.errs) > 0
+	found := c.diagnose(append(meters, &one), focus{parts: true, earlier: c.sample(ctx, meters)})
 	var list []plan.Report
-	for _, report := range withCauses(found.reports) {
+	for _, report := range withCauses(found.Reports) {
 		for i := range report.Parts {
 			report.Parts[i].Facts = withoutText(report.Parts[i].Facts, "of")
 		}
@@ -59,16 +44,17 @@ func (s *Session) inspectWorkload(ctx context.Context, r *plan.Resource) ([]plan
 			list = slices.Concat(list, []plan.Report{report}, report.Parts)
 		}
 	}
-	if found.errs[r.Lane] != nil {
-		return list, nil
+	if found.Reports = list; found.Lost[r.Lane] != nil {
+		return found, nil
 	}
 	o := found.observer(plan.Input{Lanes: found.facts}.On(r.Lane), nil)
 	o.Ask = ask
 	past, err := app.Past(w, "", o)
-	if err != nil && !slices.ContainsFunc(list, func(r plan.Report) bool { return !r.Well() }) {
-		return append(list, past...), diag.Warnf(diag.Range{}, "History is incomplete", "%s: %s", r.Addr, Sentence(err))
+	if slices.ContainsFunc(list, func(r plan.Report) bool { return !r.Well() }) {
+		err = nil
 	}
-	return append(list, past...), nil
+	found.Reports = append(list, past...)
+	return found, err
 }
 
 // withoutText keeps a fact out of tables.
@@ -81,20 +67,19 @@ func withoutText(facts []plan.ReportField, name string) []plan.ReportField {
 	return facts
 }
 
-// inspectHost reads all hosts, because only its peers can tell whether a member counts.
-func (s *Session) inspectHost(ctx context.Context, name string) ([]plan.Report, diag.List) {
-	host := cmp.Or(s.declaredHost(name), name)
-	meters := s.meters(func(h string) bool { return h == host })
-	reporters := append(s.allReporters(), meters...)
-	if names := daemonsOf(s.config)[host]; names != nil {
-		reporters = append(reporters, &plan.Resource{Lane: host, Spec: daemons{names: names}})
+// Host reports on a host, its services, its tasks and its past; nothing if it is unknown. It reads all hosts, because
+// only its peers can tell whether a member counts.
+func (c *Config) Host(ctx context.Context, host string, services []string) Survey {
+	meters := c.meters(func(h string) bool { return h == host })
+	reporters := append(c.allReporters(), meters...)
+	if services != nil {
+		reporters = append(reporters, &plan.Resource{Lane: host, Spec: daemons{names: services}})
 	}
-	found := s.diagnose(ctx, reporters, focus{parts: true, earlier: s.sample(ctx, meters)})
-	s.lost = len(found.errs) > 0
+	found := c.diagnose(reporters, focus{parts: true, earlier: c.sample(ctx, meters)})
 
 	var list, tasks []plan.Report
 	unclaimed := maps.Clone(found.use[host])
-	for _, r := range explain(found.reports) {
+	for _, r := range explain(found.Reports) {
 		if r.Host == host || r.Name == host && r.Kind == "agent" {
 			list = append(list, r)
 		}
@@ -108,13 +93,14 @@ func (s *Session) inspectHost(ctx context.Context, name string) ([]plan.Report, 
 		tasks = append(tasks, task.Report(strings.Split(id, ".")[0], found.now, unclaimed[id]))
 	}
 	if list == nil && tasks == nil {
-		return nil, unknownSubject(s.config, name)
+		return Survey{Lost: found.Lost}
 	}
 	for i := range tasks {
 		tasks[i].Facts = withoutText(tasks[i].Facts, "host")
 	}
 	now := found.observer(plan.Input{Facts: found.facts[host]}, nil).Now
-	return slices.Concat(list, tasks, changesOn(host, found.ledgers[host], now)), nil
+	found.Reports = slices.Concat(list, tasks, changesOn(host, found.ledgers[host], now))
+	return found
 }
 
 // mostChanges is how many runs the status of a host lists.
@@ -133,7 +119,7 @@ func changesOn(host string, l *ledger.Ledger, now time.Time) (list []plan.Report
 		for _, c := range r.Changes {
 			blocks = append(blocks, c.Addr.Block())
 		}
-		list = append(list, plan.Report{Kind: view.KindChange, Name: r.Run, Host: host, Facts: []plan.ReportField{
+		list = append(list, plan.Report{Kind: plan.KindChange, Name: r.Run, Host: host, Facts: []plan.ReportField{
 			app.AgeField(now, r.Begun), app.TextField("by", r.By), app.TextField("operation", r.Operation),
 			app.TextField("outcome", r.Outcome),
 			app.TextField("blocks", strings.Join(providers.SortedSet(blocks), ", "))}})
@@ -167,7 +153,7 @@ func (d daemons) Status(in plan.Input) (list []plan.Report) {
 		if s.Running() {
 			state = "running"
 		}
-		list = append(list, plan.Report{Kind: view.KindDaemon, Name: name, Facts: []plan.ReportField{
+		list = append(list, plan.Report{Kind: plan.KindDaemon, Name: name, Facts: []plan.ReportField{
 			app.TextField("state", state), app.AgeField(clock.Now, s.StartedAt),
 			{Name: "restarts", Value: s.Restarts, Text: fmt.Sprint(s.Restarts)}}})
 	}
@@ -184,8 +170,8 @@ func (m meter) StatusQueries() []plan.Query   { return []plan.Query{m.AskUse()} 
 func (meter) Status(plan.Input) []plan.Report { return nil }
 
 // meters returns a reporter for each of some hosts that measures its tasks.
-func (o *opened) meters(wanted func(host string) bool) (list []*plan.Resource) {
-	for _, r := range o.config.Desired.Resources {
+func (c *Config) meters(wanted func(host string) bool) (list []*plan.Resource) {
+	for _, r := range c.Desired.Resources {
 		if m, measures := r.Spec.(app.Meter); measures && m.AskUse() != nil && wanted(r.Lane) {
 			list = append(list, &plan.Resource{Lane: r.Lane, Spec: meter{Meter: m}})
 		}
@@ -214,13 +200,12 @@ func samplesOf(rs []*plan.Resource, facts map[string]plan.Facts, earlier samples
 const sampleInterval = time.Second
 
 // sample takes the first of the two samples that a rate needs.
-func (o *opened) sample(ctx context.Context, meters []*plan.Resource) samples {
+func (c *Config) sample(ctx context.Context, meters []*plan.Resource) samples {
 	asked := map[string][]plan.Query{}
 	for _, r := range meters {
 		asked[r.Lane] = statusQueries(r)
 	}
-	facts, _ := o.read(ctx, asked) // the diagnosis reports the hosts that don't answer
-	first := samplesOf(meters, facts, nil)
+	first := samplesOf(meters, c.facts(asked), nil) // the diagnosis reports the hosts that don't answer
 	if slices.ContainsFunc(meters, func(r *plan.Resource) bool { return len(first[r.Lane]) > 0 }) {
 		fleet.Sleep(ctx, sampleInterval, nil)
 	}

@@ -1,12 +1,14 @@
-package run
+package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/clusterform/clusterform/cmd/internal/view"
 	"github.com/clusterform/clusterform/plan"
+	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/app"
 )
 
@@ -38,7 +40,7 @@ func withCauses(list []plan.Report) []plan.Report {
 		for n := range r.Findings {
 			own := origin{r, &r.Findings[n]}
 			if root := c.root(own); root != own {
-				own.finding.Cause = view.Subject(*root.report)
+				own.finding.Cause = subject(*root.report)
 				affected[root] = append(affected[root], *r)
 				if r.Kind == "proxy" && own.finding.Symptom != plan.Fault { // failing requests are never left out
 					routes[root] = union(routes[root], []string{"\nRequests fail: " + own.finding.Problem + "."})
@@ -49,7 +51,7 @@ func withCauses(list []plan.Report) []plan.Report {
 	serving := stillServing(list)
 	for root, others := range affected {
 		root.finding.Cause = "" // it must be shown, even in a cycle
-		root.finding.Impact = "Affected: " + view.Enumerate(others) + "." + strings.Join(routes[root], "") + serving
+		root.finding.Impact = "Affected: " + enumerate(others) + "." + strings.Join(routes[root], "") + serving
 	}
 	return list
 }
@@ -126,15 +128,44 @@ func (c causes) outage(service string) (found origin) {
 // stillServing says what agents and proxies see themselves, which needs no master.
 func stillServing(list []plan.Report) string {
 	var parts []string
-	if tasks := view.Total(list, "agent", "tasks"); tasks > 0 {
+	if tasks := plan.Total(list, "agent", "tasks"); tasks > 0 {
 		parts = append(parts, "agents run "+plan.CountTasks(int(tasks)))
 	}
-	if all := view.Total(list, "proxy", "servers"); all > 0 {
-		up := view.Total(list, "proxy", "servers_up")
+	if all := plan.Total(list, "proxy", "servers"); all > 0 {
+		up := plan.Total(list, "proxy", "servers_up")
 		parts = append(parts, fmt.Sprintf("%g of %g servers passed the proxy's last check", up, all))
 	}
 	if parts == nil {
 		return ""
 	}
 	return "\nMeanwhile, " + strings.Join(parts, ", and ") + "."
+}
+
+// subject names a thing with its host: "master on m1".
+func subject(r plan.Report) string {
+	if r.About() == "" || r.Host == "" {
+		return r.About() + r.Host
+	}
+	return r.About() + " on " + r.Host
+}
+
+// enumerate names things by their kinds: "master m1; apps web, api".
+func enumerate(list []plan.Report) string {
+	var parts, kinds []string
+	for _, first := range list {
+		if slices.Contains(kinds, first.Kind) || first.Kind == "cluster" || first.Kind == "check" {
+			continue // the last two repeat their members
+		}
+		kinds = append(kinds, first.Kind)
+		same := providers.Filter(list, func(r plan.Report) bool { return r.Kind == first.Kind })
+		switch names := slices.Compact(providers.Map(same, func(r plan.Report) string { return r.Name })); {
+		case len(names) > 1:
+			parts = append(parts, strings.Replace(first.Kind+"s ", "proxys", "proxies", 1)+diag.Listed(names, 6))
+		case names[0] == first.Host:
+			parts = append(parts, subject(first))
+		default:
+			parts = append(parts, cmp.Or(first.About(), names[0]))
+		}
+	}
+	return cmp.Or(strings.Join(parts, "; "), "the cluster")
 }
