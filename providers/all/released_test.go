@@ -24,6 +24,7 @@ func TestStoredDataOfReleases(t *testing.T) {
 	t.Run("c452f354", func(t *testing.T) { readsWhole(t, "c452f354", 3, 18, 49) })
 	t.Run("d9cf4485", func(t *testing.T) { readsWhole(t, "d9cf4485", 3, 19, 49) })
 	t.Run("4193f4ea", func(t *testing.T) { readsWhole(t, "4193f4ea", 3, 19, 49) })
+	t.Run("e6e87127", func(t *testing.T) { readsWhole(t, "e6e87127", 3, 21, 54) })
 }
 
 // readsWhole checks the data of a release. Its ledgers list so many members, and own so many things.

@@ -178,11 +178,11 @@ func TestMemoryDoesNotGrowWithTheContent(t *testing.T) {
 	runtime.KeepAlive(content)
 }
 
-// The last builds of 0.1.0 to 0.3.0 made these, of a real ZooKeeper. Never write them again.
+// The last builds of 0.1.0 to 0.4.0 made these, of a real ZooKeeper. Never write them again.
 func TestBackupsOfReleases(t *testing.T) {
 	passphrase := strings.TrimSpace(string(check(os.ReadFile("testdata/passphrase"))))
 	keys := []age.Identity{check(age.NewScryptIdentity(passphrase))}
-	for _, commit := range []string{"c452f354", "d9cf4485", "4193f4ea"} {
+	for _, commit := range []string{"c452f354", "d9cf4485", "4193f4ea", "e6e87127"} {
 		f := check(Open("testdata/"+commit+".backup", keys, func(Entry) error { return nil }))
 		t.Cleanup(f.Close)
 		data := f.Of(Data)
