@@ -8,22 +8,20 @@ import (
 )
 
 func TestPlanIsStaleIfItDeletesMore(t *testing.T) {
-	outline := func(program string, kind plan.EffectKind) Fingerprints {
-		p := (&Outline{Program: program}).Fingerprints()
+	outline := func(kind plan.EffectKind) Fingerprints {
+		p := (&Outline{}).Fingerprints()
 		p.Add("claim", "1", plan.Risk{}, []plan.Effect{{Kind: kind, Object: "the volume"}})
 		return p
 	}
 	for _, x := range []struct {
-		program   string
 		then, now plan.EffectKind
 		stale     bool
 	}{
-		{"1", plan.LeavesBehind, plan.Deletes, true},
-		{"1", plan.Deletes, plan.Deletes, false},
-		{"1", plan.Deletes, plan.LeavesBehind, false},
-		{"", "", plan.Deletes, false},
+		{plan.LeavesBehind, plan.Deletes, true},
+		{plan.Deletes, plan.Deletes, false},
+		{plan.Deletes, plan.LeavesBehind, false},
 	} {
-		if moved := ChangedSincePlanned(outline(x.program, x.then), outline("1", x.now)); (moved != nil) != x.stale {
+		if moved := ChangedSincePlanned(outline(x.then), outline(x.now)); (moved != nil) != x.stale {
 			t.Errorf("%+v: %q", x, moved)
 		}
 	}

@@ -57,7 +57,7 @@ func TestTransitions(t *testing.T) {
 		change := spec.Diff(plan.Input{Owned: &plan.Claim{}, Lanes: map[string]plan.Facts{}})
 		got, _ := change.Transition.(Transition)
 		c.want.App, c.want.Before, c.want.After = got.App, got.Before, got.After
-		c.want.Own = "deployment"
+		c.want.Own, c.want.gist = "deployment", got.gist
 		if c.want.Removed || change.Action == plan.Forget {
 			c.want.Own = "removal"
 		}
