@@ -146,7 +146,7 @@ func TestStatusTakesTheMastersWord(t *testing.T) {
 		"the masters refuse its secret":  {service: exited(3, 106, refusal)},
 	} {
 		got := ""
-		for _, f := range g.Status(plan.Input{Facts: a.to(g.StatusQueries())})[0].Findings {
+		for _, f := range g.Status(plan.Input{Lane: "m1", Facts: a.to(g.StatusQueries())})[0].Findings {
 			got += f.Problem
 		}
 		if (got == "") != (want == "") || !strings.Contains(got, want) {

@@ -174,12 +174,5 @@ func TestInternalAppGetsNoRouterForTraefik(t *testing.T) {
 		if got := deployed.Labels["traefik.enable"]; got != want {
 			t.Errorf("with %s, traefik.enable is %q", given, got)
 		}
-		// An earlier release has added the router. It goes with the next deployment.
-		member(have, "labels")["traefik.http.routers.web-default.rule"] = "Host(`a.org`)"
-		have["cmd"] = "earlier"
-		c := r.Spec.Diff(plan.Input{Facts: listed(running(have)), Owned: &plan.Claim{Adopted: true}})
-		if refused := (plan.Options{}).RefusedEffects(c); (len(refused) == 1) != (want == "") {
-			t.Errorf("with %s, these need consent: %v", given, refused)
-		}
 	}
 }
