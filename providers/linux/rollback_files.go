@@ -74,10 +74,7 @@ func (s back) path(t plan.ReplacedObject, f plan.Facts) plan.Change {
 		}
 		c.Deltas[0] = returns(t.ID, have, kept.File)
 		if have.Kind == steps.Regular && was.Kind == steps.Regular {
-			for _, d := range metaDeltas(fs.FileMode(was.Mode), was.Owner, was.Group, have) {
-				d.Uncounted = true
-				c.Deltas = append(c.Deltas, d)
-			}
+			c.Deltas = append(c.Deltas, metaDeltas(fs.FileMode(was.Mode), was.Owner, was.Group, have)...)
 		}
 		c.Ops = append([]plan.Operation{steps.Restore{Path: t.ID, From: t.Copy, Touch: !s.Past.Unused}}, metaBack(t.ID, was, kept.File)...)
 	case was.Kind == steps.Symlink:
