@@ -52,14 +52,16 @@ func (Host) Claim() plan.Claim { return plan.Claim{} }
 // Diff implements plan.Spec: nothing changes.
 func (Host) Diff(plan.Input) plan.Change { return plan.NoChange() }
 
-func (h Host) StatusQueries() []plan.Query { return []plan.Query{h.conditions(), steps.Clock{}} }
+func (h Host) StatusQueries() []plan.Query {
+	return []plan.Query{h.conditions(), dueRestarts, steps.Clock{}}
+}
 
 func (h Host) Checks() plan.StatusReporter {
 	return plan.Reporter(h.check, h.conditions(), ownName, steps.Clock{})
 }
 
 func (h Host) Status(in plan.Input) []plan.Report {
-	r := plan.Report{Kind: "host"}
+	r := plan.Report{Kind: "host", Findings: dueFindings(in.Facts)}
 	var fullest plan.ReportField
 	most := -1
 	for line := range lines(h.conditions(), in.Facts) {

@@ -3,6 +3,7 @@ package linux
 import (
 	"cmp"
 	"path"
+	"slices"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -17,7 +18,8 @@ const ServiceName = "name"
 func removeService(c plan.Orphan) plan.Spec {
 	c.ID = cmp.Or(c.Data[ServiceName], c.ID)
 	service, mark := steps.Service{Name: c.ID}, reloadMark(c.ID)
-	return providers.Removal{Asks: []plan.Query{service, steps.Listing{Path: path.Dir(mark)}}, Decide: func(f plan.Facts) plan.Change {
+	asks := []plan.Query{service, steps.Listing{Path: path.Dir(mark)}, AskExemptions}
+	return providers.Removal{Asks: asks, Decide: func(f plan.Facts) plan.Change {
 		have, _ := service.In(f)
 		var out plan.Change
 		do := func(v steps.ServiceVerb) {
@@ -26,7 +28,7 @@ func removeService(c plan.Orphan) plan.Spec {
 		masked := c.Data["masked"] == "true" && have.Enabled == "masked"
 		if before(c.Claim) {
 			out = providers.Stays("it existed before clusterform")
-			out.Ops = leftover(f, mark)
+			out.Ops = append(leftover(f, mark), endExemption(c.ID, f)...)
 			if masked && !c.Adopted { // clusterform didn't set the mask of an adopted service
 				do(steps.Unmask)
 			}
@@ -42,7 +44,7 @@ func removeService(c plan.Orphan) plan.Spec {
 		if masked {
 			do(steps.Unmask)
 		}
-		out.Ops = append(out.Ops, leftover(f, mark)...)
+		out.Ops = slices.Concat(out.Ops, leftover(f, mark), endExemption(c.ID, f))
 		return out
 	}}
 }

@@ -34,7 +34,7 @@ func expandService(in *providers.Instance, b *serviceBlock) (providers.Expansion
 	f, more := fleetOf(in, b.Name.Or(in.Label), b.Rollout, &x)
 	for _, r := range x.Resources {
 		if plain, ok := r.Spec.(linux.Service); ok {
-			s := Service{Service: plain, Check: check, group: f.group.Name}
+			s := Service{Service: plain, Check: check, group: f.group.Name, member: true}
 			r.Spec = s
 			f.add(r.Lane, s)
 		}

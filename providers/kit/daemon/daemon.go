@@ -165,6 +165,7 @@ func (d *Daemon) Disable(name, service, pkg string) *plan.Resource {
 
 // Run adds the service.
 func (d *Daemon) Run(name string, needs ...string) *plan.Resource {
+	d.Service.member = d.Group != ""
 	d.service = d.Add(name, d.Service, slices.Concat(d.Needs, needs)...)
 	d.service.Triggers = slices.Clone(d.triggers)
 	return d.service

@@ -40,6 +40,8 @@ type Service struct {
 	// group is set by Roll: the resources of other blocks that trigger the service join it.
 	group string
 	host  string
+	// member says that a group bounds its restarts.
+	member bool
 }
 
 // Role is what a daemon is to its cluster. It may also be a Comparer, a Returner and a Claimer.
@@ -128,6 +130,9 @@ func (s Service) Queries() []plan.Query {
 	if s.group != "" { // see Health
 		qs = append(qs, steps.Clock{})
 	}
+	if s.member {
+		qs = append(qs, linux.AskExemptions)
+	}
 	if s.WithoutSystemd != nil {
 		qs = append(qs, steps.System{})
 	}
@@ -169,6 +174,9 @@ func (s Service) Diff(in plan.Input) plan.Change {
 	if unit, _ := (steps.Service{Name: s.Name}).In(in.Facts); s.Access != nil && !s.Access.Intended && !s.Restored &&
 		in.Owned == nil && !unit.Running() && Starts(c.Ops) {
 		c.Guards = append(c.Guards, s.Access)
+	}
+	if s.member {
+		s.Exempt(&c, in)
 	}
 	s.offerRepair(&c, in)
 	return c
