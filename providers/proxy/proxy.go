@@ -330,6 +330,7 @@ func (p *proxy) describe(d *daemon.Daemon) {
 	minimum.Proxy.Guard(pkg, pkg)
 	user := d.Add("user", linux.User{Name: followerUser, System: true, Group: haproxyUser,
 		Shell: "/usr/sbin/nologin"}, pkg.Key())
+	user.Guards = append(user.Guards, confined{}) // the user changes only on a new host
 	d.Needs = []string{user.Key()}
 	d.Directory("config_dir", linux.Directory{Path: table.ConfigDir})
 	d.Directory("state_dir", linux.Directory{Path: table.StateDir, Mode: 0o750, Owner: followerUser, Group: haproxyUser,
