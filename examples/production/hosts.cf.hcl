@@ -1,8 +1,9 @@
-# The hosts, and how to reach them. Each needs Debian 11 or 12, or Ubuntu 22.04
-# or 24.04, with cgroups v2 as they boot by default.
+# The hosts, and how to reach them. Each needs Debian 12 or Ubuntu 24.04,
+# with cgroups v2 as they boot by default.
 #
 # PLACEHOLDERS: the addresses in 192.0.2.0/24, and the user. If the hosts have a
-# network of their own, also give each its private_address.
+# network of their own, also give each its private_address. To try the cluster
+# first, leave them as they are: clusterform lab up .
 
 ssh "default" {
   user     = "YOUR-USER" # it must be able to become root with sudo
@@ -22,7 +23,8 @@ host "a" {
   address  = each.value
 }
 
+# The registry keeps its images on one master, and one agent builds them.
 locals {
-  first_master = values(host.m)[0]
-  first_agent  = values(host.a)[0]
+  first_master = host.m["m1"]
+  first_agent  = host.a["a1"]
 }

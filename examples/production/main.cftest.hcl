@@ -11,7 +11,7 @@ run "serves the app" {
   }
 
   assert {
-    condition     = strcontains(http("http://${host.m["m1"].address}/", { Host = "hello.example.com" }).body, "Good morning")
+    condition     = strcontains(http("http://${values(host.m)[0].address}/", { Host = "hello.example.com" }).body, "Good morning")
     error_message = "The proxy must serve the page, with the greeting of the app."
   }
 }

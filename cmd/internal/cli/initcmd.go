@@ -101,7 +101,7 @@ images answer differently.`,
 
 Next:
   set them in %s, as name = value
-%s`, res.Name, missing, filepath.Join(dir, variablesFile), nextCommands(dir, converts)))
+%s`, res.Name, missing, filepath.Join(dir, variablesFile), labCommand(dir, converts)+nextCommands(dir, converts)))
 			return exitOK
 		}
 		a.err.PrintDiagnostics(ds, sourcesOf(res))
@@ -119,6 +119,14 @@ Next:
 		return exitOK
 	})
 	return c
+}
+
+// labCommand returns the line that says how to try an example without hosts.
+func labCommand(dir string, onlyImages bool) string {
+	if onlyImages {
+		return ""
+	}
+	return "  clusterform lab up " + dir + "    if you have no hosts: make throw-away ones, as root on Linux\n"
 }
 
 // nextCommands returns the lines that say how to go on with the configuration in a directory.

@@ -57,7 +57,10 @@ func (a *app) labUp() *cobra.Command {
 		Args: argsBetween(0, 1, "at most one directory"),
 		Long: `Creates the hosts of a lab and waits until they answer over SSH. Choose the hosts
 with -hosts, with -masters and -agents, or with the host blocks of the
-configuration in DIR. Run it again to add missing hosts and repair killed ones.`,
+configuration in DIR. Run it again to add missing hosts and repair killed ones.
+
+Until lab down, the commands for DIR log in to the lab's hosts, whatever its ssh
+blocks say.`,
 		Example: `  clusterform lab up -hosts=m1,a1,a2
   clusterform lab up -masters=3 -agents=3      m1 m2 m3 a1 a2 a3
   clusterform lab up examples/development      the hosts of its host blocks
@@ -89,11 +92,15 @@ configuration in DIR. Run it again to add missing hosts and repair killed ones.`
 		}
 		p := view.NewLab(a.out)
 		s, err := lab.Up(ctx, spec, labSteps(p))
-		p.Close()
+		if p.Close(); err == nil && len(args) > 0 {
+			err = s.Dedicate(args[0])
+		}
 		if err != nil {
 			return a.fail(asList(err, "Lab could not be made"))
 		}
-		a.out.Print(view.LabReady(labState(s, nil)))
+		if a.out.Print(view.LabReady(labState(s, nil))); len(args) > 0 {
+			a.out.Print("\nNext:\n" + nextCommands(args[0], false))
+		}
 		return exitOK
 	})
 	return c
