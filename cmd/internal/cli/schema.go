@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -39,33 +38,6 @@ type attributeSchema struct {
 	SameAs   string `json:"same_as,omitempty"`
 }
 
-// flagSchema describes a flag of a daemon, for the argument flags of its block. A flag that
-// changed has an entry for each form. Versions are those of Mesos.
-type flagSchema struct {
-	Name       string          `json:"name"`
-	Type       string          `json:"type"`
-	Default    *string         `json:"default,omitempty"` // of the newest version that has it
-	Values     []string        `json:"values,omitempty"`
-	Since      release.Feature `json:"since,omitempty"` // "" when it is older than what clusterform knows
-	Deprecated release.Feature `json:"deprecated_since,omitempty"`
-	Removed    release.Feature `json:"removed_in,omitempty"`
-}
-
-func flagsOf(c release.Component) []flagSchema {
-	var out []flagSchema
-	for _, f := range release.Flags().Of(c, nil) {
-		x := flagSchema{Name: f.Name, Type: string(f.Type), Default: f.Default, Values: f.Values, Since: f.Since, Deprecated: f.DeprecatedSince, Removed: f.RemovedIn}
-		if f.SinceOrEarlier {
-			x.Since = ""
-		}
-		out = append(out, x)
-	}
-	slices.SortFunc(out, func(a, b flagSchema) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Since, b.Since), cmp.Compare(a.Removed, b.Removed), cmp.Compare(a.Type, b.Type))
-	})
-	return out
-}
-
 func schemaOf(s *providers.Schema) blockSchema {
 	out := blockSchema{Labels: 1, Repeatable: true, Attributes: map[string]attributeSchema{}, Blocks: map[string]blockSchema{}}
 	for n, a := range s.Attrs {
@@ -93,7 +65,8 @@ func (a *app) schemaCommand() *cobra.Command {
 	c := &cobra.Command{Use: "schema [NAME]",
 		Short: "Explains blocks and attributes, also for editors and other programs",
 		Args:  argsBetween(0, 1, "at most one name, such as mesos.agents"),
-		Long: `Lists the blocks of the language, or explains the block or attribute NAME.
+		Long: `Lists the blocks of the language, or explains the block or attribute NAME. The
+flags of Mesos are below mesos.masters.flags and mesos.agents.flags.
 
 With -json, it writes an object with NAME, or else with every block: its attributes
 with type, default and explanation, its nested blocks, and what other blocks can refer
@@ -103,6 +76,7 @@ Mesos that have them. With -json-lines, schema writes a JSON Schema of the lines
 plan, apply, destroy, drift and show write with -json. New versions only add to both.`,
 		Example: `  clusterform schema mesos.agents
   clusterform schema app.health.interval
+  clusterform schema mesos.agents.flags.gc_delay
   clusterform schema -json | jq '.blocks.file.attributes'
   clusterform schema -json-lines > lines.schema.json`}
 	asJSON := c.Flags().Bool("json", false, "everything about each block, as a JSON object")

@@ -22,12 +22,22 @@ func (a *app) explain(blocks map[string]blockSchema, path string, asJSON bool) i
 		switch {
 		case isBlock:
 			at, found, topic = block, block, block.topic(name)
+		case flagsAt[name] != "":
+			found, topic, ds := explainFlags(name, attribute, strings.Join(words[i+1:], "."))
+			if ds != nil {
+				return a.fail(ds)
+			}
+			return a.printTopic(found, topic, asJSON)
 		case isAttribute:
 			at, found, topic = blockSchema{}, attribute, attribute.topic(name)
 		default:
 			return a.fail(unknownTopic(blocks, at, strings.Join(words[:i], "."), word))
 		}
 	}
+	return a.printTopic(found, topic, asJSON)
+}
+
+func (a *app) printTopic(found any, topic view.Topic, asJSON bool) int {
 	if asJSON {
 		a.out.Println(view.Indented(found))
 	} else {

@@ -15,7 +15,9 @@ func (s *Stream) PrintTopic(t Topic) { s.Print(s.topic(t, "")) }
 func (s *Stream) topic(t Topic, indent string) string {
 	var text strings.Builder
 	text.WriteString(indent + s.paint(bold, t.Name) + "  " + s.paint(dim, strings.Join(t.Traits, ", ")) + "\n")
-	text.WriteString(s.paragraph(t.Doc, indent+"    "))
+	if t.Doc != "" {
+		text.WriteString(s.paragraph(t.Doc, indent+"    "))
+	}
 	if t.Parts != nil {
 		text.WriteString("\n")
 	}

@@ -69,6 +69,9 @@ var elsewhere = map[release.Component]map[string]string{
 	},
 }
 
+// SetBy says what sets a flag that the flags attribute doesn't accept; "" for other flags.
+func SetBy(c release.Component, name string) string { return elsewhere[c][name] }
+
 // Read checks the flags attribute of a daemon of version v, and returns the valid flags.
 func Read(c release.Component, given providers.Attr[map[string]string], v *version.Version) (Flags, diag.List) {
 	var ds diag.List
