@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -70,7 +71,9 @@ func flagProblem(c *cobra.Command, err error) diag.Diagnostic {
 			name = s
 		}
 		d := diag.Diagnostic{Summary: "Unknown flag", Detail: path + " has no flag -" + name + "."}
-		if near := diag.Suggest(name, flagForms(c)); near != "" {
+		if remedy := habit("-" + name); remedy != "" && slices.Contains(likeTerraform, path) {
+			d.Detail += " " + remedy
+		} else if near := diag.Suggest(name, flagForms(c)); near != "" {
 			d.Detail += " Did you mean -" + near + "?"
 		}
 		d.Detail += hint
@@ -118,7 +121,14 @@ func flagForms(c *cobra.Command) []string {
 	return names
 }
 
-// habits maps commands of Terraform and other tools to their equivalents here.
+// likeTerraform are the commands that get the flags of Terraform out of habit.
+var likeTerraform = []string{"clusterform init", "clusterform validate", "clusterform plan", "clusterform apply",
+	"clusterform destroy"}
+
+// habit returns the hint for a word that isn't a command or a flag here; "" if there is none.
+func habit(word string) string { return habits[cmp.Or(synonyms[word], word)] }
+
+// habits maps commands and flags of Terraform and other tools to their equivalents here.
 var habits = map[string]string{
 	"import":       "Blocks adopt what is already on the host: declare it, and plan shows the differences. For a whole cluster, clusterform adopt writes the configuration.",
 	"refresh":      "Every plan reads the hosts again. To see what changed since the last apply: clusterform drift",
@@ -137,11 +147,38 @@ var habits = map[string]string{
 	"explain":  "To read about a block or an attribute: clusterform schema mesos.agents",
 	"deploy":   "Change the configuration, and run clusterform apply.",
 	"docs":     "The manual is in the directory docs of the source, and every command has -help.",
+	"maintenance": "To move the tasks off a host: clusterform drain HOST -reason=TEXT. To end that: clusterform " +
+		"undrain HOST. To update or reboot hosts one by one: clusterform patch, clusterform reboot",
+	"uncordon": "To let a drained host take tasks again: clusterform undrain HOST",
+	"lint":     "To check the files: clusterform validate",
+	"check": "To check the files: clusterform validate. The hosts: clusterform doctor. " +
+		"A running cluster: clusterform status",
+	"examples": "To start from an example: clusterform init -from=NAME DIR. clusterform init -help lists the names.",
+	"hosts":    "To list the hosts: clusterform status. To look at one: clusterform status HOST",
+	"shell":    "To log in to a host: clusterform ssh HOST. For a task of an app: clusterform app exec NAME -- sh",
+	"diff":     "To see what would change: clusterform plan. To compare two images: clusterform image diff",
+	"cert": "clusterform status warns of certificates that expire soon. To replace them: clusterform apply -renew. " +
+		"To print the CAs: clusterform logins -ca",
+	"reset": "To undo the last change: clusterform apply -rollback. To remove everything: clusterform destroy",
+
+	"-lock":         "Commands that change hosts always take locks, and others never do. Remove the flag.",
+	"-lock-timeout": "It takes no locks. Remove the flag.",
+	"-refresh":      "There is no state file, so every plan reads the hosts. To read fewer: -limit=HOSTS",
+	"-refresh-only": "There is no state to refresh. To see what changed since the last apply: clusterform drift",
+	"-replace": "To replace the tasks of an app: clusterform app restart NAME. " +
+		"To restart a daemon: clusterform reboot -daemon=SERVICE -limit=HOST",
+	"-exclude":          "To leave out a block: -target='!ADDRESS'. To leave out a host: -limit='!HOST'",
+	"-compact-warnings": "Warnings have only one form. Remove the flag.",
+	"-upgrade": "All providers are built in. To upgrade a module or a cluster, change its source or its version " +
+		"in the configuration.",
+	"-backend": "There is no state file, and no backend to set up. Remove the flag.",
 }
 
 // synonyms maps further words to those of habits.
 var synonyms = map[string]string{"undo": "rollback", "revert": "rollback", "redeploy": "restart", "inspect": "describe",
-	"ps": "describe", "top": "describe", "tasks": "describe", "upgrade": "deploy", "update": "deploy", "doc": "explain"}
+	"ps": "describe", "top": "describe", "tasks": "describe", "upgrade": "deploy", "update": "deploy", "doc": "explain",
+	"cordon": "maintenance", "example": "examples", "host": "hosts", "nodes": "hosts", "certs": "cert",
+	"-backend-config": "-backend", "-reconfigure": "-backend", "-migrate-state": "-backend", "-state": "-backend"}
 
 // commandsNamed returns the commands with a name, at any depth.
 func commandsNamed(c *cobra.Command, name string) (paths []string) {
@@ -161,7 +198,7 @@ func (a *app) unknownCommand(parent *cobra.Command, name string) int {
 		known = append(known, c.Name())
 	}
 	detail := parent.CommandPath() + " has no command \"" + name + "\"."
-	remedy, elsewhere := habits[cmp.Or(synonyms[name], name)], commandsNamed(parent.Root(), name)
+	remedy, elsewhere := habit(name), commandsNamed(parent.Root(), name)
 	switch {
 	case remedy != "" && (!parent.HasParent() || parent.Name() == "app"):
 		detail += " " + remedy
