@@ -26,6 +26,9 @@ var synonyms = map[string][]string{
 	"url":       {"uri", "uris"},
 	"urls":      {"uri", "uris"},
 	"workdir":   {"dir", "directory", "chdir", "work_dir", "working_dir", "working_directory"},
+
+	"stop_grace":                 {"stop_grace_period", "terminationGracePeriodSeconds", "taskKillGracePeriodSeconds"},
+	"taskKillGracePeriodSeconds": {"stop_grace_period", "terminationGracePeriodSeconds", "stop_grace"},
 }
 
 // wordsForHosts stand for every argument that says where a block runs: a file is on its hosts, an ensemble has
@@ -58,14 +61,34 @@ func explainUnknown(body hcl.Body, s *providers.Schema, kind Kind, ds hcl.Diagno
 		if !named || form(s, s.Current(word)) != "" {
 			continue // HCL's message tells an argument from a block
 		}
-		if forms := insteadOf(word, s, kind); len(forms) > 0 {
+		if forms := insteadOf(word, s, kind, nestedIn(native, s, kind)); len(forms) > 0 {
 			d.Detail = fmt.Sprintf("%q is not expected here. Write %s.", word, strings.Join(forms, " or "))
 		}
 	}
 }
 
-// insteadOf returns what an unknown word may mean in a block, as it is written.
-func insteadOf(word string, s *providers.Schema, kind Kind) []string {
+// nestedIn returns the types of the nested blocks that have an effect in a body. If it refers to its platform directly,
+// those of other platforms have none.
+func nestedIn(body *hclsyntax.Body, s *providers.Schema, kind Kind) []string {
+	types := slices.Sorted(maps.Keys(s.Blocks))
+	extended, hasPlatforms := kind.Of.(providers.Extended)
+	platform := body.Attributes["platform"]
+	if !hasPlatforms || platform == nil {
+		return types
+	}
+	refs := platform.Expr.Variables()
+	if len(refs) != 1 || !slices.Contains(types, refs[0].RootName()) {
+		return types
+	}
+	fields, _ := extended.Extended()
+	return slices.DeleteFunc(types, func(typ string) bool {
+		_, ofAllPlatforms := providers.SchemaOf(fields).Blocks[typ]
+		return !ofAllPlatforms && typ != refs[0].RootName()
+	})
+}
+
+// insteadOf returns what an unknown word may mean in a block, or in its nested ones of some types, as it is written.
+func insteadOf(word string, s *providers.Schema, kind Kind, types []string) []string {
 	if kind.Hosts && slices.Contains(wordsForHosts, word) {
 		return []string{"on = …"}
 	}
@@ -73,7 +96,7 @@ func insteadOf(word string, s *providers.Schema, kind Kind) []string {
 		return own
 	}
 	var nested []string
-	for _, typ := range slices.Sorted(maps.Keys(s.Blocks)) {
+	for _, typ := range types {
 		for _, f := range formsFor(word, s.Blocks[typ].Schema) {
 			nested = append(nested, typ+" { "+f+" }")
 		}
