@@ -58,6 +58,8 @@ type Options struct {
 	// Logins returns the credentials that a command sends to APIs. If it is set, the command only reads:
 	// a sensitive variable needs no value unless it is part of these, or of a host or ssh block.
 	Logins func(*plan.Desired) []string
+	// Placeholders extends Logins to variables of the type string that aren't sensitive, each with a warning.
+	Placeholders bool
 	// Version of the program, for required_version; "" skips the check.
 	Version string
 	// Fetch brings a module that is in a repository or an archive to this
@@ -130,7 +132,7 @@ type Result struct {
 	Dir  string
 
 	run   *run
-	unset []string // sensitive variables that have placeholders; see Load
+	unset []string // variables that have placeholders; see Load
 }
 
 // Handles returns providers.World.Handles.
@@ -205,6 +207,7 @@ type run struct {
 
 	optional func(variable string) bool // it may get a placeholder; see Load
 	unset    map[string]bool            // variables that have one
+	unsetMap string                     // the placeholders of those with a map; see readsUnset
 	lacking  bool                       // a required variable has no value
 	full     bool                       // the limit on resources or modules was exceeded
 	modules  int                        // instances so far

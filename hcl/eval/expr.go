@@ -263,7 +263,7 @@ type within struct {
 // compile resolves the references of an expression and reports those that name
 // nothing. ok is false then.
 func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
-	out = &expr{Expression: e, at: config.Range(e.Range()), watcher: watcher{secrets: p.run.secrets}}
+	out = &expr{Expression: e, at: config.Range(e.Range()), watcher: watcher{secrets: p.run.secrets, run: p.run}}
 	ok = true
 	native, isNative := e.(hclsyntax.Expression)
 	out.native = isNative
@@ -282,7 +282,7 @@ func (p *program) compile(e hcl.Expression, w within) (out *expr, ok bool) {
 	rw := &rewriter{p: p, w: w, out: out, ok: true}
 	_ = hclsyntax.Walk(native, rw)
 	guard.Bound(native)
-	watcher{secrets: p.run.secrets, keeps: true}.watchParts(native)
+	watcher{secrets: p.run.secrets, keeps: true, run: p.run}.watchParts(native)
 	return out, rw.ok
 }
 

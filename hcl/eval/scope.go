@@ -102,7 +102,7 @@ func (r *run) newScope(p *program, parent *scope, call *item, suffix string) *sc
 	}
 	dir := p.cfg.Source.Dir
 	env := functions.Env{Dir: absolute(dir), Files: r.files, Secret: r.addSecrets, Home: r.env["HOME"],
-		Watch: watcher{secrets: r.secrets}.watch}
+		Watch: watcher{secrets: r.secrets, run: r}.watch}
 	module := env.Dir
 	if dir == "" {
 		env.Dir, env.FS = absolute(r.dir), p.cfg.Source.FS

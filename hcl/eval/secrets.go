@@ -102,6 +102,8 @@ type watcher struct {
 	secrets *secret.Set
 	// keeps says that the names in its expressions are those of a module, whose values don't change; see once.
 	keeps bool
+	// run, if set, has the placeholders for the keys of maps without a value.
+	run *run
 }
 
 func (w watcher) wrap(e hclsyntax.Expression) *watched {
@@ -193,6 +195,9 @@ func (e *watched) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 
 func (w watcher) evaluate(e hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	v, ds := e.Value(ctx)
+	if ds.HasErrors() && w.run.readsUnset(e, ctx) {
+		v, ds = cty.StringVal(w.run.unsetMap).Mark(providers.SensitiveMark), nil
+	}
 	conceal(ds)
 	switch {
 	case w.secrets == nil:

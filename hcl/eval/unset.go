@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/clusterform/clusterform/plan"
@@ -17,7 +19,8 @@ import (
 // and the redaction of messages; its Desired is nil then.
 //
 // With Options.Logins, sensitive variables without a value get placeholders first. Load starts again
-// and requires those that turn out to be needed, or all of them if placeholders cause errors.
+// and requires those that turn out to be needed, or all of them if placeholders cause errors. After an error,
+// it first tries without Options.Placeholders, so that it asks for no secret in vain.
 func Load(o Options) (*Result, diag.List) {
 	required, all := map[string]bool{}, o.Logins == nil
 	if prompt, answers := o.Prompt, map[string]string{}; prompt != nil {
@@ -35,6 +38,10 @@ func Load(o Options) (*Result, diag.List) {
 		r := newRun(o)
 		r.optional = func(name string) bool { return !all && !required[name] }
 		res, ds := r.result()
+		if o.Placeholders && len(r.unset) > 0 && res.Desired == nil {
+			o.Placeholders = false
+			continue
+		}
 		if len(r.unset) == 0 || r.lacking {
 			return res, ds
 		}
@@ -75,10 +82,51 @@ func (r *run) placeholderFor(it *item) (input, bool) {
 		return input{}, false
 	}
 	r.unset[v.Name], it.rules = true, nil
+	for _, part := range cty.DeepValues(stand) {
+		if part.Type().IsMapType() {
+			r.unsetMap += placeholder(v.Name)
+		}
+	}
 	return input{value: stand}, true
 }
 
-func placeholder(variable string) string { return "unset-" + variable + "-secret" }
+// plainPlaceholderFor is placeholderFor with Options.Placeholders. The variable keeps its validation rules.
+func (r *run) plainPlaceholderFor(it *item) (input, bool) {
+	v := it.variable
+	if !r.opts.Placeholders || it.typ != cty.String || !r.optional(v.Name) {
+		return input{}, false
+	}
+	r.unset[v.Name] = true
+	r.report(diag.Warnf(v.Range, "Variable has no value", "This plan uses a placeholder for %q. "+
+		"Set the variable before you apply.", v.Name))
+	return input{value: cty.StringVal(placeholder(v.Name))}, true
+}
+
+// readsUnset reports whether an expression reads a key of a map that is a placeholder. Nobody knows its keys, so it is
+// empty, and every key has a value. Values don't tell which variable they come from, so the value has the placeholders
+// of all such maps. r may be nil.
+func (r *run) readsUnset(e hcl.Expression, ctx *hcl.EvalContext) bool {
+	if r == nil || r.unsetMap == "" {
+		return false
+	}
+	from := cty.DynamicVal // as after an error
+	switch e := e.(type) {
+	case *hclsyntax.ScopeTraversalExpr:
+		if last := len(e.Traversal) - 1; last > 0 {
+			from, _ = e.Traversal[:last].TraverseAbs(ctx)
+		}
+	case *hclsyntax.RelativeTraversalExpr:
+		source, _ := e.Source.Value(ctx)
+		from, _ = e.Traversal[:len(e.Traversal)-1].TraverseRel(source)
+	case *hclsyntax.IndexExpr:
+		if key, _ := e.Key.Value(ctx); stringIn(key) != "" {
+			from, _ = e.Collection.Value(ctx)
+		}
+	}
+	return from.RawEquals(cty.MapValEmpty(cty.String).Mark(providers.SensitiveMark))
+}
+
+func placeholder(variable string) string { return "unset-" + variable + "-value" }
 
 // standIn returns a value of a type whose strings are the placeholder of a variable.
 func standIn(t cty.Type, variable string) cty.Value {

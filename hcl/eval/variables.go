@@ -307,6 +307,10 @@ func (r *run) missingInputs(p *program) {
 			p.inputs[v.Name] = stand
 			continue
 		}
+		if stand, ok := r.plainPlaceholderFor(it); ok {
+			p.inputs[v.Name] = stand
+			continue
+		}
 		if r.opts.Prompt != nil {
 			text, err := r.opts.Prompt(v.Name, v.Description, v.Sensitive)
 			if err == nil {

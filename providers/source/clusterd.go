@@ -32,7 +32,7 @@ type clusterDBlock struct {
 }
 
 func (s *Source) clusterD(in *providers.Instance, b *clusterDBlock) diag.List {
-	if !b.Key.Set && !sha256Digest.MatchString(b.KeySHA256.V) {
+	if !b.Key.Set && !s.imaginary && !sha256Digest.MatchString(b.KeySHA256.V) {
 		return diag.Errorf(b.KeySHA256.Place(b.Range), "Signing key without a valid digest", "key_sha256 must be the "+
 			"digest of ClusterD's signing key, with 64 hexadecimal digits. Download the key, check it, and take "+
 			"its digest:\n  curl -fsS %s | sha256sum | head -c64", b.KeyURL.Or(ClusterDKey))

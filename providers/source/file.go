@@ -1,11 +1,14 @@
 package source
 
 import (
+	"errors"
+	"io/fs"
 	"strings"
 
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/providers/linux"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // file takes a package or archive from the workstation or from an address.
@@ -33,6 +36,12 @@ func (s *Source) file(in *providers.Instance, b *fileBlock, suffix string) diag.
 		return ds
 	}
 	up, err := linux.LocalFile(in.World.Dir, b.File.V)
+	if s.imaginary && errors.Is(err, fs.ErrNotExist) {
+		s.Digest, s.FileVersion = strings.Repeat("0", 64), s.Version
+		s.Upload = &steps.Upload{Local: name, Digest: s.Digest}
+		return diag.Warnf(at, "Package file is missing", "%s doesn't exist yet, so this plan doesn't check its "+
+			"contents. Put it there before you apply.", name)
+	}
 	if err != nil {
 		return diag.Errorf(at, "Package file cannot be read", "%s.", err)
 	}

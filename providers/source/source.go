@@ -70,7 +70,8 @@ type Source struct {
 	Options                            []string // of docker run
 	Unprivileged                       bool     // agents have the rights of any container
 
-	emitted map[string]bool // lanes that have the repository already
+	imaginary bool            // see WithoutPackages
+	emitted   map[string]bool // lanes that have the repository already
 	// packed reads the libmesos of a local file, once; nil for other sources.
 	packed func() Library
 	// libraries are the resources of LibraryOnce, by lane.
@@ -78,9 +79,25 @@ type Source struct {
 }
 
 // Provider returns the provider of the package_source block.
-func Provider() providers.Provider {
+func Provider() providers.Provider { return provider(false) }
+
+// WithoutPackages replaces this provider by one for plans that are never applied: it needs neither the files of
+// packages nor the digest of a vendor's key. It returns other providers as they are.
+func WithoutPackages(p providers.Provider) providers.Provider {
+	if p.Name == providerName {
+		return provider(true)
+	}
+	return p
+}
+
+const providerName = "source"
+
+func provider(imaginary bool) providers.Provider {
+	expand := func(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
+		return expand(in, b, imaginary)
+	}
 	return providers.Provider{
-		Name: "source",
+		Name: providerName,
 		Blocks: []providers.Block{
 			providers.Define("package_source", "Where the packages of a system come from", false, expand).Exporting(map[string]string{
 				"kind":    "apt, yum, deb, rpm, archive, source, container, installed or repositories",
@@ -187,8 +204,9 @@ type archiveBlock struct {
 	Strip  providers.Attr[int]    `cf:"strip" doc:"leading path elements to drop: 1 for a release, which has its files in one directory"`
 }
 
-func expand(in *providers.Instance, b *Block) (providers.Expansion, diag.List) {
-	s := &Source{Addr: in.Addr, Range: in.Range, Version: b.Version.V, name: b.Package.V, emitted: map[string]bool{}}
+func expand(in *providers.Instance, b *Block, imaginary bool) (providers.Expansion, diag.List) {
+	s := &Source{Addr: in.Addr, Range: in.Range, Version: b.Version.V, name: b.Package.V, emitted: map[string]bool{},
+		imaginary: imaginary}
 	var ds diag.List
 	var builds []*plan.Resource
 	var kinds []string

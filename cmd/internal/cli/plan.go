@@ -35,7 +35,8 @@ is rejected (exit code 7), and the error reports the step.
 With -rollback, it shows the rollback of the last rollout: see apply.
 
 With -imaginary, it connects to no host, and plans for new Debian 12 hosts with
-cgroups v1. Secrets need no values. Use it to see what a configuration would install.`,
+cgroups v1. It needs no secrets and no package files, and other strings without a
+value get placeholders. Use it to see what a configuration would install.`,
 		Example: `  clusterform plan                          this directory
   clusterform plan -expand                  every resource and operation
   clusterform plan -out=tonight.plan        save it, then: clusterform apply tonight.plan
@@ -63,9 +64,9 @@ func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 	if ds := f.alone(map[string]bool{"-destroy": f.destroy, "-refresh-only": f.refreshOnly}); ds != nil {
 		return a.fail(ds)
 	}
-	if f.imaginary && (f.out != "" || f.html != "" || f.destroy || f.refreshOnly || f.rollback) {
+	if f.imaginary && (f.out != "" || f.destroy || f.refreshOnly || f.rollback) {
 		return a.fail(problem("Conflicting flags", "-imaginary only shows a first plan, for hosts that don't exist. "+
-			"It can't be combined with -out, -html, -destroy, -refresh-only or -rollback."))
+			"It can't be combined with -out, -destroy, -refresh-only or -rollback."))
 	}
 	if f.refreshOnly && f.html != "" {
 		return a.fail(problem("Conflicting flags", "-refresh-only makes no plan, so there is no page to write. Remove -html."))
@@ -83,13 +84,17 @@ func (a *app) plan(ctx context.Context, f planCommandFlags, dir string) int {
 		if ds.HasErrors() {
 			return exitCode(ds)
 		}
+		const imagined = "This plan is for imaginary new hosts. No real host was read."
+		if f.imaginary { // the page shows warnings
+			ds = append(diag.Warnf(diag.Range{}, "Imaginary hosts", imagined), ds...)
+		}
 		if f.out != "" || f.html != "" {
 			if ds := a.keep(s, s.Kept(p, dir, ds), f); ds != nil {
 				return s.report(ds)
 			}
 		}
 		if f.imaginary {
-			s.view.Say("This plan is for imaginary new hosts. No real host was read.")
+			s.view.Say(imagined)
 		}
 		if f.detailed && !p.Empty() {
 			return exitChanges

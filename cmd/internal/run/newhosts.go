@@ -11,6 +11,8 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/source"
 	"github.com/clusterform/clusterform/steps"
 	"github.com/clusterform/clusterform/steps/api"
 )
@@ -21,10 +23,12 @@ type newHosts struct{}
 // NewHosts are Debian hosts without anything that a configuration declares.
 func NewHosts(*eval.Result, HostOptions) (Hosts, diag.List) { return newHosts{}, nil }
 
-// Imagine makes a session plan for NewHosts. It asks no host, registry, cluster or name server, and needs no secrets.
+// Imagine makes a session plan for NewHosts. It asks no host, registry, cluster or name server, and needs neither
+// secrets nor packages.
 func (o *Options) Imagine() {
 	o.Hosts, o.Lookup, o.Testing, o.imaginary = NewHosts, StandIns{}.Lookup, true, true
 	o.Logins = func(*plan.Desired) []string { return nil }
+	o.Placeholders, o.Providers = true, providers.Map(o.Providers, source.WithoutPackages)
 }
 
 func (newHosts) Open(context.Context, string) (plan.Lane, error) { return newHost{}, nil }
