@@ -22,6 +22,8 @@ var ErrNoDirectory = errors.New("the directory doesn't exist there")
 type Checkout struct {
 	// Dir is the counterpart of the directory that it was made for.
 	Dir string
+	// Top is the counterpart of the top of the repository.
+	Top string
 	// Borrowed are the files of the work tree that it has too, relative to that directory.
 	Borrowed []string
 	// MovedFrom is the place of that directory in the revision, if Git sees that it has moved since.
@@ -58,18 +60,18 @@ func CheckOut(ctx context.Context, git, dir, revision, into string) (*Checkout, 
 	if err != nil {
 		return nil, err
 	}
-	c := &Checkout{Dir: filepath.Join(into, dir), git: git, original: dir}
+	c := &Checkout{Dir: filepath.Join(into, dir), Top: filepath.Join(into, top), git: git, original: dir}
 	if within, _ := filepath.Rel(top, dir); within != "." { // both are absolute
 		if _, err := run(ctx, git, top, "cat-file", "-e", id+":"+within); err != nil {
 			if c.MovedFrom = c.origin(ctx, top, id, within); c.MovedFrom == "" {
 				return nil, ErrNoDirectory
 			}
-			c.Dir = filepath.Join(into, top, c.MovedFrom)
+			c.Dir = filepath.Join(c.Top, c.MovedFrom)
 		}
 	}
 	base, err := run(ctx, git, top, "merge-base", id, "HEAD")
 	c.Ahead = err == nil && base != id // a shallow clone may not know
-	if err := c.write(ctx, top, id, filepath.Join(into, top)); err != nil {
+	if err := c.write(ctx, top, id, c.Top); err != nil {
 		return nil, err
 	}
 	for inner := top; inner != filepath.Dir(inner); inner = filepath.Dir(inner) {

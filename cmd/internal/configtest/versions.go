@@ -21,9 +21,9 @@ import (
 type versions struct {
 	// dirs lacks those in which the configuration doesn't exist yet.
 	dirs map[string]string
-	// checkouts has the temporary directory of each commit.
-	checkouts map[string]string
-	notes     []string
+	// checkouts has the temporary directory of each commit, and tops the top of the repository in it.
+	checkouts, tops map[string]string
+	notes           []string
 }
 
 // NamesDirectory reports whether the value of from is a path. No revision of Git begins like one.
@@ -31,7 +31,7 @@ func NamesDirectory(from string) bool { return strings.HasPrefix(from, ".") || f
 
 // find checks the commits out. dir has the configuration beside the file.
 func (v *versions) find(ctx context.Context, dir string, runs []*config.TestRun) diag.List {
-	v.dirs, v.checkouts = map[string]string{}, map[string]string{}
+	v.dirs, v.checkouts, v.tops = map[string]string{}, map[string]string{}, map[string]string{}
 	for _, r := range runs {
 		from := r.From.Text
 		if from == "" || v.dirs[from] != "" || v.checkouts[from] != "" {
@@ -71,6 +71,7 @@ func (v *versions) checkOut(ctx context.Context, dir, revision string) (string, 
 	if err != nil {
 		return "", err
 	}
+	v.tops[revision] = c.Top
 	if c.Borrowed != nil {
 		// Those of the configuration's own directory come first.
 		slices.SortStableFunc(c.Borrowed, func(a, b string) int { return strings.Count(a, "/") - strings.Count(b, "/") })
@@ -135,15 +136,12 @@ func (v *versions) remove() {
 	}
 }
 
-// named returns a result whose errors name the files of commits as Git does: main:apps.cf.hcl.
+// named returns a result whose errors name the files of commits as Git does: main:prod/apps.cf.hcl. Files
+// outside the repository get their own paths.
 func (v *versions) named(r view.TestResult) view.TestResult {
-	for revision, root := range v.checkouts {
-		dir, label := v.dirs[revision], revision+":"
-		if dir == "" {
-			continue
-		}
-		up, _ := filepath.Rel(dir, root) // both are absolute
-		short := strings.NewReplacer(dir+"/", label, root+"/", label+up+"/")
+	for revision, top := range v.tops {
+		root, label := v.checkouts[revision], revision+":"
+		short := strings.NewReplacer(top+"/", label, root+"/", "/")
 		for i, d := range r.Diagnostics {
 			r.Diagnostics[i].Detail = short.Replace(d.Detail)
 			if d.Subject != nil {
@@ -154,14 +152,13 @@ func (v *versions) named(r view.TestResult) view.TestResult {
 		}
 		sources := r.Sources
 		r.Sources = func(name string) []byte {
-			rest, own := strings.CutPrefix(name, label)
-			if !own {
-				return sources(name)
+			if rest, own := strings.CutPrefix(name, label); own {
+				return sources(top + "/" + rest)
 			}
-			if text := sources(dir + "/" + rest); text != nil {
+			if text := sources(name); text != nil {
 				return text
 			}
-			return sources(filepath.Join(dir, rest))
+			return sources(root + name)
 		}
 	}
 	return r
