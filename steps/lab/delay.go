@@ -36,7 +36,8 @@ func netem(ctx context.Context, s *State, h Host) error {
 // kernels without netem.
 func connectRelay(ctx context.Context, s *State, h Host, command []string) error {
 	if len(command) == 0 {
-		return failHost(h.Name, "No way to delay packets", "This kernel has no netem queueing discipline (module sch_netem), and the program that makes the lab offers no relay in its place. Leave the delay out, or load the module.")
+		return failHost(h.Name, "No way to delay packets", "A delay needs the kernel module sch_netem, which "+
+			"isn't loaded. Load the module, or remove the delay.")
 	}
 	link := linkName(s.Name, h.Index)
 	c := relayConfig{Outer: link, Inner: link + "t", Delay: h.Delay}

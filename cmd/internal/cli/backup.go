@@ -124,7 +124,7 @@ After any interruption, run the same command again.`,
 		"only the data of the block with this `ADDRESS`; can be repeated")
 	c.Flags().BoolVar(&f.expand, "expand", false, "show every resource with its operations")
 	c.Flags().BoolVar(&f.allowUnreachable, "allow-unreachable", false,
-		"continue without unreachable hosts, unless their data must be replaced")
+		"continue without unreachable hosts; every host that gets data of the backup must still be reachable")
 	c.RunE = a.run(func(ctx context.Context, args []string) int {
 		return a.with(ctx, f.hostFlags, dirOf(args[1:]), "apply", func(s *session) int {
 			file, ds := a.openBackup(s.ctx, args[0], keys)

@@ -131,7 +131,7 @@ func localNames(q *plan.Inquiry, host string) map[string]bool {
 
 var hostsFileLost = plan.Rule{Kind: plan.Breaks,
 	When: "An app or a job moves, and its command or a variable has a name from `/etc/hosts` of its agents. " +
-		"That file doesn't move."}
+		"Tasks on the new platform don't get the entries of that file."}
 
 // lostNames needs no consent, because a name server may also know the names.
 func (c caller) lostNames(q *plan.Inquiry) (effects []plan.Effect) {

@@ -15,22 +15,28 @@ const generated = "<!-- generated -->\n"
 
 // document is the table for people.
 func document() string {
-	var b, notes strings.Builder
+	var b strings.Builder
+	var notes []string
+	names := map[string][]string{} // of the rows with each note
 	b.WriteString(`
 | distribution | name | services | packages | Mesos packages enable the daemons at boot |
 |---|---|---|---|---|
 `)
 	for _, r := range Rows() {
-		if r.Note != "" {
-			fmt.Fprintf(&notes, "\n%s: %s.\n", r.Name, r.Note)
+		if r.Note != "" && names[r.Note] == nil {
+			notes = append(notes, r.Note)
 		}
+		names[r.Note] = append(names[r.Note], r.Name)
 		if r.BuildOnly {
 			continue
 		}
 		at := map[string]string{"yes": "yes", "no": "no", "": "unknown"}[r.Enables]
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", r.Name, r.Label(), r.Init, r.Packages, at)
 	}
-	return b.String() + notes.String()
+	for _, note := range notes {
+		fmt.Fprintf(&b, "\n%s: %s.\n", strings.Join(names[note], ", "), note)
+	}
+	return b.String()
 }
 
 func TestDocument(t *testing.T) {

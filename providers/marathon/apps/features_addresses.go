@@ -51,8 +51,9 @@ var mentions = []app.Mention{
 			app.Advise("Let a proxy with a dns block keep each name: declare the app behind it, "+
 				"or add a record block."))},
 	{Pattern: lazy.Compile(`^marathon\.l4lb\.thisdcos\.directory\.?$`),
-		Equal: app.Work("It searches for short names of VIPs. A VIP on the proxy's port for HTTP answers only to its "+
-			"whole name.", app.Advise("Write the whole names of VIPs in the caller, and remove the search domain."))},
+		Equal: app.Work("Its DNS search domain lets it call VIPs by short names. On the proxy's HTTP port, a VIP "+
+			"answers only to its whole name.",
+			app.Advise("Write the whole names of VIPs in the caller, and remove the search domain."))},
 	// After a single slash, it is the name of a file.
 	{Pattern: lazy.Compile(`(?:^|//|[^\w./-])([\w.-]*\w\.marathon)(?::\d+|$|[^\w.=-])`), Keys: nameKeys,
 		Keep: completeName, Equal: app.Work("It has a name without its domain, which tasks may not search on the "+

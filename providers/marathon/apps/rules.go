@@ -168,8 +168,8 @@ var podRules = slices.Concat(rules{
 
 // ineffective has the rules for apps that Marathon accepts, but that don't work as written.
 var ineffective = rules{
-	rule(":healthChecks", "have no effect except for one: beside a check by Mesos (COMMAND, MESOS_…) Marathon runs "+
-		"no other. Give the app one check", func(o, _ object) bool {
+	rule(":healthChecks", "has several checks, but Marathon runs only one if Mesos runs any of them (COMMAND, "+
+		"MESOS_…). Give the app one check", func(o, _ object) bool {
 		return size(o["healthChecks"]) > 1 && len(mesosChecks(o))+count(o["healthChecks"], "command") > 0
 	}),
 	rule(":portDefinitions", "need fixed ports with requirePorts", func(o, _ object) bool {
