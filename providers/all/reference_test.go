@@ -1,6 +1,7 @@
 package all
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -25,14 +26,20 @@ const (
 // TestReference keeps the page of each block in line with its schema, and every attribute explained.
 // The package cli validates the examples.
 func TestReference(t *testing.T) {
-	var rows []string
+	var blocks []providers.Block
 	for _, p := range Providers() {
-		for _, bl := range p.Blocks {
-			rows = append(rows, fmt.Sprintf("| [`%s`](%[1]s.md) | %s |\n", bl.Type, bl.Doc))
-			keepPage(t, bl.Type, blockPage(t, bl))
-		}
+		blocks = append(blocks, p.Blocks...)
 	}
-	slices.Sort(rows)
+	slices.SortFunc(blocks, func(a, b providers.Block) int { return strings.Compare(a.Type, b.Type) })
+	tops := providers.Map(blocks, func(bl providers.Block) *section {
+		return sectionOf(t, bl.Type, nil, providers.SchemaOf(bl.New()))
+	})
+	share(tops)
+	var rows []string
+	for i, bl := range blocks {
+		rows = append(rows, fmt.Sprintf("| [`%s`](%[1]s.md) | %s |\n", bl.Type, bl.Doc))
+		keepPage(t, bl.Type, blockPage(bl, tops[i]))
+	}
 	keepPage(t, "README", "\n| block | |\n|---|---|\n"+strings.Join(rows, ""))
 	if pages, _ := filepath.Glob(filepath.Join(referenceDir, "*.md")); len(pages) != len(rows)+1 {
 		t.Errorf("%s has %d pages for %d blocks and the index", referenceDir, len(pages), len(rows))
@@ -57,73 +64,174 @@ func keepPage(t *testing.T, name, text string) {
 	}
 }
 
-// reference collects the sections of a page, and its contents.
-type reference struct {
-	t        *testing.T
-	body     strings.Builder
-	contents []string
+// section describes a block, or a nested one.
+type section struct {
+	page       string
+	path       []string // of a nested block
+	form, doc  string   // of a nested block, for the list of the block around it
+	attributes []attribute
+	nested     []*section
+
+	// share sets these.
+	same    *section   // describes this block too, so it has no section of its own
+	copies  []*section // the inverse of same
+	like    *section   // explains the attributes in similar
+	similar []string
 }
 
-func blockPage(t *testing.T, bl providers.Block) string {
-	r := &reference{t: t}
-	r.heading("Attributes")
-	if bl.Hosts {
-		r.body.WriteString("- `on` (hosts, required): a host, a list of hosts, or a host block\n")
-	}
-	r.describe(bl.Type, "", providers.SchemaOf(bl.New()))
-	if len(bl.Exports) > 0 {
-		r.heading("Exports")
-		r.body.WriteString("Other blocks can also refer to:\n\n")
-	}
-	for _, n := range slices.Sorted(maps.Keys(bl.Exports)) {
-		fmt.Fprintf(&r.body, "- `%s`: %s\n", n, bl.Exports[n])
-	}
-	page := "\n" + bl.Doc + ".\n"
-	if len(r.contents) > 1 {
-		page += "\nContents: " + strings.Join(r.contents, ", ") + "\n"
-	}
-	return page + r.body.String()
+type attribute struct {
+	name, line string
+	required   bool
 }
 
-func (r *reference) heading(title string) {
-	fmt.Fprintf(&r.body, "\n## %s\n\n", title)
-	anchor := strings.ToLower(strings.ReplaceAll(title, " ", "-"))
-	r.contents = append(r.contents, fmt.Sprintf("[%s](#%s)", title, anchor))
-}
-
-// describe lists the attributes of a schema, and gives each nested block a section. path names the
-// blocks around it.
-func (r *reference) describe(block, path string, s *providers.Schema) {
-	for _, n := range s.Names() {
-		a, need := s.Attrs[n], ""
+// sectionOf describes a schema, and fails if a part of it lacks its explanation.
+func sectionOf(t *testing.T, page string, path []string, schema *providers.Schema) *section {
+	s := &section{page: page, path: path}
+	for _, n := range schema.Names() {
+		a, need := schema.Attrs[n], ""
 		if a.Doc == "" {
-			r.t.Errorf("%s: %s%s is not explained", block, path, n)
+			t.Errorf("%s: %s is not explained", s.name(), n)
 		}
 		if a.Reaches == nil && leadsOut.MatchString(n) {
-			r.t.Errorf("%s: %s%s needs the tag reaches, or it fails at the firewall of a rehearsal", block, path, n)
+			t.Errorf("%s: %s needs the tag reaches, or it fails at the firewall of a rehearsal", s.name(), n)
 		}
 		if a.Required {
 			need = ", required"
 		}
-		fmt.Fprintf(&r.body, "- `%s` (%s%s): %s%s\n", n, a.Type, need, a.Doc+inRehearsal(a.Reaches), formerName(s, n))
+		doc := a.Doc + inRehearsal(a.Reaches) + formerName(schema, n)
+		line := fmt.Sprintf("- `%s` (%s%s): %s\n", n, a.Type, need, doc)
+		s.attributes = append(s.attributes, attribute{n, line, a.Required})
 	}
-	nested := slices.Sorted(maps.Keys(s.Blocks))
-	for _, n := range nested {
-		nb := s.Blocks[n]
-		if nb.Doc == "" {
-			r.t.Errorf("%s: block %s%s is not explained", block, path, n)
+	for _, n := range slices.Sorted(maps.Keys(schema.Blocks)) {
+		b := schema.Blocks[n]
+		if b.Doc == "" {
+			t.Errorf("%s: block %s is not explained", s.name(), n)
 		}
-		anchor := strings.ToLower(strings.ReplaceAll("block "+path+n, " ", "-"))
-		fmt.Fprintf(&r.body, "- [`%s%s { … }`](#%s): %s%s\n", n, strings.Repeat(` "NAME"`, nb.Labels), anchor,
-			nb.Doc+inRehearsal(nb.Reaches), formerName(s, n))
+		inner := sectionOf(t, page, append(slices.Clone(path), n), b.Schema)
+		inner.form = n + strings.Repeat(` "NAME"`, b.Labels) + " { … }"
+		inner.doc = b.Doc + inRehearsal(b.Reaches) + formerName(schema, n)
+		s.nested = append(s.nested, inner)
 	}
-	for _, n := range nested {
-		top := len(r.contents)
-		r.heading("Block " + path + n)
-		r.describe(block, path+n+" ", s.Blocks[n].Schema)
-		r.contents = r.contents[:top+1] // the section itself links to deeper ones
+	return s
+}
+
+// name is the one that the command schema takes.
+func (s *section) name() string { return strings.Join(append([]string{s.page}, s.path...), ".") }
+
+func (s *section) title() string {
+	if s.path == nil {
+		return "Attributes"
+	}
+	return "Block " + strings.Join(s.path, " ")
+}
+
+// link leads from a page to the section that describes s.
+func (s *section) link(from string) string {
+	s = cmp.Or(s.same, s)
+	anchor := "#" + strings.ToLower(strings.ReplaceAll(s.title(), " ", "-"))
+	if s.page == from {
+		return anchor
+	}
+	return s.page + ".md" + anchor
+}
+
+// equals reports whether two sections say the same, at any depth.
+func (s *section) equals(other *section) bool {
+	return slices.Equal(s.attributes, other.attributes) &&
+		slices.EqualFunc(s.nested, other.nested, func(a, b *section) bool {
+			return a.form == b.form && a.doc == b.doc && a.equals(b)
+		})
+}
+
+const (
+	// mainPage describes the nested blocks that it has in common with other pages.
+	mainPage = "mesos"
+	// fewestSimilar is the number of common attributes that are worth a link.
+	fewestSimilar = 8
+)
+
+// share decides where nested blocks are described that occur several times: at the least depth, on the first page.
+func share(tops []*section) {
+	isMain := func(s *section) bool { return s.page == mainPage }
+	described := append([]*section{tops[slices.IndexFunc(tops, isMain)]},
+		slices.DeleteFunc(slices.Clone(tops), isMain)...)
+	for i := 0; i < len(described); i++ {
+		for _, s := range described[i].nested {
+			if same, found := providers.First(described[len(tops):], s.equals); found && same.like == nil {
+				s.same, same.copies = same, append(same.copies, s)
+				continue
+			}
+			s.borrow(described)
+			described = append(described, s)
+		}
 	}
 }
+
+// borrow leaves optional attributes to the first of the sections that explains many of them in the same words.
+func (s *section) borrow(sections []*section) {
+	for _, other := range sections {
+		var common []string
+		for _, a := range s.attributes {
+			if !a.required && slices.Contains(other.attributes, a) && !slices.Contains(other.similar, a.name) {
+				common = append(common, a.name)
+			}
+		}
+		if len(common) >= fewestSimilar {
+			s.like, s.similar = other, common
+			return
+		}
+	}
+}
+
+func blockPage(bl providers.Block, top *section) string {
+	contents, body := []string{"[Attributes](#attributes)"}, "\n## Attributes\n\n"
+	if bl.Hosts {
+		body += "- `on` (hosts, required): a host, a list of hosts, or a host block\n"
+	}
+	body += top.text()
+	for _, s := range top.nested { // their sections link to deeper ones
+		contents = append(contents, fmt.Sprintf("[%s](%s)", s.title(), s.link(top.page)))
+	}
+	if len(bl.Exports) > 0 {
+		contents = append(contents, "[Exports](#exports)")
+		body += "\n## Exports\n\nOther blocks can also refer to:\n\n"
+	}
+	for _, n := range slices.Sorted(maps.Keys(bl.Exports)) {
+		body += fmt.Sprintf("- `%s`: %s\n", n, bl.Exports[n])
+	}
+	page := "\n" + bl.Doc + ".\n"
+	if len(contents) > 1 {
+		page += "\nContents: " + strings.Join(contents, ", ") + "\n"
+	}
+	return page + body
+}
+
+// text lists the attributes and nested blocks of a section. The sections of those blocks follow.
+func (s *section) text() string {
+	var b strings.Builder
+	if s.copies != nil {
+		fmt.Fprintf(&b, "Also describes %s.\n\n", inCode(providers.Map(s.copies, (*section).name)))
+	}
+	for _, a := range s.attributes {
+		if !slices.Contains(s.similar, a.name) {
+			b.WriteString(a.line)
+		}
+	}
+	if s.like != nil {
+		fmt.Fprintf(&b, "- %s: as in [`%s`](%s)\n", inCode(s.similar), s.like.name(), s.like.link(s.page))
+	}
+	for _, inner := range s.nested {
+		fmt.Fprintf(&b, "- [`%s`](%s): %s\n", inner.form, inner.link(s.page), inner.doc)
+	}
+	for _, inner := range s.nested {
+		if inner.same == nil {
+			fmt.Fprintf(&b, "\n## %s\n\n%s", inner.title(), inner.text())
+		}
+	}
+	return b.String()
+}
+
+func inCode(names []string) string { return "`" + strings.Join(names, "`, `") + "`" }
 
 // formerName mentions the name that an attribute or a block had in earlier releases.
 func formerName(s *providers.Schema, name string) string {

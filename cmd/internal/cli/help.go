@@ -81,39 +81,37 @@ func useLine(c *cobra.Command) string {
 const flagColumn = 26
 
 func flags(b *strings.Builder, title string, fs *pflag.FlagSet) {
-	var list []*pflag.Flag
+	var list strings.Builder
 	fs.VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden && f.Name != "help" {
-			list = append(list, f)
+			list.WriteString(flagHelp(f))
 		}
 	})
-	if len(list) == 0 {
-		return
+	if list.Len() > 0 {
+		fmt.Fprintf(b, "\n%s:\n%s", title, &list)
 	}
-	fmt.Fprintf(b, "\n%s:\n", title)
-	for _, f := range list {
-		value, usage := pflag.UnquoteUsage(f)
-		head := "  -" + f.Name
-		switch {
-		case f.Value.Type() != "bool":
-			head += "=" + value
-		case f.DefValue == "true":
-			head += "=false"
-		}
-		if f.Value.Type() == "duration" && f.DefValue != "0s" || f.Value.Type() == "int" && f.DefValue != "0" || f.Value.Type() == "string" && f.DefValue != "" {
-			usage += " (default " + f.DefValue + ")"
-		}
-		lines := strings.Split(strings.TrimRight(view.Wrap(usage, 100-flagColumn), "\n"), "\n")
-		if len(head)+2 > flagColumn {
-			b.WriteString(head + "\n")
-		} else {
-			fmt.Fprintf(b, "%-*s%s\n", flagColumn, head, lines[0])
-			lines = lines[1:]
-		}
-		for _, l := range lines {
-			fmt.Fprintf(b, "%s%s\n", strings.Repeat(" ", flagColumn), l)
-		}
+}
+
+// flagHelp returns the lines that explain a flag.
+func flagHelp(f *pflag.Flag) string {
+	value, usage := pflag.UnquoteUsage(f)
+	head := "  -" + f.Name
+	switch {
+	case f.Value.Type() != "bool":
+		head += "=" + value
+	case f.DefValue == "true":
+		head += "=false"
 	}
+	zero, shown := map[string]string{"duration": "0s", "int": "0", "string": ""}[f.Value.Type()]
+	if shown && f.DefValue != zero {
+		usage += " (default " + f.DefValue + ")"
+	}
+	indent := "\n" + strings.Repeat(" ", flagColumn)
+	if len(head)+2 > flagColumn {
+		head += indent
+	}
+	usage = strings.TrimRight(view.Wrap(usage, 100-flagColumn), "\n")
+	return fmt.Sprintf("%-*s%s\n", flagColumn, head, strings.ReplaceAll(usage, "\n", indent))
 }
 
 func (a *app) helpCommand(root *cobra.Command) *cobra.Command {

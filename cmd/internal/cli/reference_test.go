@@ -6,10 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clusterform/clusterform/providers"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of docs/reference")
@@ -50,22 +54,108 @@ func TestHelpHasExamples(t *testing.T) {
 	}
 }
 
+// flagGroup names flags that the page of commands explains once, as the command "of" does.
+type flagGroup struct{ title, of, flags string }
+
+var flagGroups = []flagGroup{
+	{"Variable flags", "plan", "input var var-file"},
+	{"Connection flags", "plan", "keep-connections parallelism read-timeout timeout"},
+	{"JSON flag", "plan", "json"},
+	{"Limit flag", "plan", "limit"},
+	{"Plan flags", "plan", "allow-unreachable expand forget target"},
+	{"Consent flag", "plan", "allow"},
+	{"Lock flags", "apply", "auto-approve lock-timeout"},
+	{"Maintenance flags", "drain", "allow dry-run expand"},
+}
+
+// entries returns the help of each flag of a group.
+func (g flagGroup) entries(root *cobra.Command) []string {
+	c, _, _ := root.Find([]string{g.of})
+	help := func(name string) string { return flagHelp(c.Flags().Lookup(name)) }
+	return providers.Map(strings.Fields(g.flags), help)
+}
+
+func anchor(title string) string { return strings.ToLower(strings.ReplaceAll(title, " ", "-")) }
+
+// commandSection is the help of a command without what the page has elsewhere. A link replaces a group only if the
+// command has all its flags, with the same words.
+func commandSection(c *cobra.Command) string {
+	var global, below strings.Builder
+	flags(&global, "Flags of every command", c.InheritedFlags())
+	commands(&below, c)
+	text, links := helpText(c), []string{}
+	remove := func(part string) { text = strings.Replace(text, part, "", 1) }
+	remove(global.String())
+	remove(below.String())
+	for _, g := range flagGroups {
+		entries := g.entries(c.Root())
+		if slices.ContainsFunc(entries, func(entry string) bool { return !strings.Contains(text, entry) }) {
+			continue
+		}
+		for _, entry := range entries {
+			remove(entry)
+		}
+		name, _, _ := strings.Cut(g.title, " ")
+		if len(entries) == 1 {
+			name = "`-" + g.flags + "`"
+		}
+		links = append(links, fmt.Sprintf("[%s](#%s)", strings.ToLower(name), anchor(g.title)))
+	}
+	section := "```\n" + strings.Replace(text, "\nFlags:\n\n", "\n", 1) + "```\n"
+	if len(links) > 0 {
+		section += "\nShared flags: " + strings.Join(links, ", ") + ".\n"
+	}
+	return section
+}
+
 // TestReference keeps the pages of commands and exit codes in line with -help.
 func TestReference(t *testing.T) {
-	contents, sections, codes := "\n| command | |\n|---|---|\n", "", "\n| exit code | meaning |\n|---|---|\n"
 	root := (&app{}).root()
-	var global strings.Builder
-	flags(&global, "Flags of every command", root.PersistentFlags())
+	var contents, shared, sections, codes strings.Builder
+	contents.WriteString("\n| command | |\n|---|---|\n")
+	shared.WriteString("\n## Shared flags\n\nEach command links to the groups that it takes.\n\n```")
+	flags(&shared, "Flags of every command", root.PersistentFlags())
+	shared.WriteString("```\n")
+	for _, g := range flagGroups {
+		fmt.Fprintf(&shared, "\n### %s\n\n```\n%s```\n", g.title, strings.Join(g.entries(root), ""))
+	}
 	for _, c := range visible(root)[1:] {
 		name := strings.TrimPrefix(c.CommandPath(), "clusterform ")
-		contents += fmt.Sprintf("| [`%s`](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), c.Short)
-		sections += fmt.Sprintf("\n## %s\n\n```\n%s```\n", name, strings.Replace(helpText(c), global.String(), "", 1))
+		fmt.Fprintf(&contents, "| [`%s`](#%s) | %s |\n", name, anchor(name), c.Short)
+		fmt.Fprintf(&sections, "\n## %s\n\n%s", name, commandSection(c))
 	}
+	codes.WriteString("\n| exit code | meaning |\n|---|---|\n")
 	for _, e := range exitCodes {
-		codes += fmt.Sprintf("| %d | %s |\n", e.code, e.meaning)
+		fmt.Fprintf(&codes, "| %d | %s |\n", e.code, e.meaning)
 	}
-	keepPage(t, "commands.md", contents+"\n```"+global.String()+"```\n"+sections)
-	keepPage(t, "exit-codes.md", codes)
+	keepPage(t, "commands.md", contents.String()+shared.String()+sections.String())
+	keepPage(t, "exit-codes.md", codes.String())
+}
+
+// Each flag of a command is in its section, or else in a group that the section links to. None is repeated often.
+func TestReferenceHasEachFlagOnce(t *testing.T) {
+	const mostCopies = 5
+	root, copies := (&app{}).root(), map[string]int{}
+	for _, c := range visible(root)[1:] {
+		section, linked := commandSection(c), []string{}
+		for _, g := range flagGroups {
+			if strings.Contains(section, "(#"+anchor(g.title)+")") {
+				linked = append(linked, g.entries(root)...)
+			}
+		}
+		c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+			entry := flagHelp(f)
+			own := strings.Contains(section, entry)
+			if !f.Hidden && own == slices.Contains(linked, entry) {
+				t.Errorf("%s: -%s is missing, or there twice", c.CommandPath(), f.Name)
+			}
+			if own {
+				if copies[entry]++; copies[entry] == mostCopies+1 {
+					t.Errorf("many commands repeat -%s: add it to flagGroups", f.Name)
+				}
+			}
+		})
+	}
 }
 
 // keepPage compares the generated part of a page with text, or writes it.
