@@ -377,8 +377,8 @@ var (
 		When: "An app moves, and its `port` block lacks a host name, a service port or a VIP that the proxy " +
 			"serves for it."}
 	wantedCloses = plan.Rule{Kind: plan.Closes, Needs: plan.AllowAccess,
-		When: "An address closes although a `route` block or labels still ask for it, as after a change of " +
-			"`groups`, `strict` or `ignore_labels`."}
+		When: "The proxy stops serving an address that a `route` block or labels still declare, as after a change " +
+			"of `groups`, `strict` or `ignore_labels`."}
 )
 
 func (f *forecast) closing(address string, before, after access) plan.Effect {

@@ -55,7 +55,7 @@ func allocate(network netip.Prefix, existing []Host, wanted []HostSpec) (map[str
 		owner[h.Address] = fmt.Sprintf("host %q", h.Name)
 	}
 	for _, w := range wanted {
-		if !w.Address.IsValid() {
+		if !w.Address.IsValid() || w.Movable && !network.Contains(w.Address) {
 			continue
 		}
 		if have, ok := out[w.Name]; ok {
@@ -79,7 +79,7 @@ func allocate(network netip.Prefix, existing []Host, wanted []HostSpec) (map[str
 	}
 	wrapped := false
 	for _, w := range wanted {
-		if _, ok := out[w.Name]; ok || w.Address.IsValid() {
+		if _, ok := out[w.Name]; ok || w.Address.IsValid() && !w.Movable {
 			continue
 		}
 		for owner[next] != "" || !network.Contains(next) || next == broadcast(network) {

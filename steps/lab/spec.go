@@ -69,6 +69,8 @@ type HostSpec struct {
 	Name string
 	// Address is inside the lab's network; the zero value takes the next free.
 	Address netip.Addr
+	// Movable: if Address is outside the network, the host gets any other.
+	Movable bool
 	// Memory is a limit in bytes; 0 means none, and 512 MB or more for a virtual machine. It
 	// is set when the host is made.
 	Memory int64

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,8 +60,8 @@ func (a *app) labUp() *cobra.Command {
 with -hosts, with -masters and -agents, or with the host blocks of the
 configuration in DIR. Run it again to add missing hosts and repair killed ones.
 
-Until lab down, the commands for DIR log in to the lab's hosts, whatever its ssh
-blocks say.`,
+If DIR has addresses outside the lab's network, its hosts get others. Until lab
+down, all commands for DIR then use these addresses and the lab's login.`,
 		Example: `  clusterform lab up -hosts=m1,a1,a2
   clusterform lab up -masters=3 -agents=3      m1 m2 m3 a1 a2 a3
   clusterform lab up examples/development      the hosts of its host blocks
@@ -92,7 +93,9 @@ blocks say.`,
 		}
 		p := view.NewLab(a.out)
 		s, err := lab.Up(ctx, spec, labSteps(p))
-		if p.Close(); err == nil && len(args) > 0 {
+		if p.Close(); err == nil && slices.ContainsFunc(spec.Hosts, func(h lab.HostSpec) bool {
+			return h.Movable && !s.Network.Contains(h.Address)
+		}) {
 			err = s.Dedicate(args[0])
 		}
 		if err != nil {
@@ -177,6 +180,7 @@ func (a *app) labSpec(ctx context.Context, f labUpFlags, args []string) (lab.Spe
 				return spec, problem("Invalid flag value", "-hosts: %q is not an IP address.", address)
 			}
 			h.Address = addr // a host block may also carry a name: any address will do
+			h.Movable = err == nil && len(args) > 0 && f.network == ""
 		}
 		spec.Hosts = append(spec.Hosts, h)
 	}

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
+	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/providers"
 	"github.com/clusterform/clusterform/steps/lab"
 )
 
@@ -79,4 +81,20 @@ func (f *vmFlags) suit(spec *lab.Spec, needs []configtest.Machine) (notes []stri
 		notes = append(notes, diag.Listed(hosts[note], 5)+": a "+note+".")
 	}
 	return notes
+}
+
+// inLab moves the hosts of a directory to the lab that is dedicated to it; nil for none. No command then reaches a
+// declared address.
+func inLab(dir string) *eval.Placement {
+	s := lab.Of(dir)
+	if s == nil {
+		return nil
+	}
+	return &eval.Placement{SSH: providers.SSH{ConfigFile: providers.Attr[string]{V: s.SSHConfig, Set: true}},
+		Address: func(declared *providers.Host) string {
+			if h, made := s.Host(declared.Name); made {
+				return h.Address.String()
+			}
+			return declared.Name + ".not-in-the-lab.invalid"
+		}}
 }

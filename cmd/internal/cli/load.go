@@ -61,7 +61,7 @@ func (l *loadFlags) register(f *pflag.FlagSet) {
 // evaluation says what to evaluate.
 func (a *app) evaluation(ctx context.Context, l loadFlags, dir string) eval.Options {
 	o := eval.Options{Dir: dir, Cwd: a.cwd, Providers: all.Providers(), Vars: l.vars, Version: version, Environ: a.Environ, AllowMissing: l.missing, Empty: l.empty}
-	o.Values = l.values
+	o.Values, o.Placement = l.values, inLab(dir)
 	o.Fetch = func(s fetch.Source) (fetch.Tree, diag.List) { return a.modules.Fetch(ctx, s) }
 	o.Read = func(f *config.From, dir string) (cty.Value, diag.List) {
 		return a.sources.Read(ctx, f, dir, l.offline || completing(a.Args))

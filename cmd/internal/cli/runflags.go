@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/clusterform/clusterform/images"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/steps/lab"
 )
 
 // hostFlags are the flags of every command that reads hosts.
@@ -260,6 +262,8 @@ func (a *app) sessionOptions(ctx context.Context, h hostFlags, dir string) run.O
 	o.Keep, o.ReadTimeout = h.keep, h.readTimeout
 	if h.imaginary {
 		o.Imagine()
+	} else if s := lab.Of(dir); s != nil {
+		a.err.Println(fmt.Sprintf("A lab stands in for the hosts. To end that: clusterform lab down -name=%s", s.Name))
 	}
 	if h.input && !h.json && a.interactive() {
 		o.Ask = a.ask

@@ -16,7 +16,6 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
-	"github.com/clusterform/clusterform/steps/lab"
 	"github.com/clusterform/clusterform/steps/ssh"
 )
 
@@ -41,21 +40,14 @@ type HostOptions struct {
 	ReadTimeout time.Duration
 }
 
-// SSH are the hosts of a configuration over SSH. Those that lab up has made from it have the lab's login.
+// SSH are the hosts of a configuration over SSH.
 func SSH(res *eval.Result, o HostOptions) (Hosts, diag.List) {
 	targets := map[string]ssh.Target{}
 	var ds diag.List
 	checked := map[string]bool{"": true, "none": true}
-	own, inLab := lab.Of(res.Dir), []string{}
 	for _, name := range slices.Sorted(maps.Keys(res.Hosts)) {
 		h := res.Hosts[name]
 		targets[name] = target(h, cmp.Or(h.Dir, res.Dir))
-		if own != nil && targets[name].ConfigFile != own.SSHConfig {
-			if made, _ := own.Host(name); made.Address.String() == h.Address {
-				targets[name] = ssh.Target{Name: name, Address: h.Address, ConfigFile: own.SSHConfig}
-				inLab = append(inLab, name)
-			}
-		}
 		if file := targets[name].ConfigFile; !checked[file] && !strings.HasPrefix(file, "~") {
 			checked[file] = true
 			if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
@@ -63,10 +55,6 @@ func SSH(res *eval.Result, o HostOptions) (Hosts, diag.List) {
 					"so the hosts that use it are unreachable. Correct config_file, or remove it.", file)...)
 			}
 		}
-	}
-	if len(inLab) > 0 {
-		ds = append(ds, diag.Warnf(diag.Range{}, "Hosts of a lab", "The lab %q stands in for %s. To end that: "+
-			"clusterform lab down -name=%[1]s", own.Name, diag.Listed(inLab, 6))...)
 	}
 	login := func(block providers.SSH) ssh.Target { return target(&providers.Host{SSH: block}, res.Dir) }
 	return ssh.New(targets, ssh.Options{Name: res.Name, Secrets: res.Secrets, Left: login(res.SSH),

@@ -166,7 +166,7 @@ func (c *Catalog) lists(all, local []*Package) map[string]*bytes.Buffer {
 func writeFields(to *bytes.Buffer, fields map[string]string, which []string) {
 	for _, name := range which {
 		if fields[name] != "" {
-			to.WriteString(name + ": " + fields[name] + "\n")
+			to.WriteString(name + ": " + strings.ReplaceAll(fields[name], "\n", "\n ") + "\n")
 		}
 	}
 }
