@@ -13,6 +13,12 @@ cf_fetch() {
     printf '%s\n' "$5" | curl -fsSL --retry 3 --connect-timeout 30 -K - -o "$cf_t" || cf_undone "the download failed"
   elif command -v wget >/dev/null 2>&1; then
     printf '%s\n' "$1" | wget -q -O "$cf_t" -i - || cf_undone "the download failed"
+  elif [ -x "$cf_root/usr/lib/apt/apt-helper" ] && [ "${1#*[@?]}" = "$1" ]; then
+    # A minimal Debian has only apt. It takes the URL as an argument, and a file that exists for a part of the download.
+    rm -f -- "$cf_t"
+    "$cf_root/usr/lib/apt/apt-helper" -qq -o APT::Sandbox::User=root -o Acquire::Retries=3 download-file "$1" "$cf_t" ||
+      cf_undone "the download failed"
+    touch -- "$cf_t"
   else
     cf_undone "this host has neither curl nor wget to download it with"
   fi
