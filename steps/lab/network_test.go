@@ -33,12 +33,14 @@ func TestAllocate(t *testing.T) {
 		wanted   []HostSpec
 		want     string // "name=address" in the order of wanted, or the summary of the first error
 	}{
-		"from the eleventh on":          {"10.77.0.0/16", nil, wanted("m1", "a1", "a2"), "m1=10.77.0.11 a1=10.77.0.12 a2=10.77.0.13"},
-		"asked for goes first":          {"10.77.0.0/16", nil, wanted("m1", "a1=10.77.0.11"), "m1=10.77.0.12 a1=10.77.0.11"},
-		"existing stay":                 {"10.77.0.0/16", []Host{{Name: "m1", Address: addr("10.77.0.12")}}, wanted("a1", "a2", "m1"), "a1=10.77.0.11 a2=10.77.0.13 m1=10.77.0.12"},
-		"existing, same address again":  {"10.77.0.0/16", []Host{{Name: "m1", Address: addr("10.77.0.12")}}, wanted("m1=10.77.0.12"), "m1=10.77.0.12"},
-		"existing cannot move":          {"10.77.0.0/16", []Host{{Name: "m1", Address: addr("10.77.0.12")}}, wanted("m1=10.77.0.13"), "Address of a running host"},
-		"outside":                       {"10.77.0.0/16", nil, wanted("m1=10.78.0.1"), "Address outside the lab's network"},
+		"from the eleventh on":         {"10.77.0.0/16", nil, wanted("m1", "a1", "a2"), "m1=10.77.0.11 a1=10.77.0.12 a2=10.77.0.13"},
+		"asked for goes first":         {"10.77.0.0/16", nil, wanted("m1", "a1=10.77.0.11"), "m1=10.77.0.12 a1=10.77.0.11"},
+		"existing stay":                {"10.77.0.0/16", []Host{{Name: "m1", Address: addr("10.77.0.12")}}, wanted("a1", "a2", "m1"), "a1=10.77.0.11 a2=10.77.0.13 m1=10.77.0.12"},
+		"existing, same address again": {"10.77.0.0/16", []Host{{Name: "m1", Address: addr("10.77.0.12")}}, wanted("m1=10.77.0.12"), "m1=10.77.0.12"},
+		"existing cannot move":         {"10.77.0.0/16", []Host{{Name: "m1", Address: addr("10.77.0.12")}}, wanted("m1=10.77.0.13"), "Address of a running host"},
+		"outside":                      {"10.77.0.0/16", nil, wanted("m1=10.78.0.1"), "Address outside the lab's network"},
+		"outside, and movable": {"10.77.0.0/16", nil,
+			[]HostSpec{{Name: "m1", Address: addr("10.78.0.1"), Movable: true}}, "m1=10.77.0.11"},
 		"network's own address":         {"10.77.0.0/16", nil, wanted("m1=10.77.0.0"), "Address outside the lab's network"},
 		"broadcast":                     {"10.77.0.0/16", nil, wanted("m1=10.77.255.255"), "Address outside the lab's network"},
 		"the machine's":                 {"10.77.0.0/16", nil, wanted("m1=10.77.0.1"), "Address used twice"},

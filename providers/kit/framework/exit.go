@@ -28,7 +28,8 @@ type cause struct {
 
 const newFrameworkID = `Give it a new id. Definitions stay, and their tasks start again, with new persistent volumes:
   on all its hosts:       sudo systemctl stop UNIT
-  in ZooKeeper, zkCli.sh: deleteall ZKPATH/state/framework-id
+  in ZooKeeper, zkCli.sh: addauth digest LOGIN    (if it is closed; see clusterform logins)
+                          deleteall ZKPATH/state/framework-id
                           deleteall ZKPATH/state/instance
   then:                   clusterform apply`
 
