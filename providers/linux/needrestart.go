@@ -38,7 +38,8 @@ func (s Service) Exempt(c *plan.Change, in plan.Input) {
 		c.Action, c.Why = plan.Update, append(c.Why, "needrestart could restart it outside a rollout")
 		c.Deltas = append(c.Deltas, plan.Delta{Field: "needrestart", Before: "restarts it", After: "exempt"})
 	}
-	text := fmt.Appendf(nil, "# Made by clusterform.\n$nrconf{override_rc}{'^' . quotemeta('%s') . '(\\.service)?$'} = 0;\n",
+	text := fmt.Appendf(nil, "# Made by clusterform.\n$nrconf{override_rc}{'^' . quotemeta('%s') . '(\\.service)?$'} "+
+		"= 0;\n",
 		s.Name)
 	write := steps.WriteFile{Path: AskExemptions.Path + "/" + exemptionOf(s.Name), Content: text, Mode: 0o644}
 	c.Ops = slices.Insert(c.Ops, 0, plan.Operation(write))

@@ -23,7 +23,8 @@ func TestRecommendedClusterNamesTheDistributionsThatMeetItsNeeds(t *testing.T) {
 	meets := func(r minimum.Row, v string) bool { return r.Met(version.Must(version.NewVersion(v))) }
 	var fit []string
 	for _, d := range shipped {
-		if meets(minimum.Proxy, d.haproxy) && meets(minimum.ZooKeeper, d.zookeeper) && meets(minimum.OCIImages, d.docker) {
+		if meets(minimum.Proxy, d.haproxy) && meets(minimum.ZooKeeper, d.zookeeper) &&
+			meets(minimum.OCIImages, d.docker) {
 			fit = append(fit, d.name)
 		}
 	}

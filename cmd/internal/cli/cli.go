@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/clusterform/clusterform/cmd/internal/configtest"
@@ -102,6 +103,10 @@ func (a *app) prepare(s *view.Stream, w io.Writer) {
 	s.Columns = func() int {
 		width, _, _ := term.GetSize(int(f.Fd()))
 		return max(width, 0)
+	}
+	s.Lent = func() bool {
+		front, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
+		return err == nil && front != unix.Getpgrp()
 	}
 }
 

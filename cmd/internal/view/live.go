@@ -24,6 +24,7 @@ func (s *Stream) PrintLive(text string, lines []string) {
 	}
 	s.screen.mu.Lock()
 	defer s.screen.mu.Unlock()
+	s.screen.asks = s.screen.asks && text == ""
 	if o := s.screen.owner; o != nil && o != s {
 		if len(lines) == 0 && text == "" {
 			return // it is not ours to clear
@@ -55,6 +56,9 @@ func Every(period time.Duration, f func()) (stop func()) {
 func (s *Stream) erase() string {
 	if s.screen.owner != s {
 		return ""
+	} else if s.lent() { // the cursor has moved
+		s.screen.owner, s.screen.rows = nil, nil
+		return ""
 	}
 	rows, width := 0, s.width()
 	for _, l := range s.screen.rows {
@@ -67,10 +71,12 @@ func (s *Stream) erase() string {
 	return fmt.Sprintf("\r\x1b[%dA\x1b[J", rows)
 }
 
+func (s *Stream) lent() bool { return s.Lent != nil && s.Lent() }
+
 // draw returns the region, each line cut to the width of the terminal, and
 // remembers what it drew.
 func (s *Stream) draw(lines []string) string {
-	if len(lines) == 0 {
+	if len(lines) == 0 || s.screen.asks || s.lent() {
 		return ""
 	}
 	var b strings.Builder

@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
-	"github.com/zclconf/go-cty/cty"
 )
 
 // terminal understands as much of a terminal as the live region uses: lines
@@ -115,6 +116,23 @@ func TestLiveRegion(t *testing.T) {
 	check("first", "a is done", "from elsewhere", "evil  [2J   text")
 	out.Live(nil)
 	check("first", "a is done", "from elsewhere")
+}
+
+func TestLiveRegionLeavesQuestionsAlone(t *testing.T) {
+	term, out, err := terminals(40)
+	lent := false
+	out.Lent = func() bool { return lent }
+	out.Live([]string{"reading"})
+	err.Print("Passphrase: ")
+	out.Live([]string{"reading"})
+	err.Print("\n")
+	out.Live([]string{"still reading"})
+	lent = true
+	_, _ = term.Write([]byte("Code:"))
+	out.Live([]string{"reading again"})
+	if got := strings.Fields(term.String()); strings.Join(got, " ") != "Passphrase: still reading Code:" {
+		t.Errorf("%q", got)
+	}
 }
 
 func TestLiveRegionOfATerminalMadeNarrower(t *testing.T) {

@@ -2,6 +2,7 @@ package view
 
 import (
 	"io"
+	"strings"
 	"sync"
 
 	"github.com/clusterform/clusterform/plan/secret"
@@ -16,6 +17,8 @@ type Stream struct {
 	// Columns returns the width in character cells, 0 if it is unknown. It is called each time,
 	// because windows are resized.
 	Columns func() int
+	// Lent reports whether another process has the terminal, as a ProxyCommand that asks. May be nil.
+	Lent func() bool
 	// Secrets are taken out of everything that is written; see SetSecrets.
 	Secrets *secret.Set
 
@@ -29,6 +32,8 @@ type screen struct {
 	mu    sync.Mutex
 	owner *Stream  // whose live region is shown, nil for none
 	rows  []string // of the region, as drawn
+	// asks: the last text didn't end its line, so it is a question that the region must not replace.
+	asks bool
 }
 
 // NewStream writes to w. The caller sets TTY if w is a terminal.
@@ -61,6 +66,7 @@ func (s *Stream) show(text string, redact func(*secret.Set, string) string) {
 	defer s.screen.mu.Unlock()
 	text = redact(s.Secrets, text)
 	rows := s.screen.rows
+	s.screen.asks = s.TTY && !strings.HasSuffix(text, "\n")
 	switch o := s.screen.owner; {
 	case o == nil:
 		s.write(text)
