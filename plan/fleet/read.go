@@ -356,15 +356,10 @@ func (r *State) Answered(lane string) bool {
 // ReadMore runs the queries of resources that weren't asked yet: one more round trip on the lanes
 // that have any.
 func (r *State) ReadMore(ctx context.Context, rs []*plan.Resource) diag.List {
-	more := map[string][]plan.Query{}
+	more := plan.Missing{}
 	for lane, qs := range QueriesByLane(rs) {
-		if _, lost := r.Errs[lane]; lost {
-			continue
-		}
-		for _, q := range qs {
-			if _, known := r.Facts[lane][q.Key()]; !known {
-				more[lane] = append(more[lane], q)
-			}
+		if _, lost := r.Errs[lane]; !lost {
+			more.Add(lane, r.Facts[lane].Lacks(qs...)...)
 		}
 	}
 	return r.ReadAlso(ctx, more)

@@ -11,6 +11,7 @@ import (
 	"github.com/clusterform/clusterform/hcl/eval"
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
+	"github.com/clusterform/clusterform/plan/fleet"
 )
 
 // Outputs gives the outputs with these names, none meaning all. Only the hosts that one of
@@ -115,16 +116,7 @@ func (o *opened) read(ctx context.Context, asked map[string][]plan.Query) (map[s
 
 func (o *opened) readings(ctx context.Context, asked map[string][]plan.Query) (map[string]plan.Reading, map[string]error) {
 	return atOnce(slices.Collect(maps.Keys(asked)), func(name string) (plan.Reading, error) {
-		l, err := o.lanes.Open(ctx, name)
-		if err != nil {
-			return plan.Reading{}, err
-		}
-		seen := map[string]bool{}
-		return l.Read(ctx, slices.DeleteFunc(slices.Clone(asked[name]), func(q plan.Query) bool {
-			again := seen[q.Key()]
-			seen[q.Key()] = true
-			return again
-		}))
+		return fleet.ReadOne(ctx, o.lanes, name, fleet.Distinct(slices.Clone(asked[name])))
 	})
 }
 
