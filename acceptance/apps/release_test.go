@@ -79,7 +79,6 @@ const lastRelease = "e6e87127"
 // TestAcceptanceAfterRelease continues the platforms of the last release, while clients use them.
 func TestAcceptanceAfterRelease(t *testing.T) {
 	suite.AskForResources(t)
-	t.Parallel()
 	suite.InTurn(t)
 	released := buildRelease(t, lastRelease)
 	hosts := []lab.HostSpec{{Name: "m1"}, {Name: "p", Containers: true}}
