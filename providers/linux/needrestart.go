@@ -32,11 +32,13 @@ func (s Service) Exempt(c *plan.Change, in plan.Input) {
 		return
 	}
 	if !c.IsChange() {
-		if !in.Made() || in.Owned.Adopted {
+		// Without Lanes, a change is being verified, whose run may have installed needrestart.
+		if !in.Made() || in.Owned.Adopted || in.Lanes == nil {
 			return
 		}
 		c.Action, c.Why = plan.Update, append(c.Why, "needrestart could restart it outside a rollout")
-		c.Deltas = append(c.Deltas, plan.Delta{Field: "needrestart", Before: "restarts it", After: "exempt"})
+		c.Deltas = append(c.Deltas,
+			plan.Delta{Field: "needrestart", Before: "restarts it", After: "exempt", Inherited: true})
 	}
 	text := fmt.Appendf(nil, "# Made by clusterform.\n$nrconf{override_rc}{'^' . quotemeta('%s') . '(\\.service)?$'} "+
 		"= 0;\n",

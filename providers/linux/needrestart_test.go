@@ -25,10 +25,18 @@ func TestWhoIsExemptedFromNeedrestart(t *testing.T) {
 		"no needrestart":         {steps.ListingFact{}, nil, plan.Create, 0},
 	} {
 		change := plan.Change{Action: c.action}
-		in := plan.Input{Facts: plan.Facts{AskExemptions.Key(): c.dir}, Owned: c.owned}
+		in := plan.Input{Facts: plan.Facts{AskExemptions.Key(): c.dir}, Owned: c.owned, Lanes: map[string]plan.Facts{}}
 		Service{Name: "zookeeper"}.Exempt(&change, in)
 		if len(change.Ops) != c.writes || c.writes > 0 && !change.IsChange() || change.Risk.Level != plan.Safe {
 			t.Errorf("%s: %+v", name, change)
 		}
+	}
+}
+
+func TestNeedrestartFromTheSameRunFailsNoVerification(t *testing.T) {
+	change, installed := plan.NoChange(), plan.Facts{AskExemptions.Key(): steps.ListingFact{Exists: true}}
+	Service{Name: "zookeeper"}.Exempt(&change, plan.Input{Facts: installed, Owned: &plan.Claim{}})
+	if change.IsChange() {
+		t.Errorf("%+v", change)
 	}
 }

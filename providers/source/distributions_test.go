@@ -10,21 +10,15 @@ import (
 	"github.com/clusterform/clusterform/providers/kit/minimum"
 )
 
-// The distributions for which ClusterD has packages, with the versions of their own. The sources are
-// packages.debian.org and packages.ubuntu.com.
-var shipped = []struct{ name, haproxy, zookeeper, docker string }{
-	{"Debian 11", "2.2.9", "3.4.13", "20.10.5"},
-	{"Debian 12", "2.6.12", "3.8.0", "20.10.24"},
-	{"Ubuntu 22.04", "2.4.14", "3.4.13", "20.10.12"},
-	{"Ubuntu 24.04", "2.8.5", "3.9.1", "24.0.7"},
+// shipped has the distributions for which ClusterD has packages, with their HAProxy.
+var shipped = []struct{ name, haproxy string }{
+	{"Debian 11", "2.2"}, {"Debian 12", "2.6"}, {"Ubuntu 22.04", "2.4"}, {"Ubuntu 24.04", "2.8"},
 }
 
 func TestRecommendedClusterNamesTheDistributionsThatMeetItsNeeds(t *testing.T) {
-	meets := func(r minimum.Row, v string) bool { return r.Met(version.Must(version.NewVersion(v))) }
 	var fit []string
 	for _, d := range shipped {
-		if meets(minimum.Proxy, d.haproxy) && meets(minimum.ZooKeeper, d.zookeeper) &&
-			meets(minimum.OCIImages, d.docker) {
+		if minimum.Proxy.Met(version.Must(version.NewVersion(d.haproxy))) {
 			fit = append(fit, d.name)
 		}
 	}

@@ -61,7 +61,8 @@ with -hosts, with -masters and -agents, or with the host blocks of the
 configuration in DIR. Run it again to add missing hosts and repair killed ones.
 
 If DIR has addresses outside the lab's network, its hosts get others. Until lab
-down, all commands for DIR then use these addresses and the lab's login.`,
+down, all commands for DIR then use these addresses and the lab's login.
+Registries and clusters outside its hosts stay the real ones.`,
 		Example: `  clusterform lab up -hosts=m1,a1,a2
   clusterform lab up -masters=3 -agents=3      m1 m2 m3 a1 a2 a3
   clusterform lab up examples/development      the hosts of its host blocks

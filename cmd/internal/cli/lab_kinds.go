@@ -83,8 +83,8 @@ func (f *vmFlags) suit(spec *lab.Spec, needs []configtest.Machine) (notes []stri
 	return notes
 }
 
-// inLab moves the hosts of a directory to the lab that is dedicated to it; nil for none. No command then reaches a
-// declared address.
+// inLab moves the hosts of a directory to the lab that is dedicated to it; nil for none. A host that the lab lacks
+// gets an address that doesn't resolve.
 func inLab(dir string) *eval.Placement {
 	s := lab.Of(dir)
 	if s == nil {
