@@ -9,6 +9,7 @@ import (
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/plan/diag"
 	"github.com/clusterform/clusterform/providers"
+	"github.com/clusterform/clusterform/providers/kit/daemon"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/providers/source"
 )
@@ -33,7 +34,7 @@ func str(s string) providers.Attr[string] {
 	return providers.Attr[string]{V: s, Set: true, At: diag.Range{File: "x", Start: diag.Pos{Line: 7}}}
 }
 
-// made tells what a block makes of packages, files and directories.
+// made tells what a block makes of packages, files and directories, without drop-ins.
 func made(x providers.Expansion) []string {
 	var out []string
 	for _, r := range x.Resources {
@@ -43,7 +44,9 @@ func made(x providers.Expansion) []string {
 		case linux.Directory:
 			out = append(out, fmt.Sprintf("directory %s of %s", s.Path, s.Owner))
 		case linux.File:
-			out = append(out, "file "+s.Path)
+			if !daemon.IsDropIn(s.Path) {
+				out = append(out, "file "+s.Path)
+			}
 		case myID:
 			out = append(out, "myid "+s.path())
 		}

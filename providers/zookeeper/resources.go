@@ -111,6 +111,8 @@ func (e *ensemble) startFiles(d *daemon.Daemon, account *daemon.Account) string 
 	name, heap := e.heapFile()
 	if e.unit {
 		account.File(d.Unit(heap), heap, setting.Unit)
+		d.QuietDropIn("out_of_memory", linux.File{Path: unitPath + ".d/00-clusterform-memory.conf",
+			Content: []byte(endWithoutHeap), Parents: true})
 		d.Service.Args, d.Service.WithoutSystemd = []string{"-Xmx" + javaHeap(e.heap)}, withoutSystemd
 	} else {
 		account.File(d.Settings(name, heap), heap, setting.Shell)
@@ -182,6 +184,13 @@ LimitNOFILE=16384
 
 [Install]
 WantedBy=multi-user.target
+`
+
+// endWithoutHeap ends a server that has run out of memory, as bin/zkServer.sh does, so that systemd starts it again.
+// Otherwise it can keep its ports open, and answer nobody.
+const endWithoutHeap = `# Made by clusterform.
+[Service]
+Environment="JAVA_TOOL_OPTIONS=-XX:OnOutOfMemoryError='kill -9 %%p'"
 `
 
 // gate waits for the ensemble and its clients after a server changed. A plan asks a server about
