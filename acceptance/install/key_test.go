@@ -76,7 +76,8 @@ func TestAcceptanceExtendedKey(t *testing.T) {
 	suite.Want(t, suite.OneLine(suite.Must(t, d, 1, "plan").Stderr), another+`[^:]*$`) // the last error
 
 	publish(vendor, 2*365*24*time.Hour, "3")
-	suite.Must(t, d, 0, "patch", "-auto-approve", "-limit=h1")
+	suite.Want(t, suite.OneLine(suite.Must(t, d, 1, "patch", "-dry-run", "-limit=h1").Stderr), "only a real run renews")
+	suite.Want(t, suite.Must(t, d, 0, "patch", "-auto-approve", "-limit=h1").Stdout, "Renewing the signing key")
 	has("h1", "3")
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	has("h2", "3")

@@ -30,7 +30,7 @@ func (s *Session) Maintain(ctx context.Context, m Maintenance, o plan.Options, h
 		o.Limit = m.Hosts
 	}
 	if m.Hosts, ds = s.Limited(o.Limit); ds == nil && m.Refresh {
-		ds = s.refresh(ctx, m.Hosts, o)
+		ds = s.refresh(ctx, m.Hosts, o, how.DryRun)
 	}
 	if ds == nil && m.Daemon != "" {
 		m.Hosts, ds = hostsRunning(s.Config(), m.Daemon, m.Hosts)
@@ -100,9 +100,9 @@ func (s *Session) maintain(ctx context.Context, m Maintenance, o plan.Options, h
 }
 
 // refresh updates the package lists of hosts. The plan reports those that are unreachable.
-func (s *Session) refresh(ctx context.Context, hosts []string, o plan.Options) (ds diag.List) {
+func (s *Session) refresh(ctx context.Context, hosts []string, o plan.Options, dryRun bool) (ds diag.List) {
 	s.View().Say("Updating the package lists of " + diag.Listed(hosts, 10) + ".")
-	renewals := s.keyRenewals(ctx, hosts)
+	renewals := s.keyRenewals(ctx, hosts, dryRun)
 	slots := make(chan struct{}, o.Workers())
 	_, errs := atOnce(hosts, func(host string) (bool, error) {
 		slots <- struct{}{}
@@ -120,8 +120,9 @@ func (s *Session) refresh(ctx context.Context, hosts []string, o plan.Options) (
 	return Ended(ctx, ds)
 }
 
-// keyRenewals returns, by host, the change that brings the signing keys of repositories up to date.
-func (s *Session) keyRenewals(ctx context.Context, hosts []string) map[string]plan.Change {
+// keyRenewals returns, by host, the change that brings the signing keys of repositories up to date, and announces it.
+// That of a dry run has only notes.
+func (s *Session) keyRenewals(ctx context.Context, hosts []string, dryRun bool) map[string]plan.Change {
 	asked := map[string][]plan.Query{}
 	var repositories []*plan.Resource
 	for _, r := range s.Config().Desired.Resources {
@@ -133,7 +134,12 @@ func (s *Session) keyRenewals(ctx context.Context, hosts []string) map[string]pl
 	changes := map[string]plan.Change{}
 	for _, r := range repositories {
 		all, one := changes[r.Lane], r.Spec.(linux.Repository).KeyRenewal(facts[r.Lane])
-		all.Ops = append(all.Ops, one.Ops...)
+		if one.IsChange() && dryRun {
+			one.Notes = append(one.Notes, "its vendor has published the key again, and only a real run renews it")
+		} else if one.IsChange() {
+			all.Ops = append(all.Ops, one.Ops...)
+			s.View().Say(fmt.Sprintf("Renewing the signing key of %s on %s.", r.Addr, r.Lane))
+		}
 		for _, note := range one.Notes {
 			all.Notes = append(all.Notes, fmt.Sprintf("%s: %s.\n\n", r.Addr, note))
 		}
