@@ -40,6 +40,9 @@ output "b" { value = image.b.digest }
 	if strings.Contains(r.Stdout, "differs from the one shown before") || strings.Count(r.Stdout, "\nPlan: ") != 1 {
 		t.Errorf("the plan must be shown once:\n%s", r.Stdout)
 	}
+	if strings.Count(r.Stdout, "Apply complete") != 1 || !strings.Contains(r.Stdout, "Pass complete") {
+		t.Errorf("only the last pass may say that the apply is complete:\n%s", r.Stdout)
+	}
 	want(t, must(t, d, 0, "apply", "-auto-approve").Stdout, "Nothing to do")
 
 	d = at(t, files)
