@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -374,6 +375,16 @@ type Fetch struct {
 }
 
 func (o Fetch) Describe() string { return "download " + o.URL }
+
+// PlainURL is a URL without credentials and arguments, which may be secret.
+func PlainURL(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return "an invalid URL"
+	}
+	u.User, u.RawQuery, u.Fragment = nil, "", ""
+	return u.String()
+}
 
 func (o Fetch) Traits() plan.Traits { return plan.Traits{Heavy: true} }
 

@@ -176,14 +176,14 @@ func (k vendorKey) unusable(download steps.OutputFact) string {
 	switch {
 	case download.Status != 0 || download.Late:
 		return fmt.Sprintf("the host can't download %s (%s). Allow the connection, or set key instead of key_url",
-			redacted(k.url), cmp.Or(strings.Join(strings.Fields(string(download.Stderr)), " "), "no answer"))
+			steps.PlainURL(k.url), cmp.Or(strings.Join(strings.Fields(string(download.Stderr)), " "), "no answer"))
 	case len(download.Stdout) == 0 || slices.Contains(found, k.fingerprint):
 		return ""
 	case found == nil:
-		return redacted(k.url) + " isn't an OpenPGP key. Correct key_url"
+		return steps.PlainURL(k.url) + " isn't an OpenPGP key. Correct key_url"
 	}
 	return fmt.Sprintf("%s has the key %s, but key_fingerprint is %s. If the vendor confirms a new key, change "+
-		"key_fingerprint", redacted(k.url), diag.Listed(found, 4), k.fingerprint)
+		"key_fingerprint", steps.PlainURL(k.url), diag.Listed(found, 4), k.fingerprint)
 }
 
 // AskKeyRenewal returns the queries of KeyRenewal, for a key with a fingerprint.

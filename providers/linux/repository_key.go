@@ -2,7 +2,6 @@ package linux
 
 import (
 	"bufio"
-	"net/url"
 	"strings"
 
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
@@ -75,13 +74,7 @@ func (k KeyDownload) SetIn(s *Repository, base, suffix string) diag.List {
 	if !fingerprint.MatchString(s.KeyFingerprint) {
 		return diag.Errorf(k.KeyFingerprint.Place(k.KeyURL.At), "Signing key without a valid fingerprint",
 			"A downloaded key needs key_fingerprint, with 40 hexadecimal digits. Show it, and compare it with the one "+
-				"that the vendor states:\n  curl -fsSL %s | gpg --show-keys", redacted(k.KeyURL.V))
+				"that the vendor states:\n  curl -fsSL %s | gpg --show-keys", steps.PlainURL(k.KeyURL.V))
 	}
 	return nil
-}
-
-// redacted hides the password in a URL.
-func redacted(address string) string {
-	u, _ := url.Parse(address) // an invalid one is shown as ""
-	return u.Redacted()
 }

@@ -13,7 +13,6 @@ package bundle
 
 import (
 	"cmp"
-	"net/url"
 
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -81,14 +80,4 @@ func itemOf(d ocispec.Descriptor) Item {
 func Compare(a, b Item) int {
 	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.System, b.System), cmp.Compare(a.Name, b.Name),
 		cmp.Compare(a.Version, b.Version), cmp.Compare(a.URL, b.URL), cmp.Compare(a.Digest, b.Digest))
-}
-
-// PlainURL is a URL without credentials and arguments, which may be secret.
-func PlainURL(address string) string {
-	u, err := url.Parse(address)
-	if err != nil {
-		return "an invalid URL"
-	}
-	u.User, u.RawQuery, u.Fragment = nil, "", ""
-	return u.String()
 }

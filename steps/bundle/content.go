@@ -119,7 +119,7 @@ func (c *Content) Lacking(system string, ops []plan.Operation) []string {
 		switch o := op.(type) {
 		case steps.Fetch:
 			if brought[o.Path] = o.Digest; !c.Has(o.Digest) && !c.Near.Have(o.URL) {
-				out = append(out, "what is at "+PlainURL(o.URL))
+				out = append(out, "what is at "+steps.PlainURL(o.URL))
 			}
 		case steps.WriteFile:
 			if o.Upload != nil {

@@ -77,7 +77,7 @@ func (l *Lane) published(qs []plan.Query) (plan.Facts, error) {
 		}
 		var keys []byte
 		for _, it := range l.Items {
-			if it.Kind != Download || it.URL != PlainURL(url) {
+			if it.Kind != Download || it.URL != steps.PlainURL(url) {
 				continue
 			}
 			r, err := l.File.Open(it.Digest)

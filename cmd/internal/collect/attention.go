@@ -11,7 +11,6 @@ import (
 	"github.com/clusterform/clusterform/providers/image"
 	"github.com/clusterform/clusterform/providers/linux"
 	"github.com/clusterform/clusterform/steps"
-	"github.com/clusterform/clusterform/steps/bundle"
 )
 
 // attention warns about what may be downloaded later, which only the user can judge: by commands,
@@ -28,7 +27,7 @@ func (c *collector) attention(all []need) {
 			}
 			for _, word := range strings.FieldsFunc(o.Script, func(r rune) bool { return strings.ContainsRune(" \t\n'\"`()<>|;&", r) }) {
 				if (strings.HasPrefix(word, "http://") || strings.HasPrefix(word, "https://")) && !c.Near.Have(word) && !c.own(word) {
-					warn(n, "Command may need internet access", "This command mentions %s. If it downloads that, it fails on hosts without internet access. Use a download or archive block for the file: the bundle then contains it.", bundle.PlainURL(word))
+					warn(n, "Command may need internet access", "This command mentions %s. If it downloads that, it fails on hosts without internet access. Use a download or archive block for the file: the bundle then contains it.", steps.PlainURL(word))
 				}
 			}
 		case steps.Call:

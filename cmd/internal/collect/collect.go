@@ -128,7 +128,7 @@ func (c *collector) report(d diag.Diagnostic) {
 // notDownloaded reports that what is at a URL is missing.
 func (c *collector) notDownloaded(ctx context.Context, at diag.Range, address string, err error) {
 	if !c.stopped(ctx, err) {
-		c.fail(at, "Download failed", "%s can't be downloaded: %s.", bundle.PlainURL(address), strings.TrimRight(err.Error(), "."))
+		c.fail(at, "Download failed", "%s can't be downloaded: %s.", steps.PlainURL(address), strings.TrimRight(err.Error(), "."))
 	}
 }
 
@@ -199,6 +199,6 @@ func (c *collector) downloads(ctx context.Context, all []need) {
 			c.notDownloaded(ctx, n.Source, f.URL, err)
 			return
 		}
-		c.add(bundle.Item{Kind: bundle.Download, Name: bundle.PlainURL(f.URL), Digest: sum, Size: size})
+		c.add(bundle.Item{Kind: bundle.Download, Name: steps.PlainURL(f.URL), Digest: sum, Size: size})
 	})
 }

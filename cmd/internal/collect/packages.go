@@ -151,7 +151,7 @@ func (c *collector) fetch(ctx context.Context, at *catalog, needed map[*apt.Pack
 			return
 		}
 		c.add(bundle.Item{Kind: bundle.Package, Name: p.Name, Version: p.Version, System: at.system,
-			URL: bundle.PlainURL(p.URL), Digest: sum, Size: size})
+			URL: steps.PlainURL(p.URL), Digest: sum, Size: size})
 	})
 }
 

@@ -101,7 +101,7 @@ func (c *collector) read(ctx context.Context, at *catalog) {
 		}
 		r.packages = packages
 		for _, f := range files {
-			address := bundle.PlainURL(f.URL)
+			address := steps.PlainURL(f.URL)
 			c.add(bundle.Item{Kind: bundle.Index, Name: address, System: at.system, URL: address, Digest: f.Digest, Size: f.Size})
 		}
 	})
@@ -195,7 +195,7 @@ func (c *collector) vendorKeys(ctx context.Context) {
 				c.notDownloaded(ctx, r.Source, repo.KeyURL, err)
 				continue
 			}
-			it.Kind, it.Name, it.URL = bundle.Download, bundle.PlainURL(repo.KeyURL), bundle.PlainURL(repo.KeyURL)
+			it.Kind, it.Name, it.URL = bundle.Download, steps.PlainURL(repo.KeyURL), steps.PlainURL(repo.KeyURL)
 			c.add(it)
 		}
 	}

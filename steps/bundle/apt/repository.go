@@ -22,7 +22,7 @@ import (
 
 	"github.com/clusterform/clusterform/plan/codec"
 	"github.com/clusterform/clusterform/plan/limits"
-	"github.com/clusterform/clusterform/steps/bundle"
+	"github.com/clusterform/clusterform/steps"
 )
 
 // Repository is a place of packages, as an entry of sources.list(5) names it.
@@ -33,7 +33,7 @@ type Repository struct {
 	Trusted    bool   // it may be unsigned
 }
 
-func (r Repository) String() string { return bundle.PlainURL(r.URI) + " " + r.Suite }
+func (r Repository) String() string { return steps.PlainURL(r.URI) + " " + r.Suite }
 
 // Store gets files by URL and reads them by their SHA-256 digests (hex).
 type Store interface {
@@ -50,7 +50,7 @@ type File struct {
 }
 
 // String names the file without credentials.
-func (f File) String() string { return bundle.PlainURL(f.URL) }
+func (f File) String() string { return steps.PlainURL(f.URL) }
 
 // Read gets the files that apt downloads to know the packages of a repository for an architecture,
 // and the packages.
