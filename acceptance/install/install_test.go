@@ -62,7 +62,8 @@ package_source "built" {
 package_source "yum" {
   family = "apache"
   yum {
-    baseurl = "file:///srv/repo"
+    baseurl  = "file:///srv/repo"
+    gpgcheck = false
   }
 }
 

@@ -28,7 +28,8 @@ func TestAcceptanceAdoptRPM(t *testing.T) {
 package_source "mesos" {
   family = "apache"
   yum {
-    baseurl = "file:///srv/repo"
+    baseurl  = "file:///srv/repo"
+    gpgcheck = false
   }
 }
 
