@@ -98,7 +98,7 @@ func TestJobsOfManual(t *testing.T) {
 		"docker run", "docker run --network=host", // the servers of the test are on loopback
 	).Replace(section)
 	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(section, -1)
-	if len(blocks) != 4 {
+	if len(blocks) != 5 {
 		t.Fatalf("the section has %d blocks", len(blocks))
 	}
 	var github struct {
@@ -120,7 +120,7 @@ func TestJobsOfManual(t *testing.T) {
 		}
 	}
 	for i, job := range []any{&github, &gitlab} {
-		if err := yaml.Unmarshal([]byte(blocks[2+i][1]), job); err != nil {
+		if err := yaml.Unmarshal([]byte(blocks[3+i][1]), job); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -177,5 +177,9 @@ func TestJobsOfManual(t *testing.T) {
 	script := strings.Join(job.Script, "\n") + "\nclusterform plan -detailed-exitcode; test $(id -u) != 0"
 	out := shell(`docker run "$@"`, job.Variables, append(container, job.Image.Name, "sh", "-ec", script)...)
 	want(t, out, "team/web:second")
+	// A later job has nothing to build, and still learns the digest.
+	build, filter, _ := strings.Cut(blocks[2][1], " | ")
+	out = shell(`docker run "$@" | `+filter, job.Variables, append(container, job.Image.Name, "sh", "-ec", build)...)
+	want(t, out, `^sha256:[0-9a-f]{64}\n$`)
 	want(t, strings.Join(registry.Requests(), "\n"), "(HEAD|GET) /v2/team/web/manifests/cache.*GET /v2/team/web/blobs/")
 }
