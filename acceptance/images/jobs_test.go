@@ -22,27 +22,32 @@ import (
 	"github.com/clusterform/clusterform/acceptance/images/rig"
 	"github.com/clusterform/clusterform/images/entrypoint"
 	"github.com/clusterform/clusterform/images/signature/sigstoretest"
+	"github.com/clusterform/clusterform/plan/programs"
 )
 
-// withTester builds clusterform with the tester embedded, as in a release, and leaves the checkout unchanged.
-// The builder image has no Go to compile it.
-func withTester(t *testing.T) string {
+// withPrograms builds clusterform with the tester and the entrypoint embedded, as in a release, and leaves the checkout
+// unchanged. The builder image has no Go to compile them.
+func withPrograms(t *testing.T) string {
 	t.Helper()
-	tester := entrypoint.Tester.For(runtime.GOARCH)
-	content, err := tester.Bytes(t.Context(), func(text string) { t.Log(text) })
-	if err != nil {
-		t.Fatal(err)
-	}
-	var packed strings.Builder
-	compressor := gzip.NewWriter(&packed)
-	_, err = compressor.Write(content)
-	if err := errors.Join(err, compressor.Close()); err != nil {
-		t.Fatal(err)
-	}
 	d := harness.Dir{Path: t.TempDir()}
-	write(t, d, "tester.gz", packed.String())
-	write(t, d, "overlay.json", fmt.Sprintf(`{"Replace": {%q: %q}}`,
-		filepath.Join(root, "plan/programs", tester.Packed()), filepath.Join(d.Path, "tester.gz")))
+	var replaced []string
+	for _, source := range []*programs.Source{entrypoint.Tester, entrypoint.Renderer} {
+		program := source.For(runtime.GOARCH)
+		content, err := program.Bytes(t.Context(), func(text string) { t.Log(text) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		var packed strings.Builder
+		compressor := gzip.NewWriter(&packed)
+		_, err = compressor.Write(content)
+		if err := errors.Join(err, compressor.Close()); err != nil {
+			t.Fatal(err)
+		}
+		write(t, d, program.Packed(), packed.String())
+		replaced = append(replaced, fmt.Sprintf("%q: %q",
+			filepath.Join(root, "plan/programs", program.Packed()), filepath.Join(d.Path, program.Packed())))
+	}
+	write(t, d, "overlay.json", `{"Replace": {`+strings.Join(replaced, ", ")+`}}`)
 	flags := os.Getenv("GOFLAGS") + " -overlay=" + filepath.Join(d.Path, "overlay.json")
 	built, err := harness.Build(t.Context(), root, d.Path, "GOFLAGS="+flags)
 	if err != nil {
@@ -59,7 +64,7 @@ func builderImage(t *testing.T) string {
 install -D "$1" "$3/clusterform"
 install -D "$2" "buildkit/$3/buildkitd"`
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", collect,
-		root, withTester(t), shared.Tools.Buildkitd, "linux-"+runtime.GOARCH)
+		root, withPrograms(t), shared.Tools.Buildkitd, "linux-"+runtime.GOARCH)
 	cmd.Dir = d.Path
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

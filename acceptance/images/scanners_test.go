@@ -61,8 +61,12 @@ func TestCosign(t *testing.T) {
 		t.Fatal(err)
 	}
 	commands := regexp.MustCompile(`(?m)^cosign verify(.*\\\n)*.*`).FindAllString(string(manual), -1)
-	if len(commands) != 4 {
-		t.Fatalf("the manual has %q", commands)
+	forBills := regexp.MustCompile("cosign verify-attestation[^`]*").FindString(string(manual))
+	if len(commands) != 2 || forBills == "" {
+		t.Fatalf("the manual has %q, and %q for an SBOM", commands, forBills)
+	}
+	for _, line := range commands {
+		commands = append(commands, strings.Replace(line, "cosign verify", forBills, 1))
 	}
 	// The authority of the test stands in for the public one. cosign uses no log: for a key, the manual says so.
 	trust := map[string][]string{
