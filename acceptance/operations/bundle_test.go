@@ -108,7 +108,7 @@ func TestAcceptanceBundle(t *testing.T) {
 	d.Env = append(d.Env, "PATH="+t.TempDir()) // without apt on this machine, the host's answers
 	again := suite.Must(t, d, 0, "bundle", "-out=site.bundle")
 	d.Env = d.Env[:len(d.Env)-1]
-	suite.Want(t, again.Stdout, `downloaded \d kB`)
+	suite.Want(t, again.Stdout, `downloaded \d(\.\d)? kB`)
 	if list := func(r harness.Result) string { _, rest, _ := strings.Cut(r.Stdout, "-bundle="); return rest }; list(again) != list(r) {
 		t.Errorf("the second run found something else:\n%s\n%s", r, again)
 	}
