@@ -243,7 +243,7 @@ func failure(it *planner.Item, out plan.Outcome, skipped int, more []string) dia
 		why = strings.TrimPrefix(why, does+": ")
 		step := fmt.Sprintf("Step %d of %d (%s) failed.", out.Failed+1, len(it.Change.Ops), does)
 		if out.Failed > 0 {
-			step += " The steps before it are in place."
+			step += " The steps before it had succeeded."
 		}
 		account = append(account, step)
 	}

@@ -22,7 +22,7 @@ func TestFailureText(t *testing.T) {
 		{"its end was not seen", "", "its end was not seen."},
 	} {
 		d := failure(it, plan.Outcome{Failed: 1, Err: errors.New(tt.err), Output: tt.output}, 42, nil)
-		const account = "Step 2 of 2 (set y) failed. The steps before it are in place.\n" +
+		const account = "Step 2 of 2 (set y) failed. The steps before it had succeeded.\n" +
 			"42 changes that depend on this one were not started."
 		if d.Detail != "On host a, thing.x: "+tt.want+"\n"+Advice+"\n\n"+account {
 			t.Errorf("got %q, want %q", d.Detail, tt.want)
