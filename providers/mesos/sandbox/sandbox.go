@@ -165,7 +165,8 @@ func each[T any](ask app.Ask, boxes []*sandbox, what string, path func(*sandbox)
 	for i := 0; err == nil && i < len(boxes); i++ {
 		var answer T
 		if why, _ := operator.Read(f, all[i].(steps.Ask), &answer); why != "" {
-			return fmt.Errorf("the agent %s doesn't show %s: %s", boxes[i].task.Host, what, why)
+			return fmt.Errorf("the agent %s doesn't show %s: %s. To check the agent: clusterform status",
+				boxes[i].task.Host, what, why)
 		}
 		err = take(boxes[i], answer)
 	}
