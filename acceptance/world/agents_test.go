@@ -140,7 +140,10 @@ func TestGates(t *testing.T) {
 	playAll(t, []scenario{
 		{"no launcher, in place", fault{edit: slices.Concat(useless, inPlace), cause: "TASK_FAILED"}.play},
 		{"no launcher", fault{edit: useless, cause: "TASK_FAILED"}.play},
-		{"no launcher, as a new agent", fault{edit: slices.Concat(useless, newRack), cause: "a1 was restored"}.play},
+		{"no launcher, as a new agent", func(c *cluster) {
+			fault{edit: slices.Concat(useless, newRack), cause: "a1 was restored"}.play(c)
+			time.Sleep(10 * time.Second) // apply doesn't wait for the task of an agent that no longer exists
+		}},
 		{"wrong address", fault{edit: withFlag("advertise_ip", "127.0.0.1"), cause: `reach it at 127\.0\.0\.1`}.play},
 		{"the master can't connect", fault{restart, "a1", "5051", "disconnected"}.play},
 		{"the master can't connect, in place", fault{restartInPlace, "a1", "5051", "lost its connection"}.play},
