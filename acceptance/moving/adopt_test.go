@@ -51,7 +51,8 @@ mesos "main" {
 `})
 	suite.Must(t, d, 0, "apply", "-auto-approve")
 	again := suite.Adopt(t, s, "adoptrpm")
-	suite.Want(t, suite.AdoptedHCL(t, again), `family = "apache"`, `yum \{\s+baseurl = "file:///srv/repo"`, `source += package_source\.mesos`)
+	suite.Want(t, suite.AdoptedHCL(t, again), `family = "apache"`,
+		`yum \{\s+baseurl += "file:///srv/repo"\s+gpgcheck = false`, `source += package_source\.mesos`)
 }
 
 // handMade installs the stand-in core as people do it who build Mesos themselves: below /usr/local,
