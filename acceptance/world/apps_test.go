@@ -16,6 +16,7 @@ import (
 func TestAppsWayBack(t *testing.T) {
 	playAll(t, []scenario{
 		{"rollback", appRollback},
+		{"a rolled-back app is as it was last applied", asLastApplied},
 		{"interrupted versions", interruptedVersions},
 		{"a healthy app beside a broken one", healthyBesideBroken},
 		{"scaling keeps tasks and limits", scaling},
@@ -39,6 +40,18 @@ func appRollback(c *cluster) {
 	c.must(0, apply+" -rollback")
 	c.wantAnswers("/site one", 2)
 	c.deploySite("one")
+}
+
+func asLastApplied(c *cluster) {
+	c.deploySite("one")
+	c.more = app("site", Broken, 2, "")
+	c.must(1, apply, "The change was rolled back")
+	c.must(0, "drift", "1 change of the configuration isn't applied yet")
+	c.more = app("site", "one", 2, "")
+	c.must(0, "plan -detailed-exitcode")
+	c.ask(http.MethodPut, "m1", ":8080/v2/apps/site", `{"instances": 3}`)
+	c.must(2, "drift", `app\.site`, "instances")
+	c.must(0, apply)
 }
 
 // Neither interrupted version becomes the one to go back to.

@@ -283,6 +283,17 @@ func (b *book) done(it *planner.Item) {
 	}
 }
 
+// reverted takes back the intent of an object whose failed change was rolled back. The platform may have stored the
+// failed version, so what was sensitive in it stays so.
+func (b *book) reverted(it *planner.Item) {
+	addr := string(it.Addr)
+	intent := b.ledger.Owned[addr]
+	if before, ok := b.old[addr]; ok && before.IsAbout(intent.Claim) {
+		before.Sensitive = intent.Sensitive
+		b.ledger.Owned[addr] = before
+	}
+}
+
 func withoutTurn(all []plan.Turn, by plan.Addr) []plan.Turn {
 	return slices.DeleteFunc(slices.Clone(all), func(t plan.Turn) bool { return t.By == by })
 }

@@ -127,6 +127,7 @@ func (w *walker) reverted(r *revert, out plan.Outcome, lost bool) {
 		text = "The rollback failed: " + out.Err.Error()
 	default:
 		w.res.Reverted = append(w.res.Reverted, r.failed.Lane)
+		w.books[r.failed.Lane].reverted(r.failed)
 	}
 	text = strings.TrimRight(text, ". \n") + "."
 	w.account(r.diag, text)
