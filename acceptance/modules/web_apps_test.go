@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -101,16 +102,15 @@ func TestAcceptanceWebApps(t *testing.T) {
 		w.rewrite(t, `"\d+MB"`, `"34MB"`)
 		// A new leader may end the only task of an app before the next one is healthy.
 		w.during(t, []string{"python", "www"}, func() {
+			answer, hosts := w.marathon(t)("/v2/leader"), []string{"m", "n"}
+			leader := slices.IndexFunc(hosts, func(h string) bool {
+				return strings.Contains(answer, `"`+suite.Address(t, w.lab, h)+":")
+			})
+			if leader < 0 {
+				t.Fatalf("no host leads: %s", answer)
+			}
 			apply := w.deploying(t)
-			leads, err := mesostest.MarathonLeader(suite.Address(t, w.lab, "m"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, h := range []string{"m", "n"} {
-				if strings.HasPrefix(leads, suite.Address(t, w.lab, h)+":") {
-					suite.On(t, w.lab, h, "systemctl kill -s KILL marathon")
-				}
-			}
+			suite.On(t, w.lab, hosts[leader], "systemctl kill -s KILL marathon")
 			if err := apply.Wait(); err != nil {
 				t.Errorf("apply: %v", err)
 			}
@@ -204,6 +204,7 @@ func newWebApps(t *testing.T) webApps {
 			suite.Address(t, s, "n"), lab.UserOps, s.IdentityFile, s.KnownHosts) + fmt.Sprintf(mesostest.PackagesHCL, core, marathon),
 		"lab.auto.cfvars.hcl": fmt.Sprintf("registry = %q\nimages = \"%[1]s/library\"\nsite = \"%s/site.tar.gz\"\n", registry.Host, fixture.ServeDir(t, s, served)),
 	}), s}
+	w.Env = []string{"CLUSTERFORM_VAR_secret=" + strings.Repeat("sesame-", 5)}
 	if err := os.CopyFS(w.Path, os.DirFS(suite.InProject("examples/web-apps"))); err != nil {
 		t.Fatal(err)
 	}
@@ -303,16 +304,30 @@ func (w webApps) during(t *testing.T, apps []string, happens func()) {
 	happens()
 }
 
+// marathon returns a client that has the login of Marathon.
+func (w webApps) marathon(t *testing.T) (ask func(path string) string) {
+	t.Helper()
+	login := strings.TrimSpace(suite.Must(t, w.Dir, 0, "logins", "marathon.main").Stdout)
+	return func(path string) string {
+		_, body, err := mesostest.Get(fmt.Sprintf("https://%s@%s:8080%s", login, suite.Address(t, w.lab, "m"), path))
+		if err != nil {
+			t.Logf("%s: %v", path, err)
+		}
+		return string(body)
+	}
+}
+
 // deploying starts apply, and returns when Marathon replaces tasks.
 func (w webApps) deploying(t *testing.T) *exec.Cmd {
 	t.Helper()
+	ask := w.marathon(t)
 	cmd := w.Command(t.Context(), "apply", "-auto-approve")
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	for limit := time.Now().Add(2 * time.Minute); time.Now().Before(limit); time.Sleep(100 * time.Millisecond) {
-		if _, running, err := mesostest.Get("http://" + suite.Address(t, w.lab, "m") + ":8080/v2/deployments"); err == nil && strings.Contains(string(running), `"RestartApplication"`) {
+		if strings.Contains(ask("/v2/deployments"), `"RestartApplication"`) {
 			return cmd
 		}
 	}
