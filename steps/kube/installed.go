@@ -67,7 +67,7 @@ func (l *lane) kubeconfigOnHosts(ctx context.Context) (text []byte, first error)
 		have, _ := file.In(got.Facts)
 		switch mark, _ := complete.In(got.Facts); {
 		case err != nil:
-			first = cmp.Or(first, fmt.Errorf("the control plane %s doesn't answer", name))
+			first = cmp.Or(first, fmt.Errorf("the control plane %s doesn't answer (%v)", name, err))
 		case mark.Kind == steps.Absent && mark.Error == "":
 		case len(have.Content) == 0:
 			first = cmp.Or(first, fmt.Errorf("%s on %s is missing or unreadable", file.Path, name))
