@@ -430,7 +430,7 @@ func (r Restore) data(s *daemon.Store, service string) step {
 		c.Ops = append([]plan.Operation{steps.ServiceDo{Name: service, Verb: steps.Stop}}, s.Stopped...)
 		c.Ops = append(c.Ops, command("replace the data", swap, s, map[string]string{"aside": r.Aside()}))
 		if s.Replaced != nil {
-			c.Ops = append(c.Ops, s.Replaced(r.Run)...)
+			c.Ops = append(c.Ops, s.Replaced(r.Run, r.Begun, r.Copies[s.Name].Last)...)
 		}
 		for _, dir := range dirs {
 			d := plan.Delta{Field: dir, After: "the backup of " + r.Created.UTC().Format(time.RFC3339)}

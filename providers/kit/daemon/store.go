@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"path"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/steps"
@@ -43,9 +44,10 @@ type Store struct {
 	// member with the same Address, and a later apply adds the others.
 	Address string
 	// These are optional operations of a restore. Stopped follow the stop of the service, and Replaced the
-	// arrival of the data; run identifies the attempt. Started follow the start of all members.
+	// arrival of the data. Started follow the start of all members. run and begun identify the attempt, and last is
+	// the last transaction of the copy.
 	Stopped, Started []plan.Operation
-	Replaced         func(run string) []plan.Operation
+	Replaced         func(run string, begun time.Time, last uint64) []plan.Operation
 	// Interrupts find what else is lost when a restore stops the service.
 	Interrupts []plan.Guard
 	// Reverts returns the finders of the effects of going back to a copy. May be nil.

@@ -245,6 +245,24 @@ func TestPlans(t *testing.T) {
 	}
 }
 
+func TestRevisionGrowsWithEachRestore(t *testing.T) {
+	now, seen := time.Date(2027, 1, 10, 8, 0, 0, 0, time.UTC), uint64(0)
+	restore := func(what string, last uint64) {
+		t.Helper()
+		revision := last + uint64(revisionBump(now, last))
+		if revision <= seen {
+			t.Errorf("%s starts at the revision %d, and clients have seen %d", what, revision, seen)
+		}
+		now, seen = now.Add(time.Minute), revision+60_000
+	}
+	restore("the first restore", 153)
+	restore("the same backup again", 153)
+	restore("a backup of the restored cluster", seen)
+	restore("the first backup after that", 153)
+	now = now.AddDate(-1, 0, 0)
+	restore("a restore with a wrong clock", seen-1000)
+}
+
 func TestBackupKnowsTheRevision(t *testing.T) {
 	c, _, _ := evaluate(t, `version = "1.34.3"; control_planes = [k1]; endpoint = "api:6443"`)
 	f := plan.Facts{etcdHealth.Key(): printed(`{"health":"true"}`),

@@ -306,7 +306,7 @@ revive() {
   ctr -n k8s.io run --rm --mount "type=bind,src=$DIR,dst=/copy,options=rbind:rw" "$image" "restore-$RUN" \
     etcdutl snapshot restore /copy/snapshot.db --data-dir=/copy/new --name="$NODE" --initial-cluster="$PEERS" \
     --initial-advertise-peer-urls="https://$ADDRESS:2380" --initial-cluster-token="$RUN" \
-    --bump-revision=1000000000 --mark-compacted
+    --bump-revision="$BUMP" --mark-compacted
   mv "$DIR"/new/member/* "$DIR"
   rm -r "$DIR/new" "$DIR/snapshot.db" "$DIR/version"
   chmod 700 "$DIR/.."

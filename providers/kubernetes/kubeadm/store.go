@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/clusterform/clusterform/plan"
 	"github.com/clusterform/clusterform/providers"
@@ -39,14 +40,25 @@ func (m member) store(instead ...string) daemon.Store {
 		},
 		Interrupts: []plan.Guard{handEdits{}},
 		Stopped:    []plan.Operation{m.command("stop the control plane", "stop_plane")},
-		Replaced: func(run string) []plan.Operation {
+		Replaced: func(run string, begun time.Time, last uint64) []plan.Operation {
 			return []plan.Operation{m.kubeadm("make a control plane from the backup", "revive", configuration,
-				"DIR", dir, "PEERS", strings.Join(peers, ","), "RUN", run)}
+				"DIR", dir, "PEERS", strings.Join(peers, ","), "RUN", run, "BUMP", fmt.Sprint(revisionBump(begun, last)))}
 		},
 		Started: []plan.Operation{m.serving(), m.kubeadm("register the control plane", "settle", configuration)},
 		Loses: "All objects go back to the backup. Kubelets end the pods that started since then, and start those " +
 			"that have ended. Volumes keep their present data.",
 	}
+}
+
+// revisionBump returns what a restore adds to the last revision of its copy. A client that knows a higher revision
+// than etcd keeps its cache and misses changes, and it may know one from an earlier restore. So the result is the time
+// of the restore, at more revisions a second than a cluster writes.
+func revisionBump(begun time.Time, last uint64) int64 {
+	const perMillisecond, withWrongClock = 10, 1_000_000_000
+	if bump := begun.UnixMilli()*perMillisecond - int64(last); bump > 0 {
+		return bump
+	}
+	return withWrongClock
 }
 
 // listsNodes selects the routes and the load balancer of each node.
