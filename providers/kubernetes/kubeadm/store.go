@@ -42,7 +42,8 @@ func (m member) store(instead ...string) daemon.Store {
 		Stopped:    []plan.Operation{m.command("stop the control plane", "stop_plane")},
 		Replaced: func(run string, begun time.Time, last uint64) []plan.Operation {
 			return []plan.Operation{m.kubeadm("make a control plane from the backup", "revive", configuration,
-				"DIR", dir, "PEERS", strings.Join(peers, ","), "RUN", run, "BUMP", fmt.Sprint(revisionBump(begun, last)))}
+				"DIR", dir, "PEERS", strings.Join(peers, ","), "RUN", run,
+				"BUMP", fmt.Sprint(revisionBump(begun, last)))}
 		},
 		Started: []plan.Operation{m.serving(), m.kubeadm("register the control plane", "settle", configuration)},
 		Loses: "All objects go back to the backup. Kubelets end the pods that started since then, and start those " +
