@@ -29,6 +29,16 @@ app "shop" {
 }
 `
 
+// wantDriftSeen scales the app web by hand, and wants drift to report that and apply to repair it.
+func wantDriftSeen(t *testing.T, s *lab.State, d harness.Dir) {
+	t.Helper()
+	suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+	suite.On(t, s, "m1", `curl -sf -X PUT -u ops:open-sesame-http -H 'Content-Type: application/json' \
+		localhost:8080/v2/apps/web -d '{"instances": 4}'`)
+	suite.Want(t, suite.Must(t, d, 2, "drift").Stdout, `app\.web`, "instances")
+	suite.Must(t, d, 0, "apply", "-auto-approve")
+}
+
 // TestAcceptanceApps takes an app through its life on a cluster that the same run made.
 func TestAcceptanceApps(t *testing.T) {
 	suite.AskForResources(t)
@@ -74,7 +84,7 @@ func TestAcceptanceApps(t *testing.T) {
 		"1 added, 0 changed, 0 destroyed, 1 failed")
 	said(suite.Must(t, d, 0, "app", "logs", "web", "-failed", "-stderr"), `(?m)^  10\.\S+  no disk for `)
 	back()
-	suite.Must(t, d, 0, "apply", "-auto-approve")
+	wantDriftSeen(t, s, d)
 	if now := tasks(); strings.Count(now, "sleep 1001") < 3 || !strings.Contains(now, "sleep 1005") {
 		t.Errorf("these tasks run:\n%s", now)
 	}
@@ -84,7 +94,7 @@ func TestAcceptanceApps(t *testing.T) {
 	back = suite.Edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus = 0.2\npre_deploy = \"echo no table; exit 4\"")
 	said(suite.Must(t, d, 1, "apply", "-auto-approve"), "exited with status 4", "no table", "Nothing was deployed")
 	back()
-	suite.Must(t, d, 0, "apply", "-auto-approve")
+	wantDriftSeen(t, s, d)
 	// The plan rejects an app that doesn't fit on any agent.
 	back = suite.Edit(t, d, "app.cf.hcl", "cpus      = 0.1", "cpus      = 64")
 	said(suite.Must(t, d, 1, "plan"), "a task needs 64 of cpus, and the largest suitable agent has 2")

@@ -41,6 +41,7 @@ swarm "main" {
 const swarmAppHCL = `
 variable "word" { default = "" }
 variable "publish" { default = "host" }
+variable "failure" { default = "pause" }
 
 proxy "edge" {
   on        = host.s1
@@ -67,6 +68,7 @@ app "web" {
   swarm {
     publish_mode   = var.publish
     update_monitor = "2s"
+    update_failure = var.failure
     secret "word" { target = var.word == "" ? "/etc/word" : "/etc/unused" }
     %s
   }
@@ -92,6 +94,14 @@ func swarmApps(t *testing.T, s *lab.State) {
 	suite.On(t, s, "s1", "docker swarm update --dispatcher-heartbeat 1m") // a busy machine isn't a lost node
 
 	t.Run("changes lose no request", func(t *testing.T) { swarmChanges(t, s, d) })
+	t.Run("Swarm rolls back by itself", func(t *testing.T) {
+		failed := suite.Must(t, d, 1, "apply", "-auto-approve", "-var=word=broken", "-var=failure=rollback")
+		suite.Want(t, failed.Stderr, `Swarm\s+has\s+rolled\s+the\s+update\s+back`)
+		suite.Must(t, d, 0, "plan", "-detailed-exitcode")
+		suite.On(t, s, "s1", "docker service scale -d shop-web=1")
+		suite.Want(t, suite.Must(t, d, 2, "drift").Stdout, `app\.web`, "instances")
+		suite.Must(t, d, 0, "apply", "-auto-approve")
+	})
 	t.Run("commands", func(t *testing.T) {
 		suite.Want(t, suite.Must(t, d, 0, "app", "logs", "web").Stdout, `/shop/web on s[12]:8080 says`)
 		suite.Want(t, suite.Must(t, d, 0, "app", "exec", "web", "--", "sh", "-c", "echo $MESOS_TASK_ID").Stdout, `^\w{25}\n$`)

@@ -135,6 +135,11 @@ func TestPreDeploy(t *testing.T) {
 			c.must(1, apply)
 			c.wantAnswers("/api 1", 2)
 			c.Erase("m1", BrokenCurl)
+			declare(c, "1")
+			c.must(0, "plan -detailed-exitcode")
+			c.ask(http.MethodPut, "m1", ":8080/v2/apps/api", `{"instances": 3}`)
+			c.must(2, "drift", `app\.api`, "instances")
+			declare(c, "2")
 			c.must(0, apply)
 		}},
 		{"no rollback follows it", func(c *cluster) {

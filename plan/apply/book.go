@@ -283,8 +283,8 @@ func (b *book) done(it *planner.Item) {
 	}
 }
 
-// reverted takes back the intent of an object whose failed change was rolled back. The platform may have stored the
-// failed version, so what was sensitive in it stays so.
+// reverted takes back the intent of an object that is as it was before its change failed. The platform may have stored
+// the failed version, so what was sensitive in it stays so.
 func (b *book) reverted(it *planner.Item) {
 	addr := string(it.Addr)
 	intent := b.ledger.Owned[addr]

@@ -20,6 +20,8 @@ type revert struct {
 	failure plan.Failure
 	diag    int // of the walker's diagnostics: where the result is told
 	back    *planner.Item
+	// untouched says that the failed change has left nothing behind.
+	untouched bool
 }
 
 // newRevert returns nil for an item that has no way back of its own.
@@ -47,7 +49,7 @@ func (w *walker) startReverts(ctx context.Context, all []*revert, next func()) {
 		for _, r := range all {
 			r.failure.Ask = ask
 			r.failure.Beside = beside
-			r.back = planner.Revert(r.failed, &r.failure)
+			r.back, r.untouched = planner.Revert(r.failed, &r.failure), planner.Untouched(r.failed, &r.failure)
 		}
 		return batchResult{then: func() { w.reverting(ctx, all, next) }}
 	})
@@ -85,6 +87,9 @@ func (w *walker) reverting(ctx context.Context, all []*revert, next func()) {
 		c := r.back.Change
 		for _, note := range c.Notes {
 			w.account(r.diag, note)
+		}
+		if r.untouched {
+			w.books[r.failed.Lane].reverted(r.failed)
 		}
 		switch {
 		case c.Refusal != nil:

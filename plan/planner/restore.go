@@ -113,3 +113,17 @@ func Revert(failed *Item, f *plan.Failure) *Item {
 	}
 	return back
 }
+
+// Untouched reports whether an object differs from its declaration exactly as it did before its change failed. Either
+// the change never reached it, or its platform has undone it.
+func Untouched(failed *Item, f *plan.Failure) bool {
+	facts, err := f.Ask(failed.Spec.Queries()...)
+	if err != nil {
+		return false
+	}
+	in := f.Input
+	before := failed.Spec.Diff(in)
+	in.Facts = facts
+	now := failed.Spec.Diff(in)
+	return !before.Blind && !now.Blind && len(now.Deltas) > 0 && slices.Equal(before.Deltas, now.Deltas)
+}
