@@ -94,7 +94,12 @@ run "never runs" {}
 // TestAcceptanceTestOfSmall runs the test that the quickstart comes with.
 func TestAcceptanceTestOfSmall(t *testing.T) {
 	suite.InTurn(t)
-	core, err := standin.PackageOf(t.Context(), "", standin.Options{Version: "1.12.0", OutDir: t.TempDir()})
+	// With this machine's version of cgroups, the agents are containers. Virtual machines may take four times as long.
+	version := "1.12.0"
+	if lab.HasCgroup1() {
+		version = "1.11.0"
+	}
+	core, err := standin.PackageOf(t.Context(), "", standin.Options{Version: version, OutDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
